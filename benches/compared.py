@@ -19,7 +19,7 @@ lookup_by_key = "strong"
 key_retention = "24h"
 """
 
-# Payments that were paid normally. unstuck calibrates its look-ups with them.
+# Payments that were paid normally. unstuck calibrates its lookups with them.
 PAID = 5
 FIRST_STUCK = 101
 AGE_MINUTES = 30
@@ -149,15 +149,15 @@ def take_lease(service: Service, _provider: Provider) -> None:
 
 refund = change_charge(status="refunded", refunded_amount=AMOUNT)
 
-# The description, what is changed before the look-up, and what is changed between look-up and write.
+# The description, what is changed before the lookup, and what is changed between lookup and write.
 SITUATIONS: list[tuple[str, Change, Change]] = [
     ("The charge succeeded.", no_change, no_change),
     ("The charge is still pending.", change_charge(status="pending"), no_change),
     ("The charge has another amount.", change_charge(amount=99), no_change),
     ("The charge names another order.", change_charge(order_id="order-2"), no_change),
     ("Another payment has already paid the order.", share_order_with_paid_payment, no_change),
-    ("The charge is refunded after the look-up.", no_change, refund),
-    ("A worker takes the record after the look-up.", no_change, take_lease),
+    ("The charge is refunded after the lookup.", no_change, refund),
+    ("A worker takes the record after the lookup.", no_change, take_lease),
 ]
 
 

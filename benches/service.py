@@ -1,4 +1,4 @@
-"""What the benchmarks share: a database with a configuration, and the tables of examples/c_recovery_point."""
+"""What the benchmarks share: a database with a configuration, and the tables of examples/recovery-point."""
 
 import json
 import re
@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 Figures = dict[str, str]
 
 ROOT = Path(__file__).resolve().parent.parent
-EXAMPLE = ROOT / "examples/c_recovery_point/unstuck.toml"
+EXAMPLE = ROOT / "examples/recovery-point/unstuck.toml"
 # Only the mocks see this key. With a test key, unstuck would keep to the lower rate limit of Stripe's test mode.
 KEY = "rk_live_benchmark"
 APPLY = ("--act", "--reason", "The provider confirms the charges", "--ticket", "BENCH-1")

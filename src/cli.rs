@@ -81,7 +81,7 @@ pub enum Command {
     Demo(DemoArgs),
     /// Print a one-line status for monitoring; it exits with 0, 1, 2 or 3
     Check(CheckArgs),
-    /// Show one payment or idempotency record, with its look-ups, timeline and next step
+    /// Show one payment or idempotency record, with its lookups, timeline and next step
     Show(ShowArgs),
     /// List stuck records or payments with unknown outcome, each with its next step
     List(list::ListArgs),
@@ -109,7 +109,7 @@ pub enum Command {
     /// List or print the built-in provider adapters
     #[command(subcommand)]
     Provider(provider::ProviderCommand),
-    /// Verify or export the audit log, resolve its unfinished actions, or dispute a look-up
+    /// Verify or export the audit log, resolve its unfinished actions, or dispute a lookup
     Audit(AuditArgs),
     /// Compare a naive and a correct payment service in a temporary database
     #[command(subcommand, visible_alias = "experiment")]

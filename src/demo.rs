@@ -48,7 +48,8 @@ mod join;
 pub mod lab;
 mod link;
 
-pub use drill::{available_drills, build_drill_catalogue};
+pub(crate) use drill::available_drills;
+pub use drill::build_drill_catalogue;
 
 /// The interval between two status lines when the demo runs without a terminal. `MAX_STATUS_LINES` limits how many are
 /// printed.
@@ -354,7 +355,7 @@ async fn with_progress<T>(starting: impl Future<Output = T>, out: &mut Out<'_>) 
     let mut starting = Box::pin(starting);
     let elapsed = clock::stopwatch();
     loop {
-        if out.is_stderr_terminal() {
+        if Out::is_stderr_terminal() {
             out.print_progress(&format!(
                 "Starting a temporary PostgreSQL server, a shop and its provider ({} s)",
                 elapsed().as_secs()

@@ -23,7 +23,7 @@ pub fn run(
 }
 
 /// Returns an empty list of drills.
-pub fn available_drills() -> PracticeDrillCatalogue {
+pub(crate) fn available_drills() -> PracticeDrillCatalogue {
     PracticeDrillCatalogue::default()
 }
 

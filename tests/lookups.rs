@@ -1,4 +1,4 @@
-//! Look-ups on a shop that has its own ids, metadata names and accounts: PostgreSQL, and the Stripe adapter over HTTP.
+//! Lookups on a shop that has its own ids, metadata names and accounts: PostgreSQL, and the Stripe adapter over HTTP.
 
 mod calibration;
 mod declines;

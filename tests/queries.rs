@@ -336,7 +336,7 @@ async fn rules_find_the_same_however_the_past_is_cut() {
     }
 }
 
-/// The signals as one look-up per record finds them: slower, and plain to see that it is right.
+/// The signals as one lookup per record finds them: slower, and plain to see that it is right.
 const PULSE_BY_LOOKUP: &str = include_str!("fixtures/pulse_by_lookup.sql");
 
 #[tokio::test]

@@ -143,11 +143,11 @@ fn rehearse(place: &Place) -> (i32, Value) {
     (ran.code, report)
 }
 
-/// The columns of a report's differences, with `look-up` for none.
+/// The columns of a report's differences, with `lookup` for none.
 fn columns(report: &Value) -> Vec<&str> {
     let differences = report["differences"].as_array().unwrap().iter();
     let mut columns: Vec<&str> = differences
-        .map(|one| one["column"].as_str().unwrap_or("look-up"))
+        .map(|one| one["column"].as_str().unwrap_or("lookup"))
         .collect();
     columns.sort_unstable();
     columns.dedup();
@@ -167,11 +167,11 @@ async fn a_right_configuration_agrees_and_each_mistake_names_its_column() {
     );
 
     for (right, wrong, expected) in [
-        ("pay:acme:{key}", "pay:{key}", &["look-up"][..]),
+        ("pay:acme:{key}", "pay:{key}", &["lookup"][..]),
         (
             "amount = \"amount_cents\"",
             "amount = \"lock_version\"",
-            &["look-up", "response_body"],
+            &["lookup", "response_body"],
         ),
         (
             "orders = { status = \"paid\", paid_on = \"{now}\" }",

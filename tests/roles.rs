@@ -366,14 +366,14 @@ async fn an_old_snapshot_or_somebody_elses_look_up_is_no_ground_to_act_on() {
             "adopt",
             json!({ "evidence_id": null }),
             "refused",
-            "no stored look-up",
+            "no stored lookup",
         ),
         (
             "do_adopt",
             "adopt",
             json!({ "evidence_id": 9_999 }),
             "refused",
-            "no stored look-up",
+            "no stored lookup",
         ),
         (
             "do_adopt",
@@ -438,7 +438,7 @@ async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
         why.contains("UPDATE on public.payments") && why.contains("unstuck_operator"),
         "{why}"
     );
-    // Reading goes on, and with it look-ups: what they need is the record.
+    // Reading goes on, and with it lookups: what they need is the record.
     let snapshot = store::postgres::PgStore::poll(&store).await.unwrap();
     assert!(snapshot.stuck.value().is_some());
     let id = payments::ids::RecordId::new("acme", "k-102");

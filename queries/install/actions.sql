@@ -39,7 +39,7 @@ CREATE TABLE IF NOT EXISTS unstuck.approval_decision (
   verdict      text        NOT NULL CHECK (verdict IN ('approved', 'refused', 'withdrawn')),
   operator     text        NOT NULL,
   session_role text        NOT NULL,
-  evidence_id  bigint     ,   -- the approver's own look-up
+  evidence_id  bigint     ,   -- the approver's own lookup
   reason       text,
   intent_id    bigint      NOT NULL,
   CHECK (verdict <> 'approved' OR evidence_id IS NOT NULL)
@@ -150,9 +150,9 @@ BEGIN
 END
 $body$;
 
--- Checks the proof that nothing was charged. It takes two look-ups that could not have missed a
+-- Checks the proof that nothing was charged. It takes two lookups that could not have missed a
 -- charge, far enough apart by the database's clock, and both made after the last possible attempt
--- has settled. No look-up may ever have found a charge.
+-- has settled. No lookup may ever have found a charge.
 CREATE OR REPLACE FUNCTION unstuck.check_absence(t unstuck.target, o jsonb, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -180,24 +180,24 @@ BEGIN
   IF sent IS NULL THEN
     why := 'It is not known how late the service may still send this charge, because the limit last_send_after_s is not set. Escalate it.';
   ELSIF t.stored_ref IS NOT NULL THEN
-    why := pg_catalog.format('The record stores charge %s, so a look-up that finds nothing does not prove that nothing was charged. Escalate it.', t.stored_ref);
+    why := pg_catalog.format('The record stores charge %s, so a lookup that finds nothing does not prove that nothing was charged. Escalate it.', t.stored_ref);
   ELSIF e.outcome <> 'not_found' OR NOT e.definitive THEN
-    why := pg_catalog.format('Look-up %s (%s) does not prove that nothing was charged. Look the payment up again.', e.id, e.outcome);
+    why := pg_catalog.format('Lookup %s (%s) does not prove that nothing was charged. Look the payment up again.', e.id, e.outcome);
   ELSIF f.id IS NULL OR f.id = e.id THEN
-    why := 'One look-up that finds nothing is not proof. A second look-up must confirm it, so look the payment up again.';
+    why := 'One lookup that finds nothing is not proof. A second lookup must confirm it, so look the payment up again.';
   ELSIF NOT unstuck.agrees(e, f) THEN
-    why := pg_catalog.format('Look-ups %s and %s do not agree. Look the payment up again.', f.id, e.id);
+    why := pg_catalog.format('Lookups %s and %s do not agree. Look the payment up again.', f.id, e.id);
   ELSIF other IS NOT NULL THEN
-    why := pg_catalog.format('Look-up %s found a charge for this record. Escalate it.', other);
+    why := pg_catalog.format('Lookup %s found a charge for this record. Escalate it.', other);
   ELSIF unstuck.any_disputed(t.scope, t.key) IS NOT NULL THEN
-    why := pg_catalog.format('Look-up %s is disputed, so it cannot be proven that nothing was charged. Escalate it.', unstuck.any_disputed(t.scope, t.key));
+    why := pg_catalog.format('Lookup %s is disputed, so it cannot be proven that nothing was charged. Escalate it.', unstuck.any_disputed(t.scope, t.key));
   ELSIF least(e.started_at, e.at) <= settled OR least(f.started_at, f.at) <= settled THEN
     why := pg_catalog.format('A charge may have been sent as late as %s, and can still appear until %s. Look the payment up again after that.',
       unstuck.shown_time(sent), unstuck.shown_time(settled));
   ELSIF e.at - f.at < interval '1 second' * l.absence_gap_s THEN
-    why := pg_catalog.format('Look-ups %s and %s are less than %s s apart. Look the payment up again later.', f.id, e.id, l.absence_gap_s);
+    why := pg_catalog.format('Lookups %s and %s are less than %s s apart. Look the payment up again later.', f.id, e.id, l.absence_gap_s);
   ELSIF e.at - f.at > interval '1 second' * l.absence_gap_max_s THEN
-    why := pg_catalog.format('Look-ups %s and %s are more than %s s apart. Make two new look-ups.', f.id, e.id, l.absence_gap_max_s);
+    why := pg_catalog.format('Lookups %s and %s are more than %s s apart. Make two new lookups.', f.id, e.id, l.absence_gap_max_s);
   ELSE
     outcome := NULL;
   END IF;
@@ -245,7 +245,7 @@ BEGIN
   ref := nullif(mine ->> 'ref', '');
   other := unstuck.service_paid_by(t);
   IF mine IS NULL OR ref IS NULL THEN
-    why := 'The look-up shows no refunded charge for this record. Escalate it.';
+    why := 'The lookup shows no refunded charge for this record. Escalate it.';
   ELSIF unstuck.service_owner(t, mine) IS NOT NULL THEN
     why := pg_catalog.format('Charge %s refers to %s, but this is payment %s of order %s. Escalate it.', ref, unstuck.service_owner(t, mine), t.payment_id, t.order_id);
   ELSIF moved > 1 OR unsure > 0 THEN
@@ -253,9 +253,9 @@ BEGIN
   ELSIF (mine ->> 'live')::boolean = (place <> 'production') AND (place = 'production' OR t.live_in_staging IS NOT TRUE) THEN
     why := pg_catalog.format('The provider responded in the wrong mode (test or live) for a %s environment. Check the provider''s configuration.', place);
   ELSIF stored <> ALL (unstuck.refs(mine)) THEN
-    why := pg_catalog.format('The record stores provider id %s, but the look-up found %s. Escalate it.', stored, ref);
+    why := pg_catalog.format('The record stores provider id %s, but the lookup found %s. Escalate it.', stored, ref);
   ELSIF o -> 'expect' ->> 'provider_ref' IS DISTINCT FROM ref THEN
-    why := pg_catalog.format('The plan names charge %s, but the look-up found %s. Make a new plan.', coalesce(o -> 'expect' ->> 'provider_ref', '(none)'), ref);
+    why := pg_catalog.format('The plan names charge %s, but the lookup found %s. Make a new plan.', coalesce(o -> 'expect' ->> 'provider_ref', '(none)'), ref);
   ELSIF pg_catalog.upper(mine ->> 'currency') IS DISTINCT FROM pg_catalog.upper(t.currency)
       OR coalesce((mine ->> 'refunded')::bigint, (mine ->> 'amount')::bigint) < coalesce((mine ->> 'captured')::bigint, (mine ->> 'amount')::bigint) THEN
     why := pg_catalog.format('Charge %s was not refunded in full. Escalate it.', ref);
@@ -306,7 +306,7 @@ BEGIN
       ) IS NOT TRUE)
     ) h;
   IF seen = 0 THEN
-    why := 'The look-up shows no charge. Look the payment up again.';
+    why := 'The lookup shows no charge. Look the payment up again.';
     RETURN;
   ELSIF odd > 0 THEN
     why := pg_catalog.format('The provider responded in the wrong mode (test or live) for a %s environment. Check the provider''s configuration.', place);
@@ -315,13 +315,13 @@ BEGIN
     why := pg_catalog.format('The provider reports %s charges that moved money. That is probably a double charge: open triage.', moved);
     RETURN;
   ELSIF p_wanted = 'succeeded' AND moved = 0 THEN
-    why := 'No charge in the look-up moved money, so the payment cannot be marked as paid.';
+    why := 'No charge in the lookup moved money, so the payment cannot be marked as paid.';
     RETURN;
   ELSIF p_wanted = 'succeeded' AND unsure > 0 THEN
     why := 'The provider also reports another charge that is not final. Wait, then look the payment up again.';
     RETURN;
   ELSIF p_wanted = 'failed' AND not_no > 0 THEN
-    why := 'Not every charge in the look-up has definitely failed. Wait, then look the payment up again. If money moved, make a new plan.';
+    why := 'Not every charge in the lookup has definitely failed. Wait, then look the payment up again. If money moved, make a new plan.';
     RETURN;
   END IF;
   SELECT d.one INTO mine FROM pg_catalog.jsonb_array_elements(p_observed) AS d(one)
@@ -338,7 +338,7 @@ BEGIN
       LIMIT 1;
   END IF;
   IF mine IS NULL THEN
-    why := pg_catalog.format('The look-up has no charge that %s and has this record''s provider key, payment id or stored provider id. The charge may belong to another payment. Escalate it.', p_wanted);
+    why := pg_catalog.format('The lookup has no charge that %s and has this record''s provider key, payment id or stored provider id. The charge may belong to another payment. Escalate it.', p_wanted);
     RETURN;
   END IF;
   ref := nullif(mine ->> 'ref', '');
@@ -349,9 +349,9 @@ BEGIN
   ELSIF p_wanted = 'succeeded' AND ref IS NULL THEN
     why := 'The provider returned no id for the charge. Escalate it.';
   ELSIF stored IS NOT NULL AND stored <> ALL (coalesce(unstuck.refs(mine), '{}')) THEN
-    why := pg_catalog.format('The record stores provider id %s, but the look-up found %s. Escalate it.', stored, coalesce(ref, '(none)'));
+    why := pg_catalog.format('The record stores provider id %s, but the lookup found %s. Escalate it.', stored, coalesce(ref, '(none)'));
   ELSIF asked ->> 'provider_ref' IS DISTINCT FROM ref AND (p_wanted = 'succeeded' OR asked ->> 'provider_ref' IS NOT NULL) THEN
-    why := pg_catalog.format('The plan names charge %s, but the look-up found %s. Make a new plan.', coalesce(asked ->> 'provider_ref', '(none)'), coalesce(ref, '(none)'));
+    why := pg_catalog.format('The plan names charge %s, but the lookup found %s. Make a new plan.', coalesce(asked ->> 'provider_ref', '(none)'), coalesce(ref, '(none)'));
   ELSIF p_wanted = 'succeeded' AND (((mine ->> 'amount')::bigint IS DISTINCT FROM t.amount
       AND (unstuck.number(mine ->> 'subtotal') = t.amount AND mine ->> 'amount' IS NOT NULL) IS NOT TRUE)
       OR pg_catalog.upper(mine ->> 'currency') IS DISTINCT FROM pg_catalog.upper(t.currency)) THEN
@@ -387,7 +387,7 @@ $body$;
 
 -- Checks the approval. One is always required for an action that may lead to a charge or that fails
 -- a payment without a failure from the provider, and for a correction. It is also required if a
--- look-up is disputed, if settlement reports replaced the look-up, or if the charge names only the
+-- lookup is disputed, if settlement reports replaced the lookup, or if the charge names only the
 -- order or has no row, and in production for large amounts.
 -- `approval` is the request to use up. `glass` means break-glass: nobody decided, and the incident
 -- could not wait.
@@ -469,15 +469,15 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
   SELECT v.* INTO a FROM unstuck.evidence v WHERE v.id = r.evidence_id;
   IF unstuck.disputed(a.id) OR unstuck.disputed(d.evidence_id) THEN
-    why := pg_catalog.format('Approval %s is based on a look-up that is now disputed. Make a new plan and request approval again.', r.id);
+    why := pg_catalog.format('Approval %s is based on a lookup that is now disputed. Make a new plan and request approval again.', r.id);
   ELSIF d.evidence_id IS NOT NULL AND e.id < d.evidence_id THEN
-    why := pg_catalog.format('Look-up %s is older than %s''s look-up %s, on which the approval is based. Look the payment up again, then run the action.', e.id, d.operator, d.evidence_id);
+    why := pg_catalog.format('Lookup %s is older than %s''s lookup %s, on which the approval is based. Look the payment up again, then run the action.', e.id, d.operator, d.evidence_id);
   ELSIF unstuck.agrees(e, a) THEN
     approval := r.id;
     outcome := NULL;
   ELSE
     outcome := 'conflict';
-    why := pg_catalog.format('This look-up''s result differs from that of the approved look-up %s. Make a new plan.', r.evidence_id);
+    why := pg_catalog.format('This lookup''s result differs from that of the approved lookup %s. Make a new plan.', r.evidence_id);
   END IF;
 END
 $body$;
@@ -527,7 +527,7 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
   IF outcome IS NULL AND e.provider IS DISTINCT FROM t.provider THEN
     outcome := 'refused';
-    why := pg_catalog.format('The look-up was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
+    why := pg_catalog.format('The lookup was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
   END IF;
   IF outcome IS NULL AND wanted IN ('succeeded', 'failed') THEN
     SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_charges(t,
@@ -566,10 +566,10 @@ BEGIN
     INSERT INTO unstuck.approval_use (request, at, break_glass, intent_id) VALUES (approval, moment, glass, unstuck.number(o ->> 'intent'));
   END IF;
   words := CASE wanted
-    WHEN 'succeeded' THEN 'adopted charge ' || ref || ' on look-up ' || e.id::text
+    WHEN 'succeeded' THEN 'adopted charge ' || ref || ' on lookup ' || e.id::text
     WHEN 'failed' THEN o ->> 'failure_reason'
     WHEN 'reversed' THEN 'reversed: charge ' || ref || ' was given back' || coalesce(', payment ' || unstuck.service_paid_by(t) || ' paid the order', '')
-    ELSE 'not charged: look-ups ' || (o ->> 'proof_id') || ' and ' || e.id::text || ' found no charge, and the key is over'
+    ELSE 'not charged: lookups ' || (o ->> 'proof_id') || ' and ' || e.id::text || ' found no charge, and the key is over'
   END;
   -- The service may know the charge by another of its ids, which is the one that its webhooks look
   -- for.
@@ -621,7 +621,7 @@ BEGIN
     outcome := 'refused';
     why := unstuck.service_objection(t, NULL, 'succeeded');
     IF e.provider IS DISTINCT FROM t.provider THEN
-      why := pg_catalog.format('The look-up was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
+      why := pg_catalog.format('The lookup was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
     ELSIF t.record_state = 'done' THEN
       why := 'The record is already done, so a retry would only replay its stored response. Escalate it.';
     ELSIF coalesce(t.provider_key, '') = '' THEN
@@ -706,7 +706,7 @@ BEGIN
       ORDER BY r.id DESC LIMIT 1;
     IF e.outcome IS DISTINCT FROM (CASE WHEN word IN ('hand_back', 'not_charged') THEN 'not_found' ELSE 'found' END) THEN
       outcome := 'refused';
-      why := pg_catalog.format('Look-up %s (%s) does not support this plan. Look the payment up again and make a new plan.', e.id, e.outcome);
+      why := pg_catalog.format('Lookup %s (%s) does not support this plan. Look the payment up again and make a new plan.', e.id, e.outcome);
     ELSIF waits IS NOT NULL THEN
       outcome := 'refused';
       why := pg_catalog.format('The same plan is already waiting for approval (request %s). Wait, or withdraw that request.', waits);
@@ -728,7 +728,7 @@ END
 $body$;
 
 -- Stores the approver's decision. The approver must differ from the requester in both database user
--- and name, and must make their own look-up to approve.
+-- and name, and must make their own lookup to approve.
 CREATE OR REPLACE FUNCTION unstuck.step_decide(o jsonb, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -790,10 +790,10 @@ BEGIN
       ORDER BY n.id DESC LIMIT 1;
     IF NOT unstuck.agrees(e, a) THEN
       outcome := 'conflict';
-      why := pg_catalog.format('Your look-up (%s) and the requester''s (%s) have different results. Refuse the request, or look the payment up again.', e.id, a.id);
+      why := pg_catalog.format('Your lookup (%s) and the requester''s (%s) have different results. Refuse the request, or look the payment up again.', e.id, a.id);
     ELSIF other IS NOT NULL THEN
       outcome := 'conflict';
-      why := pg_catalog.format('Look-up %s has a different result from the requester''s (%s). Refuse the request, or look the payment up again.', other, a.id);
+      why := pg_catalog.format('Lookup %s has a different result from the requester''s (%s). Refuse the request, or look the payment up again.', other, a.id);
     END IF;
   END IF;
   IF outcome IS NULL THEN

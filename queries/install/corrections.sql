@@ -18,7 +18,7 @@ AS $body$
   SELECT (unstuck.correction(o) IN ('failed_row', 'waiting_order')) IS TRUE
 $body$;
 
--- The charges of a look-up that count for a call. A correction leaves out those that were refunded in full, except the one that it
+-- The charges of a lookup that count for a call. A correction leaves out those that were refunded in full, except the one that it
 -- names. A charge with a pending refund always counts.
 CREATE OR REPLACE FUNCTION unstuck.counted_charges(o jsonb, p_observed jsonb) RETURNS jsonb
 LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp

@@ -1,4 +1,4 @@
--- Stored look-ups, operators' notes, and the wrapper that every action runs in.
+-- Stored lookups, operators' notes, and the wrapper that every action runs in.
 
 CREATE TABLE IF NOT EXISTS unstuck.evidence (
   id           bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -23,12 +23,12 @@ CREATE TABLE IF NOT EXISTS unstuck.evidence_dispute (
   evidence_id  bigint      PRIMARY KEY,
   at           timestamptz NOT NULL,
   operator     text        NOT NULL,
-  session_role text        NOT NULL,                   -- never the database user that stored the look-up
+  session_role text        NOT NULL,                   -- never the database user that stored the lookup
   reason       text        NOT NULL,
   ticket       text        NOT NULL,
   intent_id    bigint      NOT NULL
 );
-COMMENT ON TABLE unstuck.evidence_dispute IS 'Look-ups that another person has disputed. Append-only. The look-up itself is kept.';
+COMMENT ON TABLE unstuck.evidence_dispute IS 'Lookups that another person has disputed. Append-only. The lookup itself is kept.';
 
 CREATE TABLE IF NOT EXISTS unstuck.note (
   id           bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -162,7 +162,7 @@ BEGIN
 END
 $body$;
 
--- Whether a look-up is disputed.
+-- Whether a lookup is disputed.
 CREATE OR REPLACE FUNCTION unstuck.disputed(p_evidence bigint) RETURNS boolean
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -171,7 +171,7 @@ BEGIN
 END
 $body$;
 
--- Whether loaded settlement reports or events replaced the look-up, so that the provider itself was
+-- Whether loaded settlement reports or events replaced the lookup, so that the provider itself was
 -- not asked.
 CREATE OR REPLACE FUNCTION unstuck.is_from_reports(p_evidence bigint) RETURNS boolean
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -183,7 +183,7 @@ BEGIN
 END
 $body$;
 
--- The newest disputed look-up of a record. Once there is one, a person must decide about the
+-- The newest disputed lookup of a record. Once there is one, a person must decide about the
 -- payment, and it can no longer be proven that nothing was charged.
 CREATE OR REPLACE FUNCTION unstuck.any_disputed(p_scope text, p_key text) RETURNS bigint
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -195,8 +195,8 @@ BEGIN
 END
 $body$;
 
--- The charges of a look-up and their owners, without the fields that may change between two
--- look-ups of the same charges. A missing field keeps its position, so that a captured amount is
+-- The charges of a lookup and their owners, without the fields that may change between two
+-- lookups of the same charges. A missing field keeps its position, so that a captured amount is
 -- not mistaken for a refunded one. Unattributed charges are left out, because other customers add
 -- to them.
 CREATE OR REPLACE FUNCTION unstuck.charges(p_observed jsonb) RETURNS text
@@ -211,7 +211,7 @@ AS $body$
   ) c
 $body$;
 
--- Whether two look-ups have the same result. One that could not reach the provider agrees with no
+-- Whether two lookups have the same result. One that could not reach the provider agrees with no
 -- other.
 CREATE OR REPLACE FUNCTION unstuck.agrees(a unstuck.evidence, b unstuck.evidence) RETURNS boolean
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -224,7 +224,7 @@ AS $body$
   END, false)
 $body$;
 
--- Checks the look-up that a call names. It must exist, belong to this record, be stored by this
+-- Checks the lookup that a call names. It must exist, belong to this record, be stored by this
 -- database user, be recent, and be newer than the last provider call that could charge.
 CREATE OR REPLACE FUNCTION unstuck.check_look_up(o jsonb, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -238,27 +238,27 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
   outcome := 'refused';
   IF NOT FOUND THEN
-    why := 'The plan names no stored look-up. Look the payment up at the provider first.';
+    why := 'The plan names no stored lookup. Look the payment up at the provider first.';
   ELSIF e.scope IS DISTINCT FROM o ->> 'scope' OR e.key IS DISTINCT FROM o ->> 'key' THEN
-    why := pg_catalog.format('Look-up %s is for another record. Look this payment up at the provider.', e.id);
+    why := pg_catalog.format('Lookup %s is for another record. Look this payment up at the provider.', e.id);
   ELSIF e.session_role <> session_user OR e.operator IS DISTINCT FROM o ->> 'operator' THEN
-    why := pg_catalog.format('Look-up %s was made by %s. Look the payment up yourself.', e.id, e.operator);
+    why := pg_catalog.format('Lookup %s was made by %s. Look the payment up yourself.', e.id, e.operator);
   ELSIF least(e.started_at, e.at) < pg_catalog.clock_timestamp() - interval '1 second' * most THEN
-    why := pg_catalog.format('Look-up %s is older than %s s. Look the payment up again.', e.id, most);
+    why := pg_catalog.format('Lookup %s is older than %s s. Look the payment up again.', e.id, most);
   ELSIF least(e.started_at, e.at) < unstuck.service_last_sent(e.scope, e.key) THEN
-    why := pg_catalog.format('The provider was called again after look-up %s. Look the payment up again.', e.id);
+    why := pg_catalog.format('The provider was called again after lookup %s. Look the payment up again.', e.id);
   ELSIF unstuck.disputed(e.id) THEN
-    why := pg_catalog.format('Look-up %s is disputed. Look the payment up again, or escalate it.', e.id);
+    why := pg_catalog.format('Lookup %s is disputed. Look the payment up again, or escalate it.', e.id);
   ELSIF e.outcome = 'found' AND coalesce(pg_catalog.btrim(e.why), '') <> '' THEN
-    why := pg_catalog.format('Look-up %s is incomplete, so there may be other charges: %s. Look the payment up again.', e.id, pg_catalog.left(e.why, 300));
+    why := pg_catalog.format('Lookup %s is incomplete, so there may be other charges: %s. Look the payment up again.', e.id, pg_catalog.left(e.why, 300));
   ELSE
     outcome := NULL;
   END IF;
 END
 $body$;
 
--- Checks the evidence for a charge. The caller's own look-up found it, no later look-up contradicts
--- it, and it shows every charge that moved money in an earlier one. A disputed look-up does not
+-- Checks the evidence for a charge. The caller's own lookup found it, no later lookup contradicts
+-- it, and it shows every charge that moved money in an earlier one. A disputed lookup does not
 -- prevent marking the payment as paid, but it prevents every other outcome.
 CREATE OR REPLACE FUNCTION unstuck.check_evidence(o jsonb, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -275,7 +275,7 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
   IF e.outcome <> 'found' THEN
     outcome := 'refused';
-    why := pg_catalog.format('Look-up %s found no charge (%s), so it is not evidence for this action.', e.id, e.outcome);
+    why := pg_catalog.format('Lookup %s found no charge (%s), so it is not evidence for this action.', e.id, e.outcome);
     RETURN;
   END IF;
   SELECT n.id INTO later FROM unstuck.evidence n
@@ -285,7 +285,7 @@ BEGIN
     ORDER BY n.id DESC LIMIT 1;
   IF FOUND THEN
     outcome := 'conflict';
-    why := pg_catalog.format('A later look-up (%s) has a different result. Review it and make a new plan.', later);
+    why := pg_catalog.format('A later lookup (%s) has a different result. Review it and make a new plan.', later);
     RETURN;
   END IF;
   SELECT n.id INTO later FROM unstuck.evidence n, LATERAL pg_catalog.jsonb_array_elements(n.observed) AS h(one)
@@ -296,7 +296,7 @@ BEGIN
     ORDER BY n.id DESC LIMIT 1;
   IF FOUND THEN
     outcome := 'refused';
-    why := pg_catalog.format('Look-up %s found a charge that moved money, but look-up %s does not show that charge. Escalate it.', later, e.id);
+    why := pg_catalog.format('Lookup %s found a charge that moved money, but lookup %s does not show that charge. Escalate it.', later, e.id);
   END IF;
 END
 $body$;
@@ -464,7 +464,7 @@ BEGIN
 END
 $body$;
 
--- Disputes another person's look-up. The look-up is kept, but never counts as proof again. What it
+-- Disputes another person's lookup. The lookup is kept, but never counts as proof again. What it
 -- found no longer prevents marking the payment as paid, with approval. The payment can no longer be
 -- retried or marked as not charged, and it is escalated.
 CREATE OR REPLACE FUNCTION unstuck.step_dispute(o jsonb, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
@@ -478,24 +478,24 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id') AND v.scope = o ->> 'scope' AND v.key = o ->> 'key';
   outcome := 'refused';
   IF e.id IS NULL THEN
-    why := 'This record has no such look-up. Reload the record.';
+    why := 'This record has no such lookup. Reload the record.';
   ELSIF e.session_role = session_user THEN
-    why := pg_catalog.format('Look-up %s was stored by the same database user (%s). Only another person, with their own database user, can dispute it.', e.id, e.session_role);
+    why := pg_catalog.format('Lookup %s was stored by the same database user (%s). Only another person, with their own database user, can dispute it.', e.id, e.session_role);
   ELSIF unstuck.as_seen(e.operator) = unstuck.as_seen(o ->> 'operator') THEN
-    why := pg_catalog.format('%s made this look-up, and nobody can dispute their own. Look the payment up again instead.', e.operator);
+    why := pg_catalog.format('%s made this lookup, and nobody can dispute their own. Look the payment up again instead.', e.operator);
   ELSIF words IS NULL OR coalesce(pg_catalog.btrim(o ->> 'ticket'), '') = '' THEN
     why := 'A dispute needs a reason and a ticket, because somebody will have to review it.';
   ELSIF unstuck.disputed(e.id) THEN
     outcome := 'conflict';
-    why := pg_catalog.format('Look-up %s is already disputed.', e.id);
+    why := pg_catalog.format('Lookup %s is already disputed.', e.id);
   ELSE
     INSERT INTO unstuck.evidence_dispute (evidence_id, at, operator, session_role, reason, ticket, intent_id)
       VALUES (e.id, moment, o ->> 'operator', session_user, words, o ->> 'ticket', unstuck.number(o ->> 'intent'));
     INSERT INTO unstuck.note (at, scope, key, kind, operator, session_role, note, intent_id)
       VALUES (moment, e.scope, e.key, 'hand over', o ->> 'operator', session_user,
-        pg_catalog.format('Look-up %s by %s (%s) is disputed: %s', e.id, e.operator, e.outcome, words), unstuck.number(o ->> 'intent'));
+        pg_catalog.format('Lookup %s by %s (%s) is disputed: %s', e.id, e.operator, e.outcome, words), unstuck.number(o ->> 'intent'));
     outcome := 'done';
-    why := pg_catalog.format('look-up %s by %s is disputed, and the record is escalated', e.id, e.operator);
+    why := pg_catalog.format('lookup %s by %s is disputed, and the record is escalated', e.id, e.operator);
     data := pg_catalog.jsonb_build_object('disputed', e.id, 'login', e.session_role);
   END IF;
 END
@@ -607,7 +607,7 @@ BEGIN
     END IF;
   EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
     outcome := 'conflict';
-    why := pg_catalog.format('The audit log is locked%s, so the look-up was not stored. Look the payment up again.', unstuck.log_holder());
+    why := pg_catalog.format('The audit log is locked%s, so the lookup was not stored. Look the payment up again.', unstuck.log_holder());
     log_id := NULL;
     read_back := NULL;
   WHEN data_exception THEN

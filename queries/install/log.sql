@@ -51,7 +51,7 @@ CREATE TABLE IF NOT EXISTS unstuck.limits (
   resume_answer_s     bigint  NOT NULL DEFAULT 60    CHECK (resume_answer_s BETWEEN 1 AND 900),         -- after this, a retry request counts as unanswered
   key_margin_s        bigint  NOT NULL DEFAULT 3600  CHECK (key_margin_s BETWEEN 0 AND 86400),
   max_key_retention_s bigint  NOT NULL DEFAULT 86400 CHECK (max_key_retention_s BETWEEN 1 AND 7776000),
-  absence_gap_s       bigint  NOT NULL DEFAULT 290   CHECK (absence_gap_s BETWEEN 1 AND 86400),         -- just under five minutes, because look-ups vary in duration
+  absence_gap_s       bigint  NOT NULL DEFAULT 290   CHECK (absence_gap_s BETWEEN 1 AND 86400),         -- just under five minutes, because lookups vary in duration
   absence_gap_max_s   bigint  NOT NULL DEFAULT 1860  CHECK (absence_gap_max_s BETWEEN 1 AND 86400),
   settle_s            bigint  NOT NULL DEFAULT 120   CHECK (settle_s BETWEEN 0 AND 86400)               -- the wait after the last attempt, and after the key expires
 );

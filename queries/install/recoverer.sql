@@ -39,7 +39,7 @@ AS $body$
   LIMIT 50
 $body$;
 
--- The results of the look-ups behind a decision: the first of its proof, and all later ones.
+-- The results of the lookups behind a decision: the first of its proof, and all later ones.
 CREATE OR REPLACE FUNCTION unstuck.recoverer_evidence(p_id bigint)
 RETURNS TABLE (id bigint, operator text, provider text, started_at timestamptz, outcome text, definitive boolean, observed jsonb)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -107,7 +107,7 @@ BEGIN
     ELSIF t.scope IS NULL OR t.payment_id IS DISTINCT FROM d.payment_id OR t.status <> 'processing' OR d.version NOT IN (t.version, t.content_version) THEN
       why := 'The payment''s row changed after the decision was made. It has another attempt, is done, or was written again.';
     ELSIF unstuck.any_disputed(d.scope, d.key) IS NOT NULL AND d.action <> 'adopt' THEN
-      why := pg_catalog.format('Look-up %s is disputed, so a person must decide about this payment. Nothing may be charged.', unstuck.any_disputed(d.scope, d.key));
+      why := pg_catalog.format('Lookup %s is disputed, so a person must decide about this payment. Nothing may be charged.', unstuck.any_disputed(d.scope, d.key));
     ELSIF unstuck.decision_obstacle(d) IS NOT NULL THEN
       why := pg_catalog.format('Decision %s has ended, because %s.', d.id, unstuck.decision_obstacle(d));
     ELSIF d.action = 'adopt' AND (unstuck.check_order('{}', t, 'adopt')).outcome IS NOT NULL THEN

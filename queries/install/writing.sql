@@ -19,7 +19,7 @@ BEGIN
 END
 $body$;
 
--- The charges of a look-up without those of the order's other paid payments, if this payment brings them to exactly the order's total.
+-- The charges of a lookup without those of the order's other paid payments, if this payment brings them to exactly the order's total.
 -- A part that was refunded or disputed stays, and so prevents the step.
 CREATE OR REPLACE FUNCTION unstuck.without_other_parts(t unstuck.target, p_observed jsonb) RETURNS jsonb
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp

@@ -1,4 +1,4 @@
--- The outcomes of operators' actions in a time range, oldest first. Look-ups are left out.
+-- The outcomes of operators' actions in a time range, oldest first. Lookups are left out.
 -- $1, $2 timestamptz: the range; $3 text: only this ticket, or NULL; $4 bigint: the row limit.
 SELECT
   l.id, l.at, l.entry, l.action, l.scope, l.key, left(l.operator, 500) AS operator, l.session_role AS "session_user",

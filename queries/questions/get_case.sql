@@ -107,7 +107,7 @@ refs AS (
   SELECT c.provider, c.provider_ref FROM keys JOIN provider_calls c ON {provider_calls c of $1, keys.key} WHERE c.provider_ref IS NOT NULL
 -- if installed
   UNION
-  -- Events and reports may name a charge by another id, which a look-up has provided.
+  -- Events and reports may name a charge by another id, which a lookup has provided.
   SELECT e.provider, other.ref #>> '{}' FROM unstuck.evidence e JOIN keys ON keys.key = e.key,
     LATERAL jsonb_array_elements(e.observed) AS hit(charge), LATERAL jsonb_array_elements(coalesce(hit.charge -> 'aliases', '[]'::jsonb)) AS other(ref)
   WHERE e.scope = $1::text

@@ -1,4 +1,4 @@
--- The stored look-ups of one record, newest first. An oversized look-up counts as no response.
+-- The stored lookups of one record, newest first. An oversized lookup counts as no response.
 -- $1 text: scope; $2 text: key; $3 bigint: the row limit.
 SELECT
   e.id,
@@ -9,7 +9,7 @@ SELECT
   CASE WHEN long.characters > 1000000 THEN 'unreachable' ELSE e.outcome END AS outcome,
   e.definitive AND long.characters <= 1000000 AS definitive,
   CASE
-    WHEN long.characters > 1000000 THEN 'this look-up has ' || long.characters || ' characters and cannot be read (its outcome is ' || e.outcome || '). Dispute it, or escalate the record'
+    WHEN long.characters > 1000000 THEN 'this lookup has ' || long.characters || ' characters and cannot be read (its outcome is ' || e.outcome || '). Dispute it, or escalate the record'
     ELSE left(e.why, 4000)
   END AS why,
   CASE WHEN long.characters > 1000000 THEN '[]'::jsonb ELSE e.observed END AS observed,

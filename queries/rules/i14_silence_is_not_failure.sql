@@ -5,7 +5,7 @@
 -- next: Look each payment up at the provider, because the charge may have succeeded. The service treats timeouts as failures. Escalate that to its team.
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
 -- A failure needs evidence: a response to a call, a provider id of the charge, or an operator's
--- look-up.
+-- lookup.
 -- roles: payments.failed, provider_calls.payment_id
 -- if distributed
 WITH near_payments AS MATERIALIZED (

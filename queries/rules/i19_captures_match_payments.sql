@@ -4,7 +4,7 @@
 -- cadence: 60s
 -- next: Find the PSP reference in the provider's dashboard. Record the payment or its reversal in your application, or refund the charge.
 -- $1, $2 timestamptz: checks events applied five minutes before a time after $1 and up to $2. $3 jsonb: policy.
--- Adyen has no look-up, so its events take the place of live reconciliation. A check of the present also
+-- Adyen has no lookup, so its events take the place of live reconciliation. A check of the present also
 -- reads the 1,000 newest events of the last three days. An event that was never applied has its own alarm.
 -- roles: webhook_events.captured_minor, payments.succeeded, payments.provider_ref
 WITH due AS MATERIALIZED (

@@ -123,11 +123,11 @@ pub struct DemoArgs {
 /// The features of the demo's provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum DemoProviderKind {
-    /// Supports idempotency keys and look-ups
+    /// Supports idempotency keys and lookups
     Full,
     /// Ignores idempotency keys, so every request is a new charge
     NoKeys,
-    /// Supports look-ups only by its own ids
+    /// Supports lookups only by its own ids
     NoLookup,
 }
 
@@ -308,8 +308,8 @@ pub enum AuditCommand {
     /// those that did not take effect (exit 0 all closed, 3 not known)
     #[command(visible_alias = "resolve")]
     ReadBack(ResolveUnfinishedActionsArgs),
-    /// Mark a stored look-up at the provider as untrustworthy and escalate its record (needs --act,
-    /// and a database user other than the one who stored the look-up)
+    /// Mark a stored lookup at the provider as untrustworthy and escalate its record (needs --act,
+    /// and a database user other than the one who stored the lookup)
     Dispute(DisputeLookupArgs),
 }
 
@@ -319,10 +319,10 @@ pub struct DisputeLookupArgs {
     pub scope: String,
     /// The idempotency key
     pub key: String,
-    /// The id of the look-up, as unstuck show prints it (ev_17)
-    #[arg(value_name = "LOOK-UP", value_parser = parse_lookup_id)]
+    /// The id of the lookup, as unstuck show prints it (ev_17)
+    #[arg(value_name = "LOOKUP", value_parser = parse_lookup_id)]
     pub look_up: EvidenceId,
-    /// Why the look-up should not be trusted
+    /// Why the lookup should not be trusted
     #[arg(long, value_name = "TEXT")]
     pub reason: String,
     /// The incident or ticket in which the case will be decided

@@ -1,5 +1,5 @@
 //! `unstuck audit`: verifies and exports the audit log, resolves unfinished actions, and disputes
-//! look-ups.
+//! lookups.
 //!
 //! Only the last two write, and never to the service's tables. The hash chain is always checked
 //! here, not by the database.

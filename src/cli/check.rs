@@ -62,7 +62,7 @@ pub async fn run(
 }
 
 /// Prints the status line for a configuration that cannot be used. The caller prints the errors.
-pub fn report_unusable_configuration(args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
+pub(crate) fn report_unusable_configuration(args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
     let why = "the configuration or the command line has errors, so nothing was checked. Run: unstuck \
      doctor";
     print_check_results(
@@ -74,7 +74,7 @@ pub fn report_unusable_configuration(args: &CheckArgs, out: &mut Out<'_>) -> Exi
 
 /// Replaces the console on a dumb terminal. It prints a status line whenever the alarm level changes, and once a
 /// minute.
-pub async fn print_status_continuously(
+pub(crate) async fn print_status_continuously(
     consoles: Vec<ConsoleSetupAndConnections>,
     out: &mut Out<'_>,
 ) -> ExitCode {

@@ -22,7 +22,6 @@ use engine::responses::HttpResponseCountFeed;
 use engine::sources::ExternalDataSources;
 use payments::ids::ProviderName;
 use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
-use payments::policy::ProviderGuarantees;
 use payments::rates::ResponseCountsPerMinute;
 use payments::time::Seconds;
 use pgconnect::ConnectionPoolingMode;
@@ -32,11 +31,11 @@ use store::options::{StoreClientKind, StoreOptions};
 use store::postgres::PgStore;
 
 /// Returns a PostgreSQL store for these settings. The store has not connected yet.
-pub fn build_store(settings: &Settings) -> Result<PgStore, SettingsError> {
+pub(crate) fn build_store(settings: &Settings) -> Result<PgStore, SettingsError> {
     Ok(PgStore::new(store_options(settings)?))
 }
 
-pub fn pooling_mode(settings: &Settings) -> ConnectionPoolingMode {
+pub(crate) fn pooling_mode(settings: &Settings) -> ConnectionPoolingMode {
     match settings.pooling {
         config::Pooling::Session => ConnectionPoolingMode::Session,
         config::Pooling::Transaction => ConnectionPoolingMode::Transaction,
@@ -58,7 +57,7 @@ fn store_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
 }
 
 /// Returns a PostgreSQL store for a one-off command, whose queries may take longer than the console's.
-pub fn build_store_for_command(settings: &Settings) -> Result<PgStore, SettingsError> {
+pub(crate) fn build_store_for_command(settings: &Settings) -> Result<PgStore, SettingsError> {
     let mut patient = settings.clone();
     patient.poll = patient.poll.max(Seconds(5));
     let mut options = store_options(&patient)?;
@@ -69,7 +68,7 @@ pub fn build_store_for_command(settings: &Settings) -> Result<PgStore, SettingsE
 }
 
 /// Opens every configured provider, and returns each result with the provider's name.
-pub fn open_configured_providers(
+pub(crate) fn open_configured_providers(
     settings: &Settings,
     variable: EnvVarReader<'_>,
 ) -> Vec<(ProviderName, Result<HttpProvider, ProviderSetupError>)> {
@@ -89,7 +88,7 @@ fn open_provider(
 }
 
 /// Returns the usable provider accounts of one database, and an error message for each of the others.
-pub fn open_provider_accounts(
+pub(crate) fn open_provider_accounts(
     settings: &Settings,
     store: &Arc<PgStore>,
     variable: EnvVarReader<'_>,
@@ -113,7 +112,7 @@ pub fn open_provider_accounts(
 ///
 /// Databases share a provider, its rate limit and its live reconciliation, because a charge that
 /// one shard does not know may belong to another.
-pub fn build_consoles(
+pub(crate) fn build_consoles(
     all: &[Settings],
     store: fn(&Settings) -> Result<PgStore, SettingsError>,
     cadence: ReconciliationRunMode,
@@ -290,7 +289,7 @@ fn build_provider_account(
     })
 }
 
-pub fn readiness_check(
+pub(crate) fn readiness_check(
     settings: &Settings,
     store: &Arc<PgStore>,
     variable: EnvVarReader<'_>,
@@ -314,7 +313,7 @@ fn local_state(settings: &Settings, variable: EnvVarReader<'_>) -> LocalState {
 }
 
 /// The directory `$XDG_STATE_HOME/unstuck`, by default under `~/.local/state`.
-pub fn state_directory(variable: EnvVarReader<'_>) -> Option<PathBuf> {
+pub(crate) fn state_directory(variable: EnvVarReader<'_>) -> Option<PathBuf> {
     let absolute = |name| {
         variable(name)
             .map(PathBuf::from)
@@ -323,17 +322,4 @@ pub fn state_directory(variable: EnvVarReader<'_>) -> Option<PathBuf> {
     let state = absolute("XDG_STATE_HOME")
         .or_else(|| absolute("HOME").map(|home| home.join(".local/state")))?;
     Some(state.join("unstuck"))
-}
-
-/// Returns a provider's guarantees. A provider that is not configured has none.
-pub fn provider_guarantees(
-    settings: &Settings,
-    provider: Option<&ProviderName>,
-) -> ProviderGuarantees {
-    settings
-        .providers
-        .iter()
-        .find(|adapter| Some(&adapter.name) == provider)
-        .map(|adapter| adapter.terms)
-        .unwrap_or_default()
 }

@@ -65,7 +65,7 @@ pub struct DoctorFinding {
 
 impl DoctorFinding {
     /// A check that passed.
-    pub fn check_passed(what: impl Into<String>) -> Self {
+    pub(crate) fn check_passed(what: impl Into<String>) -> Self {
         Self {
             standing: DoctorCheckOutcome::Good,
             what: what.into(),
@@ -73,7 +73,7 @@ impl DoctorFinding {
         }
     }
 
-    pub fn check_failed(what: impl Into<String>, fix: impl Into<String>) -> Self {
+    pub(crate) fn check_failed(what: impl Into<String>, fix: impl Into<String>) -> Self {
         Self {
             standing: DoctorCheckOutcome::Wrong,
             what: what.into(),
@@ -230,7 +230,7 @@ fn check_configuration(settings: &Settings) -> DoctorFinding {
 fn check_operator_name(settings: &Settings) -> DoctorFinding {
     let acting = match settings.acting {
         WriteMode::On => "changes are allowed (--act)",
-        WriteMode::Off => "look-ups only (no --act)",
+        WriteMode::Off => "lookups only (no --act)",
     };
     if settings.operator.as_str() == "unnamed" {
         DoctorFinding::check_failed(

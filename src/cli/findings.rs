@@ -180,7 +180,7 @@ async fn reconcile_database(
     Ok(ReconciledDatabase { console, snapshot })
 }
 
-pub async fn list_findings(
+pub(crate) async fn list_findings(
     args: &FindingsArgs,
     all: &[Settings],
     variable: EnvVarReader<'_>,

@@ -10,7 +10,7 @@ use tracing::level_filters::LevelFilter;
 
 /// Appends the log to `file`, which is created readable only by its owner. The log contains ids but
 /// never secrets.
-pub fn start_file_logging(file: &Path) -> io::Result<()> {
+pub(crate) fn start_file_logging(file: &Path) -> io::Result<()> {
     let mut open = OpenOptions::new();
     open.create(true).append(true);
     #[cfg(unix)]

@@ -49,14 +49,14 @@ pub type CommandResult = Result<ExitCode, Failure>;
 
 impl Failure {
     /// Creates a failure with exit code 1, which means that a problem was found or the request was refused.
-    pub fn problem_or_refusal(why: impl Into<String>) -> Self {
+    pub(crate) fn problem_or_refusal(why: impl Into<String>) -> Self {
         Self {
             code: ExitCode::Finding,
             why: why.into(),
         }
     }
 
-    pub fn with_not_known_exit_code(why: impl Into<String>) -> Self {
+    pub(crate) fn with_not_known_exit_code(why: impl Into<String>) -> Self {
         Self {
             code: ExitCode::NotKnown,
             why: why.into(),
@@ -64,7 +64,7 @@ impl Failure {
     }
 
     /// Creates the failure of a command that ran but could not determine its result.
-    pub fn for_undetermined_result(why: impl Display) -> Self {
+    pub(crate) fn for_undetermined_result(why: impl Display) -> Self {
         Self::with_not_known_exit_code(format!("NOT KNOWN: {why}"))
     }
 }
@@ -107,7 +107,7 @@ impl<'w> Out<'w> {
     }
 
     /// Returns the state of stdout, so that a long export can stop early.
-    pub fn stdout_state(&self) -> StdoutState {
+    pub(crate) fn stdout_state(&self) -> StdoutState {
         self.hearing
     }
 
@@ -117,19 +117,19 @@ impl<'w> Out<'w> {
     }
 
     /// Writes our own multi-line text, such as help or a script.
-    pub fn print_lines(&mut self, text: &str) {
+    pub(crate) fn print_lines(&mut self, text: &str) {
         for line in text.lines() {
             self.print_line(line);
         }
     }
 
     /// Writes a JSON value, with invisible characters escaped.
-    pub fn print_json(&mut self, value: &serde_json::Value) {
+    pub(crate) fn print_json(&mut self, value: &serde_json::Value) {
         self.write_to_stdout(&escape_invisible_in_json(&value.to_string()));
     }
 
     /// Writes an error message line by line. A failed write is ignored.
-    pub fn print_error(&mut self, text: &str) {
+    pub(crate) fn print_error(&mut self, text: &str) {
         self.clear_progress();
         for line in text.lines() {
             let _: io::Result<()> = write_line_and_flush(self.errors, &safe_text(line));
@@ -137,13 +137,13 @@ impl<'w> Out<'w> {
     }
 
     /// Whether stderr is a terminal, on which each progress line replaces the previous one.
-    pub fn is_stderr_terminal(&self) -> bool {
+    pub(crate) fn is_stderr_terminal() -> bool {
         io::stderr().is_terminal()
     }
 
     /// Writes a progress message to stderr. On a terminal, it overwrites the previous progress message.
-    pub fn print_progress(&mut self, text: &str) {
-        if !self.is_stderr_terminal() {
+    pub(crate) fn print_progress(&mut self, text: &str) {
+        if !Self::is_stderr_terminal() {
             return self.print_error(text);
         }
         self.clear_progress();

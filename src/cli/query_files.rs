@@ -16,7 +16,7 @@ pub const MAX_QUERY_FILES: usize = 500;
 const MAX_QUERY_FILE_DEPTH: usize = 3;
 
 /// Reads every file below a folder, except hidden ones.
-pub fn read_query_files(folder: &Path) -> Result<Vec<ReplacementQueryFile>, Failure> {
+pub(crate) fn read_query_files(folder: &Path) -> Result<Vec<ReplacementQueryFile>, Failure> {
     let mut files = Vec::new();
     collect_query_files(folder, &[], &mut files).map_err(|why| {
         Failure::with_not_known_exit_code(format!(
@@ -59,7 +59,7 @@ fn collect_query_files(
 
 /// Warns about each SQL file of `--queries` that a database cannot use. A failed connection is left for the command
 /// itself to report.
-pub async fn warn_about_unusable_query_files(all: &[Settings], out: &mut Out<'_>) {
+pub(crate) async fn warn_about_unusable_query_files(all: &[Settings], out: &mut Out<'_>) {
     for store in all.iter().flat_map(connect::build_store_for_command) {
         let replacements = store
             .replacement_query_file_statuses()

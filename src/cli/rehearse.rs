@@ -57,7 +57,7 @@ pub async fn run(
     })
 }
 
-pub async fn rehearse_configuration(
+pub(crate) async fn rehearse_configuration(
     settings: &Settings,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
@@ -98,7 +98,7 @@ pub async fn rehearse_configuration(
 
 /// Opens a separate session for a rehearsal, which tests the configuration on finished payments. Also returns the
 /// errors of the providers that cannot be asked.
-pub async fn open_rehearsal_session(
+pub(crate) async fn open_rehearsal_session(
     settings: &Settings,
     variable: EnvVarReader<'_>,
 ) -> Result<(OperatorSession, Vec<String>), StoreError> {
@@ -107,7 +107,7 @@ pub async fn open_rehearsal_session(
             why: why.to_string(),
         })?;
     let store = Arc::new(store);
-    // This store hides which rows store a charge, so what its look-ups learn must stay in memory.
+    // This store hides which rows store a charge, so what its lookups learn must stay in memory.
     let (mut providers, mut unusable) = (Vec::new(), Vec::new());
     for (_, opened) in connect::open_configured_providers(settings, variable) {
         match opened {
@@ -128,7 +128,7 @@ pub async fn open_rehearsal_session(
     ))
 }
 
-pub async fn look_up_finished_payments(
+pub(crate) async fn look_up_finished_payments(
     rehearsal: &mut Rehearsal,
     session: &OperatorSession,
     out: &mut Out<'_>,
@@ -137,7 +137,7 @@ pub async fn look_up_finished_payments(
     let elapsed = clock::stopwatch();
     while rehearsal.results.len() < all {
         // A log gets progress lines only if the rehearsal is slow.
-        if out.is_stderr_terminal() || elapsed().as_secs() >= 2 {
+        if Out::is_stderr_terminal() || elapsed().as_secs() >= 2 {
             out.print_progress(&format!(
                 "Rehearsing: {} of {all} finished payments looked up",
                 rehearsal.results.len()
@@ -158,7 +158,7 @@ pub async fn find_footprint(
     let progress = |done, all| {
         // A log gets a line every few seconds.
         let now = elapsed().as_secs();
-        if out.is_stderr_terminal() || now >= shown_at + 3 {
+        if Out::is_stderr_terminal() || now >= shown_at + 3 {
             shown_at = now;
             out.print_progress(&format!(
                 "Rehearsing: {done} of {all} other tables looked at"
@@ -168,7 +168,7 @@ pub async fn find_footprint(
     Box::pin(rehearsal.find_footprint(session, progress)).await
 }
 
-pub fn print_rehearsal_report(
+pub(crate) fn print_rehearsal_report(
     report: &RehearsalReport,
     summary: &SavedRehearsalSummary,
     out: &mut Out<'_>,
@@ -197,7 +197,7 @@ pub fn print_rehearsal_report(
     }
 }
 
-pub fn print_rehearsal_differences(report: &RehearsalReport, out: &mut Out<'_>) {
+pub(crate) fn print_rehearsal_differences(report: &RehearsalReport, out: &mut Out<'_>) {
     for difference in &report.differences {
         let subject = match (difference.column.as_deref(), difference.step) {
             (Some("*"), Some(step)) => format!("[finish.{}] {}", step.as_str(), difference.table),
@@ -205,7 +205,7 @@ pub fn print_rehearsal_differences(report: &RehearsalReport, out: &mut Out<'_>) 
                 format!("[finish.{}] {}.{column}", step.as_str(), difference.table)
             }
             (Some(COLUMN_LABEL_FOR_UNMATCHED_JOIN), None) => "The link to the records".to_owned(),
-            _ => "The look-up".to_owned(),
+            _ => "The lookup".to_owned(),
         };
         out.print_line("");
         out.print_line(&match difference.payments {

@@ -34,7 +34,7 @@ pub(super) use report::MARK_AS_PAID_EXPLANATION;
         unstuck resume --apply PLAN --act --reason TEXT --ticket TICKET [--watch TIME] [--json]\n       \
         unstuck resume --approve PLAN [--act] [--json]",
     after_help = "Planning looks up payments at the provider and changes none of them. With --act it also \
-     stores the look-ups. Two stored look-ups are needed to prove that nothing was \
+     stores the lookups. Two stored lookups are needed to prove that nothing was \
      charged.\n\nExit codes:\n  0  every step is planned, or was done and verified\n  1  a \
      step was refused, was skipped or is waiting\n  3  the result is not known",
     group = ArgGroup::new("what").required(true).args(["scope", "all", "apply", "approve"])

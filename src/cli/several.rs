@@ -12,7 +12,7 @@ use engine::clock;
 
 /// Returns the timeout for the remaining databases once the first one has returned a result after `took`. The timeout
 /// is twice that time but at least 2 seconds, counted from the start of the search.
-pub fn slow_database_timeout(took: Duration) -> Duration {
+pub(crate) fn slow_database_timeout(took: Duration) -> Duration {
     took.saturating_mul(2).max(Duration::from_secs(2))
 }
 
@@ -38,7 +38,7 @@ pub struct MatchInOneDatabase<'s, T> {
 
 /// Searches all databases. Results are never merged, because the same id in another database
 /// belongs to another customer.
-pub async fn search_all_databases<'s, T>(
+pub(crate) async fn search_all_databases<'s, T>(
     all: &'s [Settings],
     out: &mut Out<'_>,
     ask: impl AsyncFn(&Settings) -> DatabaseSearchResult<T>,

@@ -121,7 +121,7 @@ async fn read_record_and_verdict(
     }))
 }
 
-/// Returns the idempotency record, with its provider look-ups and verdict, as one JSON object. Unknown values are null.
+/// Returns the idempotency record, with its provider lookups and verdict, as one JSON object. Unknown values are null.
 fn record_json(
     record_facts: &RecordWithHistory,
     decision: &Decision,

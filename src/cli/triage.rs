@@ -37,7 +37,7 @@ use pgconnect::EnvVarReader;
 pub use find::MAX_ORDERS_PER_VERDICT;
 
 /// Prints the verdict for an evidence bundle, without a database or a provider.
-pub fn print_verdict_for_bundle(
+pub(crate) fn print_verdict_for_bundle(
     args: &TriageArgs,
     file: &Path,
     languages: &ReplyLanguages,

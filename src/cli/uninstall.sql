@@ -1,6 +1,6 @@
 -- Removes schema `unstuck` from a database. unstuck only prints this script and never runs it.
 --
--- This also removes the audit log, the stored look-ups, the notes and the approvals. Save them first:
+-- This also removes the audit log, the stored lookups, the notes and the approvals. Save them first:
 --   unstuck audit export > log.ndjson
 --   pg_dump --schema=unstuck
 --

@@ -31,7 +31,7 @@ pub fn build_drill_catalogue(drilled: Option<&Incident>) -> PracticeDrillCatalog
 }
 
 /// Returns the list of drills for a console that is not running one.
-pub fn available_drills() -> PracticeDrillCatalogue {
+pub(crate) fn available_drills() -> PracticeDrillCatalogue {
     build_drill_catalogue(None)
 }
 

@@ -187,7 +187,7 @@ impl EffectRunner {
 
     /// Tells the store how closely the operator is watching this database, and polls at once when the operator returns
     /// to it.
-    pub fn set_operator_attention(&self, attention: OperatorAttentionLevel) {
+    pub(crate) fn set_operator_attention(&self, attention: OperatorAttentionLevel) {
         let store = self.worker.connected_store();
         let has_changed =
             store.is_ok_and(|store| store.set_user_attention_level(attention) != attention);
@@ -198,7 +198,7 @@ impl EffectRunner {
 
     /// Panics if a test has asked for it.
     #[cfg(debug_assertions)]
-    pub fn panic_if_requested(&mut self) {
+    pub(crate) fn panic_if_requested(&mut self) {
         match InjectedPanic::from_environment() {
             None => {}
             Some(fault @ InjectedPanic::Ui) => drop(fault.trigger_panic()),

@@ -5,7 +5,7 @@ use payments::ids::Operator;
 use store::postgres::PgStore;
 use triage::refunds::RefundSheet;
 
-pub fn of_sheet(sheet: &RefundSheet) -> Document {
+pub(crate) fn of_sheet(sheet: &RefundSheet) -> Document {
     Document::RefundSheet {
         charges: sheet.rows().len(),
         payments: sheet.rows().filter_map(|row| row.record.clone()).collect(),

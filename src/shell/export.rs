@@ -13,7 +13,7 @@ pub const MAILING_LIST_SUFFIX: &str = "-customers.csv";
 const MAX_FILE_NAME_ATTEMPTS: u32 = 100;
 
 /// Writes the export files to the current directory, and returns a message that says where they are or what failed.
-pub async fn write_export_files(files: Vec<ExportFile>) -> Result<String, String> {
+pub(crate) async fn write_export_files(files: Vec<ExportFile>) -> Result<String, String> {
     let folder = std::env::current_dir().map_err(|why| {
         format!("Nothing was written, because the current directory does not exist ({why}).")
     })?;
@@ -61,7 +61,7 @@ fn written_files_message(folder: &Path, written: &[PathBuf]) -> String {
 }
 
 /// Creates a file atomically, readable only by its owner. It fails if the file exists.
-pub fn write_new_private_file(path: &Path, text: &str) -> io::Result<()> {
+pub(crate) fn write_new_private_file(path: &Path, text: &str) -> io::Result<()> {
     let mut new = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
     new.as_file_mut().write_all(text.as_bytes())?;
     new.as_file().sync_all()?;

@@ -131,7 +131,7 @@ impl BulkPaymentTaskRunner {
         BulkTaskResponse::Ended
     }
 
-    /// Plans a payment that the operator has named. Its look-up is stored, because it takes two to prove that nothing
+    /// Plans a payment that the operator has named. Its lookup is stored, because it takes two to prove that nothing
     /// was charged.
     async fn plan_one_resume(&self, session: &OperatorSession, id: RecordId) -> BulkTaskResponse {
         let ids = [id];

@@ -28,7 +28,7 @@ pub enum TerminalInput {
 
 /// Reads terminal events until the terminal closes. It uses its own thread, because a read from a
 /// closed terminal never returns.
-pub fn spawn_input_reader() -> mpsc::Receiver<TerminalInput> {
+pub(crate) fn spawn_input_reader() -> mpsc::Receiver<TerminalInput> {
     let (sender, receiver) = mpsc::channel(1);
     std::thread::spawn(move || {
         while !sender.is_closed() {

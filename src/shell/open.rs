@@ -42,7 +42,7 @@ pub struct DemoLink<'d> {
 /// terminal cannot be used; an unreachable database is shown on the screen.
 ///
 /// The first console shows `greeting` on its first frame, is linked to `demo`, and is recorded to `file`.
-pub async fn run_consoles(
+pub(crate) async fn run_consoles(
     consoles: Vec<ConsoleSetupAndConnections>,
     mut greeting: Option<String>,
     demo: Option<DemoLink<'_>>,

@@ -45,7 +45,7 @@ pub fn asciicast_header_line((width, height): (u16, u16)) -> String {
 
 impl RecordingEvent {
     /// Formats this event as a line of the file.
-    pub fn to_asciicast_line(&self, at: Duration) -> String {
+    pub(crate) fn to_asciicast_line(&self, at: Duration) -> String {
         let (kind, data) = match self {
             Self::Output(text) => ("o", text.clone()),
             Self::Resized(columns, rows) => ("r", format!("{columns}x{rows}")),
@@ -147,7 +147,7 @@ pub enum Recording {
 }
 
 /// Reads a recording of any version from a file.
-pub fn load_recording(path: &Path) -> Result<Recording, RecordingLoadError> {
+pub(crate) fn load_recording(path: &Path) -> Result<Recording, RecordingLoadError> {
     let unreadable = |why: io::Error| RecordingLoadError::Unreadable {
         path: path.to_owned(),
         why,

@@ -7,7 +7,7 @@ use payments::time::Now;
 use triage::others::MAX_AFFECTED_PURCHASES;
 use triage::refunds::{RefundExclusionReason, RefundSheet, RefundSheetRow};
 
-pub fn build_refund_export_table(found: &RefundSheet) -> ExportSheet {
+pub(crate) fn build_refund_export_table(found: &RefundSheet) -> ExportSheet {
     let row = |row: &RefundSheetRow| {
         let RefundSheetRow {
             provider,
@@ -37,7 +37,7 @@ pub fn build_refund_export_table(found: &RefundSheet) -> ExportSheet {
 }
 
 /// Returns the file with the charges to refund, and a second file with the uncertain orders if there are any.
-pub fn refund_export_files(found: &RefundSheet, now: Now) -> Vec<ExportFile> {
+pub(crate) fn refund_export_files(found: &RefundSheet, now: Now) -> Vec<ExportFile> {
     let warnings = ExportSheet::new(
         "in-doubt",
         "order",
@@ -59,7 +59,7 @@ pub fn refund_export_files(found: &RefundSheet, now: Now) -> Vec<ExportFile> {
         .collect()
 }
 
-pub fn refund_summary_sentence(
+pub(crate) fn refund_summary_sentence(
     found: &RefundSheet,
     covered: &AffectedCustomerSearchResult,
 ) -> String {
@@ -78,7 +78,7 @@ pub fn refund_summary_sentence(
     format!("{}{more}", refund_count_sentence(found))
 }
 
-pub fn refund_count_sentence(found: &RefundSheet) -> String {
+pub(crate) fn refund_count_sentence(found: &RefundSheet) -> String {
     let (count, warnings) = (
         found.rows().len(),
         found.excluded_orders(RefundExclusionReason::InDoubt).len(),

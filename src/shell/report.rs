@@ -19,14 +19,14 @@ use payments::time::{Instant, format_timestamp};
 /// The maximum number of open payments that the Markdown incident report lists. The JSON report lists all.
 const MAX_PAYMENTS_IN_MARKDOWN: usize = 500;
 
-pub fn money_json(totals: &Totals) -> Value {
+pub(crate) fn money_json(totals: &Totals) -> Value {
     let sums = totals.iter();
     sums.map(|sum| json!({ "currency": sum.currency.code(), "minor": sum.minor }))
         .collect()
 }
 
 /// Returns the incident report as the files that the console writes.
-pub fn incident_report_files(report: &IncidentReport) -> Vec<ExportFile> {
+pub(crate) fn incident_report_files(report: &IncidentReport) -> Vec<ExportFile> {
     let name = format!("incident-{}", report.made_at.format("%Y%m%dT%H%M%SZ"));
     let texts = [
         (".md", incident_report_markdown(report)),
@@ -43,7 +43,7 @@ pub fn incident_report_files(report: &IncidentReport) -> Vec<ExportFile> {
 }
 
 /// Returns a CSV row for each affected payment, sorted by customer.
-pub fn affected_customers_csv(report: &IncidentReport) -> String {
+pub(crate) fn affected_customers_csv(report: &IncidentReport) -> String {
     let mut payments: Vec<&AffectedPayment> = report.payments.iter().collect();
     payments.sort_by_key(|one| one.names.customer_email_or_id());
     let row = |one: &AffectedPayment| {
@@ -147,7 +147,7 @@ fn add_customers_section(page: &mut ExportDocument, report: &IncidentReport) {
     });
 }
 
-pub fn incident_report_markdown(report: &IncidentReport) -> String {
+pub(crate) fn incident_report_markdown(report: &IncidentReport) -> String {
     let mut masks = SensitiveDataMasker::default();
     let ticket = report
         .ticket
@@ -285,7 +285,7 @@ pub fn incident_report_markdown(report: &IncidentReport) -> String {
     page.to_markdown()
 }
 
-pub fn incident_report_json(report: &IncidentReport) -> Value {
+pub(crate) fn incident_report_json(report: &IncidentReport) -> Value {
     let mut masks = SensitiveDataMasker::default();
     let affected = report.incident_period();
     let outcomes = report.totals_by_outcome().into_iter().map(|(outcome, share)| {

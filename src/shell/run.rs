@@ -178,7 +178,7 @@ fn terminate_on_error(msg: io::Result<Msg>, failure: &mut Option<io::Error>) -> 
         .unwrap_or(Msg::Terminate)
 }
 
-/// Returns where a console keeps the results of provider look-ups. They are stored in the database only with `--act`,
+/// Returns where a console keeps the results of provider lookups. They are stored in the database only with `--act`,
 /// and only if that database allows changes.
 fn choose_lookup_result_storage(Model { data, .. }: &Model) -> LookupStorage {
     let is_writable = data

@@ -39,14 +39,14 @@ impl TerminationSignals {
 }
 
 /// Stops this process as ctrl-z does outside raw mode; returns when it is continued.
-pub fn suspend_process() {
+pub(crate) fn suspend_process() {
     // To ourselves, not to the group: a parent that waits for us (a shell) sees us stop either way.
     let _ = kill(Pid::this(), Signal::SIGTSTP);
 }
 
 /// Makes a write beyond the file size limit return an error. Otherwise its signal, SIGXFSZ, would kill the process and
 /// leave the terminal in raw mode.
-pub fn catch_file_size_limit_signal() -> io::Result<()> {
+pub(crate) fn catch_file_size_limit_signal() -> io::Result<()> {
     // The handler stays when its listener is dropped.
     signal(SignalKind::from_raw(nix::libc::SIGXFSZ)).map(drop)
 }

@@ -1,6 +1,6 @@
 //! Takes over the terminal, and restores it however the program ends.
 //!
-//! Every mode that [`Screen::take_over_terminal`] turns on is turned off again in [`restore_terminal`].
+//! Every mode that `Screen::take_over_terminal` turns on is turned off again in `restore_terminal`.
 
 use std::io::{self, BufWriter, Stdout, Write as _};
 use std::mem::ManuallyDrop;
@@ -44,7 +44,7 @@ pub struct Screen {
 
 impl Screen {
     /// Switches the terminal to raw mode and the alternate screen for the console.
-    pub fn take_over_terminal(mouse: Mouse) -> io::Result<Self> {
+    pub(crate) fn take_over_terminal(mouse: Mouse) -> io::Result<Self> {
         if is_dumb_terminal() {
             return Err(io::Error::other("TERM is dumb"));
         }
@@ -82,7 +82,7 @@ impl Screen {
     }
 
     /// Asks the terminal to put `text` on the clipboard (OSC 52). The terminal must allow it and does not answer.
-    pub fn copy_to_clipboard(&mut self, text: &str) -> io::Result<ClipboardCopyResult> {
+    pub(crate) fn copy_to_clipboard(&mut self, text: &str) -> io::Result<ClipboardCopyResult> {
         // An escape in the clipboard would end a bracketed paste, and the rest would be typed.
         let text = text
             .split('\n')
@@ -101,7 +101,7 @@ impl Screen {
 
     /// Restores the terminal, runs `pause`, and takes the terminal over again. This implements
     /// ctrl-z.
-    pub fn release_terminal_during(&mut self, pause: impl FnOnce()) -> io::Result<()> {
+    pub(crate) fn release_terminal_during(&mut self, pause: impl FnOnce()) -> io::Result<()> {
         restore_terminal();
         pause();
         enter_fullscreen_raw_mode(self.mouse)?;
@@ -125,7 +125,7 @@ pub enum ClipboardCopyResult {
 }
 
 /// Returns true if `TERM` says that the terminal cannot draw screens.
-pub fn is_dumb_terminal() -> bool {
+pub(crate) fn is_dumb_terminal() -> bool {
     std::env::var_os("TERM").is_some_and(|name| name == "dumb")
 }
 
@@ -151,7 +151,7 @@ fn enter_fullscreen_raw_mode(mouse: Mouse) -> io::Result<()> {
 }
 
 /// Restores the terminal, if the console has taken it over.
-pub fn restore_terminal() {
+pub(crate) fn restore_terminal() {
     if !TERMINAL_IN_FULLSCREEN_MODE.swap(false, Ordering::SeqCst) {
         return;
     }
@@ -172,7 +172,7 @@ pub fn restore_terminal() {
 /// Installs a hook that restores the terminal before a panic on the calling thread (the one that draws) is reported. A
 /// panic in a background task is only logged, and the console shows a notice and keeps running. Call this after any
 /// other hook is installed, so that the terminal is restored first.
-pub fn install_panic_hook() {
+pub(crate) fn install_panic_hook() {
     let drawing = thread::current().id();
     let report = panic::take_hook();
     panic::set_hook(Box::new(move |info| {

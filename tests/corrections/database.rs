@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{PRICE, Shop, TURNED_ON, direct_writes};
 use crate::support::people::{Person, with};
 
-/// Stores a look-up that found the charge of payment `a`, and returns a call that names this correction.
+/// Stores a lookup that found the charge of payment `a`, and returns a call that names this correction.
 async fn call_for(shop: &mut Shop, person: &mut Person, correction: Option<&str>) -> Value {
     let target =
         "SELECT (t.scope || ' ' || t.version) FROM unstuck.service_target('key', 'a', NULL) t";

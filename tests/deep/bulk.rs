@@ -134,7 +134,7 @@ async fn a_canary_whose_rows_contradict_the_plan_stops_the_run() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn twenty_five_look_ups_are_stored_and_change_no_payment() {
-    let mut shop = Shop::open("bulk look-ups", by_hand()).await;
+    let mut shop = Shop::open("bulk lookups", by_hand()).await;
     let records = on_the_list(&shop, 25).await;
     let mut kim = console(&mut shop).await;
     kim.mark_all(25).await;

@@ -36,7 +36,7 @@ async fn play(purpose: &str, retention: u64, actions: &[Action], part: Part) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn at_every_await_of_a_look_up() {
-    play("faults: look-up", DAY, &[Action::LookUp], Part::Acting).await;
+    play("faults: lookup", DAY, &[Action::LookUp], Part::Acting).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

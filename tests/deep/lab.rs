@@ -7,6 +7,7 @@ mod environment;
 mod flaws;
 mod limited_providers;
 mod live_reconciliation;
+#[path = "../../examples/recoverer/recoverer.rs"]
 mod port;
 mod provider;
 mod recovery;

@@ -197,7 +197,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     step(&mut first, NEEDS_APPROVAL_NOTICE);
     first.press(Key::Enter);
     step(&mut first, "at least 15 needed");
-    first.type_text("two look-ups found nothing");
+    first.type_text("two lookups found nothing");
     first.press(Key::Tab);
     first.type_text("INC-1");
     first.press(Key::Enter);
@@ -209,7 +209,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     second.press(Key::Char(':'));
     second.type_text(&format!("approve {hash}"));
     second.press(Key::Enter);
-    step(&mut second, "YOUR LOOK-UP +NOT.FOUND at");
+    step(&mut second, "YOUR LOOKUP +NOT.FOUND at");
     second.press(Key::Char('A'));
     confirm(&mut second, r"approve demo shop-kw \S+ KWD [\d.]+");
     step(&mut second, "ok APPROVED");

@@ -196,7 +196,7 @@ async fn every_query_and_rule_gives_the_rows_that_it_gives_on_one_server() {
     assert!(empty.is_empty(), "nothing was compared: {empty:?}");
 }
 
-/// First screen, lists, rules, search, record, look-up, note and escalation. Returns the record of P-102.
+/// First screen, lists, rules, search, record, lookup, note and escalation. Returns the record of P-102.
 async fn work_on(options: &StoreOptions) -> RecordId {
     let mut options = options.clone();
     // The unpublished event must not become overdue just because the machine is slow.

@@ -408,7 +408,7 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
         })
     });
     assert!(one.waits.len() >= 15 && one.waits.len() == two.waits.len());
-    // Until the Overview offers to resume, the screen depends on which background look-ups have returned.
+    // Until the Overview offers to resume, the screen depends on which background lookups have returned.
     let settled = waits
         .iter()
         .position(|wait| wait.contains("resume 5:"))

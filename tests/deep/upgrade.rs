@@ -64,7 +64,7 @@ async fn a_schema_of_0_1_is_upgraded_and_its_chain_goes_on() {
     assert_eq!(
         found_paid(&store, &id).await.evidence.len(),
         2,
-        "the old look-up is still there"
+        "the old lookup is still there"
     );
     let outcome = act(&store, &id, RequestedAction::Resume).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");

@@ -19,11 +19,11 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(console::data::marks::MAX_MARKED_RECORDS),
                 ),
                 (
-                    "Records whose look-ups are kept in memory when they cannot be stored.",
+                    "Records whose lookups are kept in memory when they cannot be stored.",
                     count(console::data::MAX_RECORDS_IN_LOOK_UP_CACHE),
                 ),
                 (
-                    "Look-ups kept in memory for each of those records.",
+                    "Lookups kept in memory for each of those records.",
                     count(console::data::MAX_LOOK_UPS_PER_RECORD),
                 ),
                 (
@@ -74,7 +74,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(payments::record::MAX_SIBLING_PAYMENTS),
                 ),
                 (
-                    "Stored look-ups that are read for one record.",
+                    "Stored lookups that are read for one record.",
                     count(store::MAX_LOOKUPS_PER_RECORD),
                 ),
                 (
@@ -99,7 +99,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             "Actions",
             vec![
                 (
-                    "Payments in one look-up with `L`.",
+                    "Payments in one lookup with `L`.",
                     count(console::data::lookup::MAX_PAYMENTS_PER_LOOK_UP),
                 ),
                 (
@@ -176,7 +176,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(engine::live::MAX_PAGES_PER_WINDOW),
                 ),
                 (
-                    "Pages that are read of the list of disputes at Square or Razorpay, also in a look-up.",
+                    "Pages that are read of the list of disputes at Square or Razorpay, also in a lookup.",
                     count(provider::MAX_REFUND_OR_DISPUTE_LIST_PAGES),
                 ),
                 (
@@ -347,11 +347,11 @@ const IN_DATABASE: &[(&str, &str)] = &[
     ),
     (
         "absence_gap_s",
-        "The shortest time between the two look-ups of a proof.",
+        "The shortest time between the two lookups of a proof.",
     ),
     (
         "absence_gap_max_s",
-        "The longest time between those look-ups.",
+        "The longest time between those lookups.",
     ),
     (
         "settle_s",
@@ -389,7 +389,7 @@ fn provider_limits() -> String {
     let rows = [
         ("Timeout of one request.", seconds(limits.request.as_secs())),
         (
-            "Timeout of one look-up with all its requests.",
+            "Timeout of one lookup with all its requests.",
             seconds(limits.whole.as_secs()),
         ),
         ("The body of one response.", bytes(limits.body)),

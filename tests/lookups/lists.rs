@@ -1,4 +1,4 @@
-//! The look-ups of a large plan share lists of charges, and those for a change never rest on saved ones.
+//! The lookups of a large plan share lists of charges, and those for a change never rest on saved ones.
 
 use std::sync::Arc;
 

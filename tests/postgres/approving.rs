@@ -27,7 +27,7 @@ const PAYMENT: &str =
     "SELECT status || ' ' || coalesce(provider_ref, '-') FROM payments WHERE id = 'P-102'";
 const RECORD: &str = "SELECT status || ' ' || attempt || ' ' || coalesce(response_code::text, '-') FROM idempotency_keys WHERE key = 'k-102'";
 
-/// A database with an asker, an approver, and a gap of one second between two look-ups.
+/// A database with an asker, an approver, and a gap of one second between two lookups.
 pub(super) async fn with_two_people() -> (Ground, Person, Person) {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.limit("settle_s", 0).await;
@@ -78,7 +78,7 @@ pub(super) async fn approve(
         .done();
 }
 
-/// The order with a look-up made just now: an approval is acted on with one made after it.
+/// The order with a lookup made just now: an approval is acted on with one made after it.
 pub(super) async fn again(
     asker: &mut Person,
     order: &Value,
@@ -145,7 +145,7 @@ async fn without_a_second_person_nothing_is_released_for_retry() {
         )
         .await
         .is("refused", "only the requester");
-    // The thief's look-up agreed; the asker's own, made after the approval, is still needed.
+    // The thief's lookup agreed; the asker's own, made after the approval, is still needed.
     asker
         .go("hand_back", "do_hand_back", &order)
         .await
@@ -224,7 +224,7 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
         .call("do_ask", &order)
         .await
         .is("denied", "permission denied");
-    // No look-up, somebody else's, a wrong hash, a word that is no answer.
+    // No lookup, somebody else's, a wrong hash, a word that is no answer.
     approver
         .go(
             "approve",
@@ -232,7 +232,7 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
             &decision(&order, request, "approved", None),
         )
         .await
-        .is("refused", "no stored look-up");
+        .is("refused", "no stored lookup");
     approver
         .go("approve", "do_decide", &yes(pats))
         .await
@@ -281,7 +281,7 @@ async fn an_approver_whose_look_up_says_something_else_cannot_approve() {
         )
         .await
         .is("conflict", RESULTS_DIFFER);
-    // Nor can the next one, although theirs agrees: one look-up since then did not.
+    // Nor can the next one, although theirs agrees: one lookup since then did not.
     let mut next = Person::new(&mut ground, "ann", APPROVER).await;
     let own = next.look_up("not_found", json!([])).await;
     next.go(
@@ -589,13 +589,13 @@ async fn absence_is_proven_by_two_look_ups_apart_and_the_key_must_last() {
     };
     back(&mut asker, with(&order, "proof_id", Value::Null))
         .await
-        .is("refused", "A second look-up");
+        .is("refused", "A second lookup");
     back(
         &mut asker,
         with(&order, "proof_id", order["evidence_id"].clone()),
     )
     .await
-    .is("refused", "A second look-up");
+    .is("refused", "A second lookup");
     let near = ground.nothing_found(60).await;
     back(&mut asker, with(&order, "proof_id", near))
         .await
@@ -915,7 +915,7 @@ impl Console {
 
     fn words(plan: &Plan) -> OperatorInput {
         OperatorInput {
-            reason: "two look-ups found nothing".to_owned(),
+            reason: "two lookups found nothing".to_owned(),
             ticket: "INC-2291".to_owned(),
             phrase: plan.confirmation_phrase().display_text().to_owned(),
             ..OperatorInput::default()

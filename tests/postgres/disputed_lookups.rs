@@ -1,4 +1,4 @@
-//! A look-up that somebody forged, and the second person who does not believe it: it stops no honest adopt any more, it
+//! A lookup that somebody forged, and the second person who does not believe it: it stops no honest adopt any more, it
 //! is never proof that there is no charge, and a person decides.
 
 use serde_json::{Value, json};
@@ -57,7 +57,7 @@ async fn a_forged_charge_no_longer_stops_an_honest_adopt_which_then_needs_a_seco
     }
     dispute(&mut lee, &mut ground, 9_999)
         .await
-        .is("refused", "no such look-up");
+        .is("refused", "no such lookup");
     dispute(&mut lee, &mut ground, lie).await.done();
     dispute(&mut lee, &mut ground, lie)
         .await
@@ -69,7 +69,7 @@ async fn a_forged_charge_no_longer_stops_an_honest_adopt_which_then_needs_a_seco
         ground
             .text(handed)
             .await
-            .starts_with("hand over Look-up 1 by mallory (found) is disputed")
+            .starts_with("hand over Lookup 1 by mallory (found) is disputed")
     );
     kim.go("adopt", "do_adopt", &order)
         .await
@@ -95,14 +95,14 @@ async fn a_disputed_look_up_is_never_proof_that_nothing_was_charged() {
     let mut pod = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
     let (order, given) = requested_retry(&mut ground, &mut kim, &mut lee).await;
     let used = order["evidence_id"].as_i64().unwrap();
-    // Handed back on a look-up that is not believed any more: the recoverer charges nobody.
+    // Handed back on a lookup that is not believed any more: the recoverer charges nobody.
     dispute(&mut lee, &mut ground, used).await.done();
     let (outcome, why) = take(&mut pod, given).await;
     assert!(
         outcome == "refused" && why.contains("is disputed, so a person"),
         "{outcome} {why}"
     );
-    // Neither that look-up nor two others prove an absence beside it.
+    // Neither that lookup nor two others prove an absence beside it.
     let proof = ground.nothing_found(400).await;
     let fresh = kim.look_up("not_found", json!([])).await;
     for (evidence, why) in [

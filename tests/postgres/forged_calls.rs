@@ -1,4 +1,4 @@
-//! What a changed client could try next: old look-ups, look-ups that only seem to agree, a request that was used up,
+//! What a changed client could try next: old lookups, lookups that only seem to agree, a request that was used up,
 //! a hold near the end of a key. Real logins, the server alone decides.
 
 use serde_json::{Value, json};
@@ -57,7 +57,7 @@ async fn a_look_up_from_before_the_last_call_is_no_ground_to_act_on() {
             );
             kim.go(action, function, &order)
                 .await
-                .is("refused", "called again after look-up");
+                .is("refused", "called again after lookup");
         }
     }
     assert_eq!(ground.text(PAYMENT).await, "unknown -");

@@ -1,4 +1,4 @@
-//! A provider that cannot be asked: what its loaded reports say takes the place of a look-up, with a second person.
+//! A provider that cannot be asked: what its loaded reports say takes the place of a lookup, with a second person.
 
 use guard::approval::ApprovalRequirement;
 use guard::plan::plan_requested_action;

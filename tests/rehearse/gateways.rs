@@ -1,4 +1,4 @@
-//! Mistakes in a provider's settings that only a look-up without the stored id shows.
+//! Mistakes in a provider's settings that only a lookup without the stored id shows.
 
 use chrono::TimeDelta;
 use engine::clock;
@@ -123,7 +123,7 @@ async fn a_wrong_square_location_is_reported() {
     .await;
     configure(&place, "square", &server, &at("STORE"));
     let (code, report) = rehearse(&place);
-    assert_eq!((code, columns(&report)), (1, vec!["look-up"]), "{report}");
+    assert_eq!((code, columns(&report)), (1, vec!["lookup"]), "{report}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -140,7 +140,7 @@ async fn a_razorpay_receipt_with_the_orders_id_is_reported_until_init_finds_it()
         &format!("reference = 'payment'\n{MAPPING}"),
     );
     let (code, report) = rehearse(&place);
-    assert_eq!((code, columns(&report)), (1, vec!["look-up"]), "{report}");
+    assert_eq!((code, columns(&report)), (1, vec!["lookup"]), "{report}");
     configure(&place, "razorpay", &server, MAPPING);
     assert_eq!(corrections(&place), 1);
 

@@ -324,7 +324,7 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
         [""; 0],
         "ended twice"
     );
-    // A single look-up is logged as an outcome, and each look-up of a batch as an event.
+    // A single lookup is logged as an outcome, and each lookup of a batch as an event.
     let done = "SELECT concat_ws(' ', operator, action, result, count(*)) FROM unstuck.action_log
         WHERE entry <> 'intent' GROUP BY operator, action, result ORDER BY 1";
     let done = ask(&demo, done).await;

@@ -7,7 +7,7 @@ use crate::support::store::Tables;
 
 const POLICY: &str = "not_found_gap = '1s'\nplan_life = '1h'";
 
-/// Returns a shop in which one stored look-up, a gap ago, found no charge for `k-102`.
+/// Returns a shop in which one stored lookup, a gap ago, found no charge for `k-102`.
 async fn after_first_look_up() -> Shop {
     let mut shop = Shop::with(Tables::Installed, POLICY).await;
     shop.ground

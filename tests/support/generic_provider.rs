@@ -83,9 +83,9 @@ struct Account {
     declines_next: bool,
     is_live: bool,
     is_down: bool,
-    /// A provider key, and the number of its look-ups until every charge is refunded.
+    /// A provider key, and the number of its lookups until every charge is refunded.
     refund_after: Option<(String, usize)>,
-    /// Look-ups of this key pass the barrier.
+    /// Lookups of this key pass the barrier.
     watched_key: Option<String>,
 }
 
@@ -139,7 +139,7 @@ impl Provider {
         self.account().charges.push(charge.declined());
     }
 
-    /// Refunds every charge after this many more look-ups by the key.
+    /// Refunds every charge after this many more lookups by the key.
     pub fn refund_after(&self, key: &str, look_ups: usize) {
         self.account().refund_after = Some((provider_key(SCOPE, key), look_ups));
     }
@@ -156,7 +156,7 @@ impl Provider {
         self.account().declines_next = true;
     }
 
-    /// Holds back the response to the next look-up of this key.
+    /// Holds back the response to the next lookup of this key.
     pub fn stop_look_up(&self, key: &str) -> impl Future<Output = Stopped<()>> + use<> {
         self.account().watched_key = Some(key.to_owned());
         self.shared.look_ups.close()

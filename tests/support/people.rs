@@ -111,7 +111,7 @@ impl Person {
         }
     }
 
-    /// Stores a look-up of this person; its number.
+    /// Stores a lookup of this person; its number.
     pub async fn look_up(&mut self, outcome: &str, observed: Value) -> i64 {
         self.look_up_but(outcome, observed, Value::Null).await
     }
@@ -151,7 +151,7 @@ pub fn charge(class: &str) -> Value {
 }
 
 impl Ground {
-    /// A look-up that found nothing, by somebody, that many seconds ago: no login could store one in the past.
+    /// A lookup that found nothing, by somebody, that many seconds ago: no login could store one in the past.
     pub async fn nothing_found(&mut self, seconds: i64) -> i64 {
         let sql = "INSERT INTO unstuck.evidence (at, scope, key, operator, session_role, provider, started_at, outcome, definitive, observed, steps) \
             SELECT t, 'acme', 'k-102', 'nobody', 'nobody', 'lab', t, 'not_found', true, '[]', '[]' \
@@ -160,7 +160,7 @@ impl Ground {
             .bind(seconds)
             .fetch_one(&mut self.admin)
             .await
-            .expect("a look-up")
+            .expect("a lookup")
     }
 
     /// A plan for the record as it is now, by `person`, and the order that goes with it.

@@ -1,4 +1,4 @@
-//! Two people who hand a record back: one asks, one approves, each on look-ups of their own.
+//! Two people who hand a record back: one asks, one approves, each on lookups of their own.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use unstuck::demo::demo_policy;
 
 use super::shop::{Console, Shop, Stuck, by_hand, pause};
 
-/// The shortest times there are: a second between two look-ups, and nothing is under way after the lease.
+/// The shortest times there are: a second between two lookups, and nothing is under way after the lease.
 pub fn brisk() -> (Policy, ProviderGuarantees) {
     let policy = Policy {
         not_found_gap: Seconds(1),
@@ -128,7 +128,7 @@ impl TwoConsoles {
         }
     }
 
-    /// Everything up to the key that sends it: two look-ups apart, asked, approved on the approver's own look-up, and
+    /// Everything up to the key that sends it: two lookups apart, asked, approved on the approver's own lookup, and
     /// looked up once more. The records go side by side, so that they wait together.
     pub async fn approved(&mut self, records: &[&Stuck]) -> Vec<Armed> {
         self.kim.settled().await;
@@ -165,7 +165,7 @@ impl TwoConsoles {
             plan.planned_change()
         );
         let input = OperatorInput {
-            reason: "two look-ups found nothing".to_owned(),
+            reason: "two lookups found nothing".to_owned(),
             ticket: "INC-2291".to_owned(),
             ..OperatorInput::default()
         };

@@ -1,7 +1,7 @@
 //! A payment service with stuck records, its provider, and consoles as people use them.
 //!
 //! Everything is real: pods over HTTP, leases that expire, a provider that loses an answer, and consoles
-//! that go the whole way from look-up to guarded call. A shop is closed by [`Shop::close`], which
+//! that go the whole way from lookup to guarded call. A shop is closed by [`Shop::close`], which
 //! looks at what the consoles did: at the server, in the tables, at the provider.
 
 use std::sync::Arc;
@@ -685,7 +685,7 @@ impl Console {
                 armed = self.armed(RequestedAction::LookUp, stuck).await;
             }
         }
-        let acted = self.act(armed.expect("a look-up")).await;
+        let acted = self.act(armed.expect("a lookup")).await;
         assert!(
             matches!(acted.outcome, Outcome::Done { .. }),
             "{:?}",

@@ -341,3 +341,11 @@ fn a_file_belongs_to_its_crate() {
         "console"
     );
 }
+
+/// Returns the contents of a Markdown page's code blocks in one language.
+pub fn fenced_blocks<'p>(page: &'p str, language: &str) -> Vec<&'p str> {
+    let inside_fences = page.split("```").skip(1).step_by(2);
+    inside_fences
+        .filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n'))
+        .collect()
+}

@@ -143,7 +143,7 @@ pub fn ask_about_the_oldest(pty: &mut Pty, order: &str) {
     pty.press(Key::Char('l'));
 }
 
-/// From the answer of a look-up to the phrase and its Enter.
+/// From the answer of a lookup to the phrase and its Enter.
 #[track_caller]
 pub fn send_the_resume(pty: &mut Pty) {
     pty.wait_for("Next +resume");

@@ -42,13 +42,13 @@ pub fn read_policy(mut section: TomlSection<'_>) -> Policy {
         freshness_key,
         default.evidence_freshness,
         some.clone(),
-        "must be longer than 0s, or every look-up would be too old to use",
+        "must be longer than 0s, or every lookup would be too old to use",
     );
     let not_found_gap = length(
         "not_found_gap",
         default.not_found_gap,
         some.clone(),
-        "must be longer than 0s, because two look-ups at the same moment prove no more than \
+        "must be longer than 0s, because two lookups at the same moment prove no more than \
          one",
     );
     let not_found_gap_max = length(
@@ -93,7 +93,7 @@ pub fn read_policy(mut section: TomlSection<'_>) -> Policy {
         .map(toml::Spanned::into_inner);
     if not_found_gap > not_found_gap_max {
         let what = "`policy.not_found_gap` must not be longer than `policy.not_found_gap_max`, or two \
-         look-ups could never prove that a charge does not exist";
+         lookups could never prove that a charge does not exist";
         section.report_error(&section.source_span(), what);
     }
     let mode = section

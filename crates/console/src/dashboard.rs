@@ -8,7 +8,7 @@ use payments::text::safe_truncated_text;
 /// The maximum number of provider dashboard links that a page shows. Copying includes all links.
 const MAX_LINKS_SHOWN: usize = 3;
 
-/// Returns the provider dashboard links to the charges of the record's newest look-up that found any, or else the links
+/// Returns the provider dashboard links to the charges of the record's newest lookup that found any, or else the links
 /// of the record's reconciliation findings.
 pub fn record_dashboard_links<'w>(data: &'w ConsoleData, id: &RecordId) -> Vec<&'w str> {
     let stored = data.records.get(id).map(|record| &record.evidence);

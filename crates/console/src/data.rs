@@ -51,8 +51,8 @@ pub const MAX_CACHED_RECORDS: usize = 500;
 /// How long a payment record stays cached after it has left the lists, unless a record or dialog is open.
 const CACHE_TTL_AFTER_RECORD_LEAVES_LISTS: Seconds = Seconds(60);
 
-/// The maximum number of payment records whose provider look-ups are kept in memory. The limit on look-ups for each
-/// record, `MAX_LOOK_UPS_PER_RECORD`, equals the limit for look-ups that the database stores.
+/// The maximum number of payment records whose provider lookups are kept in memory. The limit on lookups for each
+/// record, `MAX_LOOK_UPS_PER_RECORD`, equals the limit for lookups that the database stores.
 pub const MAX_RECORDS_IN_LOOK_UP_CACHE: usize = 1_000;
 pub const MAX_LOOK_UPS_PER_RECORD: usize = 50;
 
@@ -115,7 +115,7 @@ pub struct ConsoleData {
     pub trouble: Option<(RecordId, String)>,
     /// The operators' requests that the payment service retry a payment, and their states.
     pub retry_requests: RetryRequests,
-    /// The results of provider look-ups that the database did not store. They are kept in memory for this session.
+    /// The results of provider lookups that the database did not store. They are kept in memory for this session.
     pub session_evidence: BTreeMap<RecordId, Vec<Evidence>>,
     pub look_up: Option<RunningProviderLookUp>,
     /// The payments of the refund sheets that this console has written.
@@ -166,7 +166,7 @@ impl ConsoleData {
 
     /// Returns the database time from which ages are computed. For a stale snapshot it is the time
     /// of the snapshot, so that its ages stop growing.
-    pub fn database_time_for_ages(&self, now: Now) -> Instant {
+    pub(crate) fn database_time_for_ages(&self, now: Now) -> Instant {
         match self.latest_poll.snapshot() {
             Some(snapshot) if self.data_freshness(now).is_outdated() => snapshot.db_now,
             Some(_) | None => self.latest_poll.estimated_database_time(now),
@@ -174,7 +174,7 @@ impl ConsoleData {
     }
 
     /// Returns the newest known version of a payment record.
-    pub fn newest_known_record(&self, id: &RecordId) -> Option<&Record> {
+    pub(crate) fn newest_known_record(&self, id: &RecordId) -> Option<&Record> {
         let read = self.records.get(id).map(|d| &d.detail.record);
         match (self.latest_poll.find_listed_record(id), read) {
             (Some(polled), Some(read)) if read.changed_at > polled.changed_at => Some(read),
@@ -184,7 +184,7 @@ impl ConsoleData {
     }
 
     /// Returns the error from the last attempt to load the full details of this payment record.
-    pub fn record_read_error(&self, id: &RecordId) -> Option<&str> {
+    pub(crate) fn record_read_error(&self, id: &RecordId) -> Option<&str> {
         self.trouble
             .as_ref()
             .filter(|(of, _)| of == id)
@@ -196,7 +196,7 @@ impl ConsoleData {
         Some(self.recovery_decision(id, now)?.step)
     }
 
-    pub fn recovery_decision(&self, id: &RecordId, now: Now) -> Option<Decision> {
+    pub(crate) fn recovery_decision(&self, id: &RecordId, now: Now) -> Option<Decision> {
         let record = self.records.get(id)?;
         let context = &self.setup.context;
         let at = self.database_time_for_ages(now).max(record.at);
@@ -209,7 +209,7 @@ impl ConsoleData {
     }
 
     /// Returns the displayed database snapshot and the alarms that it raises.
-    pub fn snapshot_with_alarms(&self) -> Option<(&Snapshot, &AlarmAssessment)> {
+    pub(crate) fn snapshot_with_alarms(&self) -> Option<(&Snapshot, &AlarmAssessment)> {
         let situation = &self.latest_poll.displayed_snapshot()?.situation;
         Some((
             situation.snapshot(),
@@ -236,13 +236,13 @@ impl ConsoleData {
     }
 
     /// Returns the id of the bulk plan that an approval request belongs to, if there is one.
-    pub fn bulk_plan_id_of_approval(&self, number: ApprovalId) -> Option<PlanId> {
+    pub(crate) fn bulk_plan_id_of_approval(&self, number: ApprovalId) -> Option<PlanId> {
         let requests = self.snapshot()?.approvals.value()?;
         monitor::approvals::group_plan_id(requests.iter().find(|request| request.number == number)?)
     }
 
-    /// Orders payment records for a provider look-up: the least recently looked up first, then the oldest.
-    pub fn ids_by_least_recent_look_up<'r>(
+    /// Orders payment records for a provider lookup: the least recently looked up first, then the oldest.
+    pub(crate) fn ids_by_least_recent_look_up<'r>(
         &self,
         records: impl Iterator<Item = &'r Record>,
     ) -> Vec<RecordId> {
@@ -288,7 +288,7 @@ impl ConsoleData {
 
     /// Like [`Self::action_blocked_reason`], but for an action that the operator plans themselves. Someone who may
     /// only approve can read plans but not make them.
-    pub fn action_planning_blocked_reason(
+    pub(crate) fn action_planning_blocked_reason(
         &self,
         request: RequestedAction,
         now: Now,
@@ -298,7 +298,7 @@ impl ConsoleData {
     }
 
     /// Returns what the team's newest incident report said, and when. A read-only console cannot log its own.
-    pub fn newest_report(&self) -> Option<(ReportStatus, Instant)> {
+    pub(crate) fn newest_report(&self) -> Option<(ReportStatus, Instant)> {
         let snapshot = self.snapshot()?;
         let logged = snapshot
             .details
@@ -313,12 +313,12 @@ impl ConsoleData {
     }
 
     /// Returns how many rows of a list fit on the screen at once.
-    pub fn rows_per_page(&self) -> usize {
+    pub(crate) fn rows_per_page(&self) -> usize {
         usize::from(self.size.1.saturating_sub(12)).max(1)
     }
 
     /// Caches the payment records that are contained in a response for the plan dialog.
-    pub fn cache_records_from_dialog_response(&mut self, answer: &mut PlanDialogResponse) {
+    pub(crate) fn cache_records_from_dialog_response(&mut self, answer: &mut PlanDialogResponse) {
         match answer {
             PlanDialogResponse::Prepared(read) | PlanDialogResponse::Checked(read) => {
                 read.iter_mut()
@@ -345,8 +345,8 @@ impl ConsoleData {
         }
     }
 
-    /// Adds this session's provider look-ups to a fully loaded payment record, and caches the record.
-    pub fn cache_record(&mut self, record: &mut RecordWithHistory) {
+    /// Adds this session's provider lookups to a fully loaded payment record, and caches the record.
+    pub(crate) fn cache_record(&mut self, record: &mut RecordWithHistory) {
         let id = record.detail.record.id.clone();
         if let Some(own) = self.session_evidence.get(&id) {
             let stored: Vec<_> = record.evidence.iter().map(|e| e.started_at).collect();
@@ -371,7 +371,7 @@ impl ConsoleData {
         evict_oldest_if_over_limit(&mut self.records, MAX_CACHED_RECORDS, |record| record.at);
     }
 
-    /// Keeps in memory the result of a provider look-up that the database did not store.
+    /// Keeps in memory the result of a provider lookup that the database did not store.
     pub fn keep_look_up_in_memory(&mut self, id: RecordId, evidence: Evidence) {
         let own = self.session_evidence.entry(id).or_default();
         own.push(evidence);
@@ -383,9 +383,9 @@ impl ConsoleData {
         );
     }
 
-    /// Keeps the look-ups of a purchase's page that found charges, so that the lists and the next step agree with the page.
+    /// Keeps the lookups of a purchase's page that found charges, so that the lists and the next step agree with the page.
     /// Those that found nothing are dropped, because only stored ones count towards the proof that there is no charge.
-    pub fn keep_found_charges(&mut self, id: &RecordId, look_ups: &[Evidence]) {
+    pub(crate) fn keep_found_charges(&mut self, id: &RecordId, look_ups: &[Evidence]) {
         for evidence in look_ups.iter().filter(|one| !one.charges().is_empty()) {
             self.keep_look_up_in_memory(id.clone(), evidence.clone());
         }
@@ -395,7 +395,7 @@ impl ConsoleData {
     }
 
     /// Evicts old cached payment records that are no longer in any list. Opening such a record loads it again.
-    pub fn evict_unlisted_records(&mut self, now: Now) {
+    pub(crate) fn evict_unlisted_records(&mut self, now: Now) {
         let (oldest, latest_poll) = (
             CACHE_TTL_AFTER_RECORD_LEAVES_LISTS.before(self.database_time_for_ages(now)),
             &self.latest_poll,

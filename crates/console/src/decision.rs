@@ -12,7 +12,7 @@ use payments::ids::RecordId;
 use payments::time::{Instant, Now, format_duration, format_time_dated_unless_today, time_until};
 
 /// Returns the record's newest stored resume decision, unless a retry request is newer.
-pub fn newest_resume_decision<'w>(
+pub(crate) fn newest_resume_decision<'w>(
     data: &'w ConsoleData,
     id: &RecordId,
 ) -> Option<&'w ResumeRequest> {
@@ -21,7 +21,7 @@ pub fn newest_resume_decision<'w>(
 }
 
 /// Returns the record's stored resume decision, if the payment service has yet to carry it out.
-pub fn pending_resume_decision<'w>(
+pub(crate) fn pending_resume_decision<'w>(
     data: &'w ConsoleData,
     id: &RecordId,
 ) -> Option<&'w ResumeRequest> {
@@ -29,14 +29,14 @@ pub fn pending_resume_decision<'w>(
 }
 
 /// Whether a plan only stores a resume decision, which the payment service then carries out.
-pub fn plan_leaves_resume_to_service(promises: &[PlanLine]) -> bool {
+pub(crate) fn plan_leaves_resume_to_service(promises: &[PlanLine]) -> bool {
     promises
         .iter()
         .any(|promise| matches!(promise, PlanLine::Decided { .. }))
 }
 
 /// Returns the title of an operator action, for the menu and for the action's dialog.
-pub fn operator_action_title(
+pub(crate) fn operator_action_title(
     data: &ConsoleData,
     id: &RecordId,
     request: RequestedAction,
@@ -50,7 +50,7 @@ pub fn operator_action_title(
 
 /// Returns a line that names the setting that lets the console write to the service's tables directly, if the record's
 /// tables allow that.
-pub fn enable_direct_writes_hint_line(data: &ConsoleData, id: &RecordId) -> Option<Line> {
+pub(crate) fn enable_direct_writes_hint_line(data: &ConsoleData, id: &RecordId) -> Option<Line> {
     let advice = data
         .records
         .get(id)?
@@ -63,7 +63,11 @@ pub fn enable_direct_writes_hint_line(data: &ConsoleData, id: &RecordId) -> Opti
 
 /// Returns the instructions that the team's application has to follow to resume this payment, with its ids filled in.
 /// The command itself is shown in the plan.
-pub fn application_instruction_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+pub(crate) fn application_instruction_lines(
+    data: &ConsoleData,
+    id: &RecordId,
+    now: Now,
+) -> Vec<Line> {
     let Some((record, step)) = data.records.get(id).zip(data.next_recovery_step(id, now)) else {
         return Vec::new();
     };
@@ -78,7 +82,7 @@ pub fn application_instruction_lines(data: &ConsoleData, id: &RecordId, now: Now
 }
 
 /// Returns the lines that show the state of a stored resume decision at the database's time `at`.
-pub fn resume_decision_state_lines(decision: &ResumeRequest, at: Instant) -> Vec<Line> {
+pub(crate) fn resume_decision_state_lines(decision: &ResumeRequest, at: Instant) -> Vec<Line> {
     let (role, state) = match decision.state {
         ResumeRequestState::Waiting
         | ResumeRequestState::Unanswered
@@ -96,7 +100,7 @@ pub fn resume_decision_state_lines(decision: &ResumeRequest, at: Instant) -> Vec
 
 /// Returns the notice that tells an operator that their resume decision was finished, withdrawn or refused, or has
 /// expired.
-pub fn resume_decision_outcome_notice(decision: &ResumeRequest, now: Now) -> Option<Notice> {
+pub(crate) fn resume_decision_outcome_notice(decision: &ResumeRequest, now: Now) -> Option<Notice> {
     let text = format!(
         "{}: {}",
         decision.id,

@@ -47,7 +47,7 @@ pub enum Dialog {
 
 impl Dialog {
     /// Returns the scope of the key bindings that apply in this dialog.
-    pub fn key_binding_scope(&self) -> KeyBindingScope {
+    pub(crate) fn key_binding_scope(&self) -> KeyBindingScope {
         match self {
             Self::Menu(menu) if menu.id.is_none() => KeyBindingScope::Marked,
             Self::Menu(_) => KeyBindingScope::Menu,
@@ -60,7 +60,7 @@ impl Dialog {
     }
 
     /// Returns the text field that has the focus.
-    pub fn focused_field(&mut self) -> Option<&mut TextInputField> {
+    pub(crate) fn focused_field(&mut self) -> Option<&mut TextInputField> {
         match self {
             Self::Plan(plan) => plan.steps.focused_field(),
             Self::Acknowledge(dialog) => dialog.focused_field(),
@@ -69,7 +69,12 @@ impl Dialog {
         }
     }
 
-    pub fn on_command(&mut self, data: &ConsoleData, command: Command, now: Now) -> UiRequests {
+    pub(crate) fn on_command(
+        &mut self,
+        data: &ConsoleData,
+        command: Command,
+        now: Now,
+    ) -> UiRequests {
         match self {
             Self::Menu(menu) => menu.on_command(data, command),
             Self::Plan(plan) => plan.on_command(data, command, now),

@@ -37,11 +37,11 @@ enum IncidentProgress {
 }
 
 impl Drill {
-    pub fn on_incident_unfolded(&mut self, data: &ConsoleData, now: Now) {
+    pub(crate) fn on_incident_unfolded(&mut self, data: &ConsoleData, now: Now) {
         self.progress = IncidentProgress::Played(data.database_time_for_ages(now));
     }
 
-    pub fn on_poll(&mut self, data: &ConsoleData, now: Now) {
+    pub(crate) fn on_poll(&mut self, data: &ConsoleData, now: Now) {
         if let IncidentProgress::Played(at) = self.progress
             && let Some(since) = shown_since(data, at)
         {
@@ -54,7 +54,7 @@ impl Drill {
     }
 
     /// Notes that the learner has made the refunds of the sheets that were written so far.
-    pub fn on_refunds_made(&mut self, data: &ConsoleData) {
+    pub(crate) fn on_refunds_made(&mut self, data: &ConsoleData) {
         self.refunded.clone_from(&data.on_sheets);
     }
 

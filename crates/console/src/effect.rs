@@ -137,11 +137,11 @@ pub enum Effect {
     Prepare(DialogRunNumber, RecordId),
     /// Reread a record for the final check before an action. The response is `PlanDialogResponse::Checked`.
     Check(DialogRunNumber, RecordId),
-    /// Runs a confirmed action and then reads its record again. A look-up is sent to the payment provider, and every
+    /// Runs a confirmed action and then reads its record again. A lookup is sent to the payment provider, and every
     /// other action to the database. The response is `PlanDialogResponse::Acted`.
     Act(DialogRunNumber, Box<Armed>),
     /// Withdraws a retry request or a decision, and then reads the payment record again. The response is
-    /// `PlanDialogResponse::Acted`, without a provider look-up.
+    /// `PlanDialogResponse::Acted`, without a provider lookup.
     ApprovalAction(DialogRunNumber, Box<ApprovalAction>),
     Group(DialogRunNumber, BulkPaymentTask),
     /// Write the incident report for this snapshot to files. The response is `Msg::Reported`.
@@ -181,7 +181,7 @@ pub enum Simulation {
 
 impl Effect {
     /// Whether the effect can change anything outside the console, apart from logging a refusal or storing the results
-    /// of bulk provider look-ups.
+    /// of bulk provider lookups.
     pub fn changes_external_state(&self) -> bool {
         match self {
             Self::Act(..)

@@ -37,7 +37,7 @@ pub enum KeepRowsInPlace {
 
 impl<Id: Clone + PartialEq> ListState<Id> {
     /// Updates the list with the current rows, given in sorted order.
-    pub fn sync_rows(&mut self, wanted: Vec<Id>, reading: KeepRowsInPlace) {
+    pub(crate) fn sync_rows(&mut self, wanted: Vec<Id>, reading: KeepRowsInPlace) {
         let place = self.cursor_index();
         if reading == KeepRowsInPlace::No || self.order.is_empty() {
             self.arrived = 0;
@@ -72,7 +72,7 @@ impl<Id: Clone + PartialEq> ListState<Id> {
     }
 
     /// Returns the index of the cursor.
-    pub fn cursor_index(&self) -> Option<usize> {
+    pub(crate) fn cursor_index(&self) -> Option<usize> {
         let cursor = self.cursor.as_ref()?;
         self.order.iter().position(|id| id == cursor)
     }
@@ -121,7 +121,12 @@ impl<Id: Clone + PartialEq> Cursor for ListState<Id> {
 }
 
 /// Returns the position after a motion, between 0 and `last`.
-pub fn position_after_motion(from: usize, motion: Motion, page: usize, last: usize) -> usize {
+pub(crate) fn position_after_motion(
+    from: usize,
+    motion: Motion,
+    page: usize,
+    last: usize,
+) -> usize {
     let page = page.max(1);
     let half = (page / 2).max(1);
     match motion {

@@ -144,7 +144,7 @@ impl Model {
     }
 
     /// Translates a custom key to its built-in key. Other keys are returned unchanged.
-    pub fn translate_custom_key(&self, chord: Chord) -> Chord {
+    pub(crate) fn translate_custom_key(&self, chord: Chord) -> Chord {
         let own = self
             .data
             .setup
@@ -156,7 +156,7 @@ impl Model {
     }
 
     /// Whether a key is the first character of a search on the ticket screen.
-    pub fn key_starts_ticket_search(&self, chord: Chord, now: Now) -> bool {
+    pub(crate) fn key_starts_ticket_search(&self, chord: Chord, now: Now) -> bool {
         let is_text = |typed: char| typed.is_alphanumeric() || typed == '#';
         chord.typed_char().is_some_and(is_text)
             && self.active_key_scopes(now).first() == Some(&KeyBindingScope::Find)
@@ -183,7 +183,7 @@ impl Model {
     }
 
     /// Returns the time of the next redraw: the next whole second, the end of a notice, the start of a provider
-    /// look-up, or the delayed opening of a tab.
+    /// lookup, or the delayed opening of a tab.
     pub fn next_redraw_time(&self, now: Now) -> Instant {
         let second = chrono::DateTime::from_timestamp(now.0.timestamp().saturating_add(1), 0)
             .unwrap_or(now.0);

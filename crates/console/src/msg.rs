@@ -93,7 +93,7 @@ pub enum BulkTaskResponse {
     Batch(BulkTaskProgress, Vec<PlanStepReport>),
     /// The number of payments in the current batch whose changes have been sent to the database so far.
     Sent(usize),
-    /// A batch of provider look-ups has ended. The console keeps their results for its pages.
+    /// A batch of provider lookups has ended. The console keeps their results for its pages.
     LookedUp(BulkTaskProgress, Vec<PaymentLookUpResult>),
     Planned(Box<DraftPlan>),
     Requests(ApprovalReview),
@@ -103,7 +103,7 @@ pub enum BulkTaskResponse {
     Failed(String),
 }
 
-/// The result of a query or provider look-up that the support ticket screen requested.
+/// The result of a query or provider lookup that the support ticket screen requested.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TicketScreenResponse {
@@ -148,7 +148,7 @@ pub enum ReportStatus {
 pub struct OperatorActionResult {
     /// The outcome that the database reported.
     pub outcome: Outcome,
-    /// The provider's response, after a look-up. Without an id, it is kept in memory for this
+    /// The provider's response, after a lookup. Without an id, it is kept in memory for this
     /// session.
     pub evidence: Option<Evidence>,
     /// The record, reread after the action.
@@ -159,7 +159,7 @@ pub struct OperatorActionResult {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentLookUpResult {
     pub id: RecordId,
-    /// The idempotency record and the result of its provider look-up, or the reason why the look-up failed. A look-up
+    /// The idempotency record and the result of its provider lookup, or the reason why the lookup failed. A lookup
     /// result that has no id was not stored.
     pub result: Result<(RecordWithHistory, Evidence), String>,
 }

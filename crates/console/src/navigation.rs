@@ -83,7 +83,7 @@ pub enum TimeDisplayMode {
 impl TimeDisplayMode {
     /// Returns the other time format.
     #[must_use]
-    pub fn toggled(self) -> Self {
+    pub(crate) fn toggled(self) -> Self {
         match self {
             Self::Ages => Self::Utc,
             Self::Utc => Self::Ages,

@@ -27,7 +27,7 @@ impl Notice {
     }
 
     /// Creates the notice that a slow task, such as writing a report, has finished.
-    pub fn for_finished_slow_task(text: impl Into<String>, now: Now) -> Self {
+    pub(crate) fn for_finished_slow_task(text: impl Into<String>, now: Now) -> Self {
         Self {
             until: SLOW_TASK_NOTICE_DURATION.after(now.0),
             ..Self::info(text, now)
@@ -44,7 +44,7 @@ impl Notice {
     }
 
     /// Whether the notice is still to be shown.
-    pub fn is_visible(&self, now: Now) -> bool {
+    pub(crate) fn is_visible(&self, now: Now) -> bool {
         now.0 < self.until
     }
 

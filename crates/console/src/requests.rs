@@ -66,14 +66,14 @@ impl UiRequests {
         NavigationRequest::To(place).into()
     }
 
-    pub fn info_notice(text: impl Into<String>, now: Now) -> Self {
+    pub(crate) fn info_notice(text: impl Into<String>, now: Now) -> Self {
         Self {
             say: Some(Notice::info(text, now)),
             ..Self::none()
         }
     }
 
-    pub fn show_caution_notice(text: impl Into<String>, now: Now) -> Self {
+    pub(crate) fn show_caution_notice(text: impl Into<String>, now: Now) -> Self {
         Self {
             say: Some(Notice::caution(text, now)),
             ..Self::none()
@@ -81,7 +81,7 @@ impl UiRequests {
     }
 
     /// Opens a record, or says why the row has none.
-    pub fn open_record_or_explain(
+    pub(crate) fn open_record_or_explain(
         id: Option<RecordId>,
         from: ScreenId,
         why_not: &str,
@@ -93,12 +93,12 @@ impl UiRequests {
         )
     }
 
-    pub fn with_effects(mut self, effects: impl IntoIterator<Item = Effect>) -> Self {
+    pub(crate) fn with_effects(mut self, effects: impl IntoIterator<Item = Effect>) -> Self {
         self.effects.extend(effects);
         self
     }
 
-    pub fn with_close_dialog_request(self) -> Self {
+    pub(crate) fn with_close_dialog_request(self) -> Self {
         Self {
             open: Some(DialogToOpen::Nothing),
             ..self

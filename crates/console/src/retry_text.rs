@@ -23,7 +23,7 @@ use payments::time::{
 const MAX_RETRY_REQUESTS_LISTED: usize = 5;
 
 /// Describes the state of a record's newest retry request in up to three lines.
-pub fn retry_state_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+pub(crate) fn retry_state_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     data.retry_requests
         .newest_for_record(id)
         .map_or_else(Vec::new, |seen| {
@@ -33,7 +33,7 @@ pub fn retry_state_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Lin
 
 /// Returns lines that describe a payment's newest retry request if it is newer than the request `before`. Otherwise the
 /// lines say that no poll has returned the new request yet.
-pub fn new_retry_request_lines(
+pub(crate) fn new_retry_request_lines(
     data: &ConsoleData,
     id: &RecordId,
     before: Option<ResumeId>,
@@ -251,7 +251,7 @@ fn recovery_worker_contact_text(data: &ConsoleData, now: Now) -> String {
 
 /// Returns the lines that compare the newest retry request or resume decision of an idempotency record with the
 /// record's current state.
-pub fn retry_verification_lines(
+pub(crate) fn retry_verification_lines(
     data: &ConsoleData,
     id: &RecordId,
     width: usize,
@@ -371,7 +371,7 @@ fn format_short_duration(length: Seconds) -> String {
 }
 
 /// Summarises the open retry requests in one line, if there are any.
-pub fn open_retries_summary_line(
+pub(crate) fn open_retries_summary_line(
     data: &ConsoleData,
     snapshot: &Snapshot,
     now: Now,
@@ -407,7 +407,7 @@ pub fn open_retries_summary_line(
 }
 
 /// Lists the retry requests of the last day for the audit screen, open ones first.
-pub fn retry_request_list_lines(data: &ConsoleData, now: Now) -> Vec<Line> {
+pub(crate) fn retry_request_list_lines(data: &ConsoleData, now: Now) -> Vec<Line> {
     let mut all: Vec<&TrackedRetryRequest> = data.retry_requests.newest_first().collect();
     all.sort_by_key(|seen| !seen.request.state.is_open());
     let at = data.database_time_for_ages(now);

@@ -14,7 +14,7 @@ pub mod audit;
 mod charts;
 mod level;
 mod time_axis;
-pub use level::style_for_alarm_level;
+pub(crate) use level::style_for_alarm_level;
 pub mod conflicts;
 pub mod overview;
 pub mod purchase;
@@ -51,7 +51,7 @@ impl Default for Screens {
 }
 
 impl Screens {
-    pub fn tab_names(&self) -> Vec<ScreenInfo> {
+    pub(crate) fn tab_names(&self) -> Vec<ScreenInfo> {
         self.tabs.iter().map(|screen| screen.name()).collect()
     }
 
@@ -84,7 +84,7 @@ impl Screens {
         self.downcast_screen(id)
     }
 
-    pub fn log_screen_mut(&mut self) -> Option<&mut audit::AuditScreenState> {
+    pub(crate) fn log_screen_mut(&mut self) -> Option<&mut audit::AuditScreenState> {
         let screen: &mut dyn Any = self.get_mut(ScreenId::AUDIT_LOG)?;
         screen.downcast_mut()
     }

@@ -54,7 +54,7 @@ impl ExportSheet {
     }
 
     /// Creates a sheet from a screen's table, without the status sign at the start of each row and without truncation.
-    pub fn from_table(
+    pub(crate) fn from_table(
         name: &'static str,
         columns: &[Column],
         rows: impl Iterator<Item = Vec<Span>>,

@@ -17,7 +17,7 @@ pub enum PlannedEffectExpectation {
 }
 
 /// Formats a heading and the rows in two columns, planned steps beside verified results, with a total width of `width`.
-pub fn planned_and_verified_effect_lines(
+pub(crate) fn planned_and_verified_effect_lines(
     head: &str,
     rows: &[(String, PlanEffectVerification)],
     meant: PlannedEffectExpectation,

@@ -27,5 +27,5 @@ pub const NEEDS_APPROVAL_NOTICE: &str = "NEEDS APPROVAL";
 pub const EXPORT_IN_PROGRESS_NOTICE: &str =
     "A refund sheet or report is still being prepared. Quit again to leave without it.";
 
-/// The first words of the notice that is shown when a provider look-up has ended.
+/// The first words of the notice that is shown when a provider lookup has ended.
 pub const LOOK_UP_DONE_NOTICE_PREFIX: &str = "Looked up";

@@ -287,7 +287,7 @@ fn on_action_or_look_up_response(
     now: Now,
 ) -> UiRequests {
     let is_look_up = lookup::is_current_look_up(model, run);
-    // The responses of a look-up that a newer one has replaced are still true.
+    // The responses of a lookup that a newer one has replaced are still true.
     if is_look_up
         || matches!(
             msg,

@@ -31,7 +31,7 @@ pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
 }
 
 /// Draws a frame, and returns what it shows where.
-pub fn draw_with_regions(model: &Model, frame: &mut Frame<'_>, now: Now) -> Regions {
+pub(crate) fn draw_with_regions(model: &Model, frame: &mut Frame<'_>, now: Now) -> Regions {
     let (area, data) = (frame.area(), &model.data);
     let mut canvas = Canvas::new(frame.buffer_mut(), &model.data.setup.look);
     canvas.restyle_area(area, StyleRole::Normal);
@@ -218,7 +218,7 @@ fn lay_out_coaching_hint(
     Some((place, rows))
 }
 
-pub fn environment_label_style(kind: EnvironmentKind) -> StyleRole {
+pub(crate) fn environment_label_style(kind: EnvironmentKind) -> StyleRole {
     match kind {
         EnvironmentKind::Production => StyleRole::BandProduction,
         EnvironmentKind::Staging => StyleRole::BandStaging,
@@ -227,7 +227,7 @@ pub fn environment_label_style(kind: EnvironmentKind) -> StyleRole {
     }
 }
 
-pub fn data_age_label(freshness: DataFreshness) -> (String, StyleRole) {
+pub(crate) fn data_age_label(freshness: DataFreshness) -> (String, StyleRole) {
     match freshness {
         DataFreshness::Waiting => ("data NOT KNOWN".to_owned(), StyleRole::Unknown),
         DataFreshness::Fresh(old) => (

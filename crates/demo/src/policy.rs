@@ -7,7 +7,7 @@ use payments::policy::{Policy, ProviderGuarantees, RuleParameters};
 use payments::time::Seconds;
 
 /// The time limits that the demo passes to `unstuck.set_limit`, in seconds. The required gap between two provider
-/// look-ups that find no charge is slightly shorter than the policy's, because look-ups vary in duration.
+/// lookups that find no charge is slightly shorter than the policy's, because lookups vary in duration.
 pub(super) const DATABASE_TIME_LIMITS: [(&str, i64); 3] = [
     ("absence_gap_s", 4),
     ("absence_gap_max_s", 600),

@@ -132,7 +132,7 @@ impl DemoPaymentService {
     }
 
     /// Base URLs of the pods, in order of their names.
-    pub fn pod_urls(&self) -> Vec<String> {
+    pub(crate) fn pod_urls(&self) -> Vec<String> {
         self.pods.iter().map(Pod::url).collect()
     }
 

@@ -90,7 +90,7 @@ pub struct CatalogueForeignKey {
 impl CatalogueForeignKey {
     /// Returns the column that identifies the row, and its target. In a key such as `(tenant_id, order_id)` that is the
     /// one that is not called the same in both tables.
-    pub fn main_pair(&self) -> Option<(&String, &String)> {
+    pub(crate) fn main_pair(&self) -> Option<(&String, &String)> {
         let pairs = || self.columns.iter().zip(&self.targets);
         pairs()
             .rfind(|(own, target)| own != target)
@@ -135,14 +135,14 @@ impl Table {
     }
 
     /// The type of the primary key's first column.
-    pub fn primary_key_kind(&self) -> Option<ColumnTypeKind> {
+    pub(crate) fn primary_key_kind(&self) -> Option<ColumnTypeKind> {
         let primary = self.indexes.iter().find(|index| index.primary)?;
         self.column(primary.columns.first()?.as_deref()?)
             .map(CatalogueColumn::kind)
     }
 
     /// The column that is the primary key, by itself or within a [scope](Self::key_scope).
-    pub fn primary_key_column(&self) -> Option<&CatalogueColumn> {
+    pub(crate) fn primary_key_column(&self) -> Option<&CatalogueColumn> {
         let primary = self.indexes.iter().find(|index| index.primary)?;
         match primary.columns.as_slice() {
             [Some(name)] => self.column(name),
@@ -151,7 +151,7 @@ impl Table {
     }
 
     /// The other columns of a primary key such as `(tenant_id, id)`.
-    pub fn key_scope(&self) -> impl Iterator<Item = &CatalogueColumn> {
+    pub(crate) fn key_scope(&self) -> impl Iterator<Item = &CatalogueColumn> {
         let primary = self
             .indexes
             .iter()
@@ -175,7 +175,7 @@ impl Table {
     }
 
     /// Returns the name of the column of table `other` that `column` references through a foreign key, if there is one.
-    pub fn referenced_column(&self, column: &CatalogueColumn, other: &Self) -> Option<&str> {
+    pub(crate) fn referenced_column(&self, column: &CatalogueColumn, other: &Self) -> Option<&str> {
         self.links
             .iter()
             .filter(|link| link.written == other.written)
@@ -185,14 +185,14 @@ impl Table {
     }
 
     /// Whether the column's values are provider ids.
-    pub fn holds_provider_ids(&self, column: &CatalogueColumn) -> bool {
+    pub(crate) fn holds_provider_ids(&self, column: &CatalogueColumn) -> bool {
         self.ids
             .iter()
             .any(|place| place.is_whole_column() && place.column == column.name)
     }
 
     /// The readable columns as a select list.
-    pub fn column_list(&self) -> String {
+    pub(crate) fn column_list(&self) -> String {
         let names: Vec<&str> = self
             .columns
             .iter()
@@ -201,7 +201,7 @@ impl Table {
         names.join(", ")
     }
 
-    pub fn is_foreign_key_column(&self, column: &CatalogueColumn) -> bool {
+    pub(crate) fn is_foreign_key_column(&self, column: &CatalogueColumn) -> bool {
         self.links
             .iter()
             .any(|link| link.columns.contains(&column.name))
@@ -238,7 +238,7 @@ impl CatalogueColumn {
     }
 
     /// Returns an SQL expression for the column's value as text, with a cast unless it is a text column.
-    pub fn text_sql(&self) -> String {
+    pub(crate) fn text_sql(&self) -> String {
         let cast = if self.kind() == ColumnTypeKind::Text {
             ""
         } else {
@@ -266,7 +266,7 @@ impl CatalogueColumn {
 
     /// Returns the column's known values together with its default value. The default is added because a healthy
     /// service may have no row with that value at the moment.
-    pub fn known_values_with_default(&self) -> Vec<String> {
+    pub(crate) fn known_values_with_default(&self) -> Vec<String> {
         let mut words = self.known_values();
         words.extend(
             self.default_string_literal()
@@ -275,13 +275,13 @@ impl CatalogueColumn {
         words
     }
 
-    pub fn stored_response_presence_for_status(&self, word: &str) -> StoredResponsePresence {
+    pub(crate) fn stored_response_presence_for_status(&self, word: &str) -> StoredResponsePresence {
         let seen = self.seen.iter().find(|seen| seen.word == word);
         seen.map(|seen| seen.responses).unwrap_or_default()
     }
 
     /// Returns the SQL condition that this column has one of these values.
-    pub fn in_list_sql(&self, words: &[String]) -> String {
+    pub(crate) fn in_list_sql(&self, words: &[String]) -> String {
         let literals: Vec<String> = words.iter().map(|word| quote_sql_literal(word)).collect();
         [&self.written, " IN (", &literals.join(", "), ")"].concat()
     }
@@ -301,7 +301,7 @@ impl CatalogueColumn {
 
     /// Returns the values that the column's comment explains, each with its meaning, as in
     /// `N = new, P = pending at the bank`.
-    pub fn values_explained_in_comment(&self) -> Vec<(String, String)> {
+    pub(crate) fn values_explained_in_comment(&self) -> Vec<(String, String)> {
         let pair = |piece: &str| {
             let (word, meaning) = piece.split_once(['=', '-', '–'])?;
             let word = word.rsplit(':').next()?.trim().trim_matches(['\'', '"']);
@@ -322,7 +322,7 @@ impl CatalogueColumn {
         number.or_else(|| self.default_string_literal())
     }
 
-    pub fn default_string_literal(&self) -> Option<String> {
+    pub(crate) fn default_string_literal(&self) -> Option<String> {
         extract_string_literals(self.default.as_deref()?)
             .into_iter()
             .next()
@@ -364,7 +364,7 @@ pub fn extract_string_literals(expression: &str) -> Vec<String> {
 }
 
 impl Index {
-    pub fn has_column(&self, column: &str) -> bool {
+    pub(crate) fn has_column(&self, column: &str) -> bool {
         self.columns.iter().flatten().any(|known| known == column)
     }
 }

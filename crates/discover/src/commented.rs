@@ -53,7 +53,10 @@ const NO_OUTBOX_ROW_COMMENT: &str = "## No outbox row was found for this outcome
 
 /// Returns the commented-out `provider_key` example for the end of a table's section, or nothing if the section needs
 /// none.
-pub fn commented_provider_key_lines(name: &str, proposal: &ProposedDatabaseMapping) -> String {
+pub(crate) fn commented_provider_key_lines(
+    name: &str,
+    proposal: &ProposedDatabaseMapping,
+) -> String {
     let (section, template) = match proposal.idempotency_table_if_separate() {
         Some(records) if records.field_mapping_for_role("scope").is_some() => {
             ("idempotency_keys", "{scope}:{key}")
@@ -70,7 +73,7 @@ pub fn commented_provider_key_lines(name: &str, proposal: &ProposedDatabaseMappi
 }
 
 /// Returns a commented-out line for each required role that was not found.
-pub fn missing_role_lines(name: &str, relation: &crate::ProposedTableMapping) -> String {
+pub(crate) fn missing_role_lines(name: &str, relation: &crate::ProposedTableMapping) -> String {
     let roles = name
         .parse()
         .map_or(&[][..], mapping::Relation::column_roles);

@@ -120,7 +120,7 @@ impl DatabaseInspector<'_> {
 
 impl DiscoveredDatabase {
     /// The built-in adapters, other than Stripe's, of the providers that the payments seem to go to.
-    pub fn detected_provider_adapters(&self) -> BTreeSet<&'static str> {
+    pub(crate) fn detected_provider_adapters(&self) -> BTreeSet<&'static str> {
         let methods = self.related.methods.iter();
         let of_methods =
             methods.flat_map(|methods| methods.methods_with_adapters().map(|(_, adapter)| adapter));

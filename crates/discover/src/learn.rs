@@ -116,7 +116,10 @@ impl PaidPaymentSample {
 }
 
 impl DatabaseInspector<'_> {
-    pub async fn sample_paid_payments(&self, found: &DiscoveredDatabase) -> PaidPaymentSample {
+    pub(crate) async fn sample_paid_payments(
+        &self,
+        found: &DiscoveredDatabase,
+    ) -> PaidPaymentSample {
         let Some((table, payments)) = found.mapped_payments_table() else {
             return PaidPaymentSample::default();
         };
@@ -291,7 +294,7 @@ impl DiscoveredDatabase {
 
     /// Compares sampled payments with their charges to infer which charge fields hold our ids, the test or live mode,
     /// and the unit of amounts. `charges` must be in the same order as the sample's rows.
-    pub fn compare_payments_with_charges(
+    pub(crate) fn compare_payments_with_charges(
         &mut self,
         sample: &PaidPaymentSample,
         charges: &[Option<FoundCharge>],

@@ -2,6 +2,9 @@
 //!
 //! Each line of the proposal has a [`Basis`]: it is proven, answered or a guess. The
 //! database is only read, and [`mod@write`] adds the result to the configuration file.
+//!
+//! A step of `[finish]` that is a guess is written only as a comment. `init` rehearses each draft, and a second run changes
+//! only the guesses that nobody has touched. The words that it knows are in `lexicon.txt`, and their weights in `roles.rs`.
 
 mod assemble;
 mod basis;

@@ -211,7 +211,7 @@ impl PaymentMethodColumn {
         }
     }
 
-    pub fn mentions_provider(&self, provider: &str) -> bool {
+    pub(crate) fn mentions_provider(&self, provider: &str) -> bool {
         self.names
             .keys()
             .any(|name| contains_ignoring_case(name, provider))

@@ -1,4 +1,4 @@
-//! Finds a table of Adyen's notifications. Adyen has no look-up, so they are the only evidence
+//! Finds a table of Adyen's notifications. Adyen has no lookup, so they are the only evidence
 //! about its charges.
 
 use super::basis::Basis::{Guess, Proven};

@@ -39,7 +39,7 @@ impl DiscoveredDatabase {
     }
 
     /// The tables that hold neither the payments, nor the records, nor the outbox.
-    pub fn unmapped_tables(&self) -> impl Iterator<Item = &Table> {
+    pub(crate) fn unmapped_tables(&self) -> impl Iterator<Item = &Table> {
         let mapped = [
             &self.proposal.payments,
             &self.proposal.records,

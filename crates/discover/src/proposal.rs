@@ -44,7 +44,7 @@ pub struct ProposedFieldMapping {
 impl ProposedFieldMapping {
     /// Returns one named part of a composite mapping field, such as the idempotency `record` link or the recovery
     /// `points`.
-    pub fn composite_field_part(&self, name: &str) -> Option<&[String]> {
+    pub(crate) fn composite_field_part(&self, name: &str) -> Option<&[String]> {
         let ColumnRoleSource::Parts(parts) = &self.source else {
             return None;
         };
@@ -108,7 +108,7 @@ impl ProposedDatabaseMapping {
     }
 
     /// Whether the service seems to insert its payment row only when it completes the request.
-    pub fn inserts_payment_on_completion(&self) -> bool {
+    pub(crate) fn inserts_payment_on_completion(&self) -> bool {
         self.has_separate_key_and_payment_tables() && !self.has_unfinished_payments()
     }
 
@@ -246,7 +246,7 @@ impl ProposedTableMapping {
     }
 
     /// Whether a role is not mapped, or only guessed.
-    pub fn is_unsettled(&self, role: &str) -> bool {
+    pub(crate) fn is_unsettled(&self, role: &str) -> bool {
         self.field_mapping_for_role(role).is_none() || self.is_guess(role)
     }
 
@@ -280,7 +280,11 @@ impl ProposedTableMapping {
 
     /// Returns an SQL condition that holds for the rows in any of these payment states, or `None` if the proposal maps
     /// none of them.
-    pub fn sql_condition_for_states(&self, table: &Table, states: &[&str]) -> Option<String> {
+    pub(crate) fn sql_condition_for_states(
+        &self,
+        table: &Table,
+        states: &[&str],
+    ) -> Option<String> {
         let mut words = Vec::new();
         let mut conditions = Vec::new();
         for entry in states

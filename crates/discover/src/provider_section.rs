@@ -137,7 +137,11 @@ pub fn add_charge_links_setting(
 
 /// Adds the `reference` setting, which says which of our ids the provider knows a payment by, unless the provider's
 /// section has it.
-pub fn add_reference_setting(document: &mut DocumentMut, provider: &str, column: ChargeLinkColumn) {
+pub(crate) fn add_reference_setting(
+    document: &mut DocumentMut,
+    provider: &str,
+    column: ChargeLinkColumn,
+) {
     if let Some(section) =
         provider_section_mut(document, provider).filter(|one| !one.contains_key("reference"))
     {

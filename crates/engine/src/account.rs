@@ -1,5 +1,8 @@
-//! A provider account with its one body of evidence. Live reconciliation and every look-up read
+//! A provider account with its one body of evidence. Live reconciliation and every lookup read
 //! from it and add to it, so they cannot disagree.
+//!
+//! The evidence is the charges that no paid row records, and the periods that were listed completely. A period remembers
+//! whether this process listed it, so a lookup for a change can ignore the saved ones.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -53,13 +56,13 @@ impl ProviderAccountSetup {
 
 struct SharedState {
     state: ReconciliationState,
-    /// The charges that provider look-ups have fetched since live reconciliation took its own copy of the account's
+    /// The charges that provider lookups have fetched since live reconciliation took its own copy of the account's
     /// state.
     added: Option<ProviderChargeCache>,
     is_loaded: bool,
     /// The charges that were read ahead for the next batch of a plan. They are never saved.
     readings: ChargeReadings,
-    /// The number of batches that follow the next look-up, and will use what it lists.
+    /// The number of batches that follow the next lookup, and will use what it lists.
     later_batches: usize,
 }
 
@@ -269,7 +272,7 @@ impl ProviderAccountContext {
         }
     }
 
-    /// Stores the result of a look-up's API key test (calibration) in the reconciliation state, and returns a copy of
+    /// Stores the result of a lookup's API key test (calibration) in the reconciliation state, and returns a copy of
     /// that state. The result is not stored if the state already has one from another database.
     pub(crate) fn store_calibration_and_clone_state(
         &self,
@@ -295,7 +298,7 @@ impl ProviderAccountContext {
     }
 
     /// Replaces the provider account's shared reconciliation state with `state`, but keeps the charges that provider
-    /// look-ups have added in the meantime.
+    /// lookups have added in the meantime.
     pub(crate) fn share_state(&self, state: &ReconciliationState) {
         let mut state = state.clone();
         let mut shared = self.lock();
@@ -305,8 +308,8 @@ impl ProviderAccountContext {
         shared.state = state;
     }
 
-    /// Merges the charges that a provider look-up has fetched into the account's shared cache. The cache is saved to
-    /// the database if that would spare later look-ups some requests.
+    /// Merges the charges that a provider lookup has fetched into the account's shared cache. The cache is saved to
+    /// the database if that would spare later lookups some requests.
     pub(crate) async fn add_evidence(&self, learned: &ProviderChargeCache) {
         let now = clock::now().0;
         let is_worth_saving = {

@@ -1,8 +1,15 @@
-//! Runs a complete look-up of payments at one provider account.
+//! Runs a complete lookup of payments at one provider account.
 //!
 //! The provider is asked about each payment, and the periods of the order's life that the evidence
 //! lacks are listed. The open charges that may be the order's are added, and the database says whose
 //! each charge is. The result records whether every charge of the order would have been seen.
+//!
+//! The hour around the payment's own attempts is listed even where saved evidence covers it. That list also shows checkouts
+//! that can still be paid, and the payer, which is never saved. The paid charges of a large plan are the exception; see
+//! `from_lists`.
+//!
+//! The links between charges and rows are learned by each calibration, and not only by `init`, so that a hand-written
+//! configuration gets them too. The result is in our own ids, so the recovery table knows nothing about links.
 
 use monitor::store_error::StoreError;
 use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
@@ -31,10 +38,10 @@ mod order_search;
 
 pub(crate) use fresh_list::{ChargeReadings, read_charges_ahead};
 
-/// Selects whether a provider look-up may rely on saved charge evidence, which any operator can overwrite.
+/// Selects whether a provider lookup may rely on saved charge evidence, which any operator can overwrite.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EvidenceFreshness {
-    /// The provider look-up may use charges that were fetched and saved earlier. This is enough for screens, support
+    /// The provider lookup may use charges that were fetched and saved earlier. This is enough for screens, support
     /// tickets and planning.
     Saved,
     /// Every charge is read from the provider now, and the absence of a charge is proven only by charge lists that this
@@ -48,7 +55,7 @@ pub enum EvidenceFreshness {
 /// A payment that is being looked up.
 struct PaymentBeingLookedUp<'q> {
     own: &'q ProviderLookUpQuery,
-    /// The look-up query for the payment, with its ids in the form in which the service sent them to the provider.
+    /// The lookup query for the payment, with its ids in the form in which the service sent them to the provider.
     sent: ProviderLookUpQuery,
     life: OrderTimeSpan,
 }
@@ -62,7 +69,7 @@ struct PartialLookup<'q> {
     order_search: Option<OrderChargeSearchCoverage>,
 }
 
-/// One provider look-up of several payments.
+/// One provider lookup of several payments.
 struct BatchLookup<'a> {
     store: &'a PgStore,
     account: &'a ProviderAccountContext,
@@ -71,7 +78,7 @@ struct BatchLookup<'a> {
     links: ChargeFieldLinks,
     asked_at: Instant,
     state: ReconciliationState,
-    /// The cache of what is known about the provider account's charges, including what this look-up has found.
+    /// The cache of what is known about the provider account's charges, including what this lookup has found.
     known: ProviderChargeCache,
     learned: ProviderChargeCache,
     /// The reason why the provider's charges could not be listed for some periods.
@@ -274,7 +281,7 @@ fn unsent_lookup(
     error: &StoreError,
 ) -> Evidence {
     let why =
-        format!("the look-up was not sent, because the payment's ids could not be read: {error}");
+        format!("the lookup was not sent, because the payment's ids could not be read: {error}");
     Evidence {
         id: None,
         operator: query.operator.clone(),

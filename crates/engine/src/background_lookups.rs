@@ -25,7 +25,7 @@ use payments::record::Record;
 use payments::time::{Instant, Seconds, age};
 use store::postgres::PgStore;
 
-/// The size of the first batch of background provider look-ups. It is small so that its result comes soon.
+/// The size of the first batch of background provider lookups. It is small so that its result comes soon.
 const FIRST_BATCH_SIZE: usize = 50;
 const MAX_BATCH_SIZE: usize = 400;
 
@@ -35,7 +35,7 @@ const FINAL_RESULT_RECHECK_DELAY: Seconds = Seconds(300);
 const OPEN_RESULT_RECHECK_DELAY: Seconds = Seconds(30);
 const MAX_REPEAT_LOOK_UP_DELAY: Seconds = Seconds(6 * 3_600);
 
-/// After a batch of repeated provider look-ups, the pause before the next batch is this many times the batch's
+/// After a batch of repeated provider lookups, the pause before the next batch is this many times the batch's
 /// duration.
 const PAUSE_TO_BATCH_DURATION_RATIO: u32 = 10;
 
@@ -44,7 +44,7 @@ const PAUSE_TO_BATCH_DURATION_RATIO: u32 = 10;
 const MAX_INCIDENT_AGE: Seconds = Seconds(86_400);
 const MARGIN_AROUND_INCIDENT_PERIOD: Seconds = Seconds(900);
 
-/// The pause when no provider look-up is due, or after a database error.
+/// The pause when no provider lookup is due, or after a database error.
 const IDLE_SLEEP_DURATION: Duration = Duration::from_secs(5);
 
 /// Passes the open payments of each snapshot to the background task that looks them up at their providers, and returns
@@ -84,11 +84,11 @@ impl LookupTask {
         }
     }
 
-    pub fn subscribe_to_results(&self) -> watch::Receiver<Arc<BackgroundProviderLookups>> {
+    pub(crate) fn subscribe_to_results(&self) -> watch::Receiver<Arc<BackgroundProviderLookups>> {
         self.results.clone()
     }
 
-    pub fn add_to_snapshot(&self, snapshot: &mut Snapshot) {
+    pub(crate) fn add_to_snapshot(&self, snapshot: &mut Snapshot) {
         // Until live reconciliation has a first result, the lists may be full of abandoned checkouts.
         let is_ready = snapshot
             .live
@@ -179,7 +179,7 @@ struct LookupWorker {
     providers: Vec<Arc<ProviderAccountContext>>,
     context: OperatorContext,
     published: watch::Sender<Arc<BackgroundProviderLookups>>,
-    /// The provider look-up result of each payment, with the time at which that payment is looked up again.
+    /// The provider lookup result of each payment, with the time at which that payment is looked up again.
     known: BTreeMap<RecordId, (Target, Option<PaymentLookupSummary>, Instant)>,
 }
 

@@ -19,18 +19,18 @@ use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use tokio::sync::Mutex;
 
-/// Selects where the result of a provider look-up is stored.
+/// Selects where the result of a provider lookup is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LookupStorage {
-    /// Stores the result in the database, and writes the look-up's start and outcome to the audit
+    /// Stores the result in the database, and writes the lookup's start and outcome to the audit
     /// log.
     Database,
-    /// The look-up's result is kept only in memory, until the program ends.
+    /// The lookup's result is kept only in memory, until the program ends.
     Memory,
 }
 
 impl LookupStorage {
-    /// Returns how fresh the provider data in a look-up must be. A look-up that is stored in the database can authorise
+    /// Returns how fresh the provider data in a lookup must be. A lookup that is stored in the database can authorise
     /// a change, so it never uses data saved from earlier requests.
     pub(crate) fn required_freshness(self) -> EvidenceFreshness {
         match self {
@@ -40,7 +40,7 @@ impl LookupStorage {
     }
 }
 
-/// The outcome of an action on a payment, and the result of its provider look-up if it made one.
+/// The outcome of an action on a payment, and the result of its provider lookup if it made one.
 #[derive(Debug)]
 pub(crate) struct ExecutionResult {
     pub outcome: Outcome,
@@ -68,17 +68,17 @@ impl ExecutionResult {
 /// Why the final check keeps a change from being sent.
 enum Objection {
     NoAnswer(LookupError),
-    /// The provider now says something else than in the look-up that authorised the change.
+    /// The provider now says something else than in the lookup that authorised the change.
     Contradiction(Box<Evidence>),
 }
 
-/// Selects which provider look-up serves as the last check before a resume.
+/// Selects which provider lookup serves as the last check before a resume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FinalProviderCheck {
-    /// A separate provider look-up is made just before the resume, because a refund or a late charge can arrive after
-    /// the look-up that authorised it.
+    /// A separate provider lookup is made just before the resume, because a refund or a late charge can arrive after
+    /// the lookup that authorised it.
     Separate(EvidenceFreshness),
-    /// The provider look-up that was just made and stored for this batch of payments is reused as the last check before
+    /// The provider lookup that was just made and stored for this batch of payments is reused as the last check before
     /// the resume.
     StoredLookup,
 }
@@ -114,7 +114,7 @@ impl OperatorSession {
         results
     }
 
-    /// Makes the final check of those changes that rest on a look-up. Returns what speaks against them, by position.
+    /// Makes the final check of those changes that rest on a lookup. Returns what speaks against them, by position.
     async fn objections_to(
         &self,
         changes: &[Armed],
@@ -197,7 +197,7 @@ impl OperatorSession {
         outcomes
     }
 
-    /// Gives up a payment change, and stores the final provider look-up that did not confirm it.
+    /// Gives up a payment change, and stores the final provider lookup that did not confirm it.
     async fn abandon_unconfirmed_change(
         &self,
         armed: Armed,
@@ -211,7 +211,7 @@ impl OperatorSession {
                 .await;
         }
         let why = format!(
-            "the final check with {} did not confirm your look-up.",
+            "the final check with {} did not confirm your lookup.",
             final_check.provider
         );
         ExecutionResult::with_evidence(not_sent_outcome(&why), final_check)
@@ -258,7 +258,7 @@ impl OperatorSession {
         }
     }
 
-    /// Carries out a provider look-up that has passed the safety checks. If it is stored, the audit log gets an intent
+    /// Carries out a provider lookup that has passed the safety checks. If it is stored, the audit log gets an intent
     /// and an outcome.
     pub(crate) async fn execute_lookup(
         &self,
@@ -302,7 +302,7 @@ impl OperatorSession {
                 return Ok(ExecutionResult::with_evidence(outcome, evidence));
             }
             LookupStorage::Database if asks_provider => (logging.await?, asking.await?),
-            // The reports may not contain the payment, and then there is no look-up to log.
+            // The reports may not contain the payment, and then there is no lookup to log.
             LookupStorage::Database => {
                 let evidence = asking.await?;
                 (logging.await?, evidence)
@@ -317,14 +317,14 @@ impl OperatorSession {
 }
 
 /// Builds the "Nothing was sent" outcome for an action that never reached the database.
-pub fn not_sent_outcome(why: &str) -> Outcome {
+pub(crate) fn not_sent_outcome(why: &str) -> Outcome {
     Outcome::Refused {
         why: format!("Nothing was sent: {why}"),
     }
 }
 
-/// Finds the database's copy of a provider look-up that was just made. Returns `None` if it was not stored.
-pub fn find_stored_lookup(after: &RecordWithHistory, made: &Evidence) -> Option<Evidence> {
+/// Finds the database's copy of a provider lookup that was just made. Returns `None` if it was not stored.
+pub(crate) fn find_stored_lookup(after: &RecordWithHistory, made: &Evidence) -> Option<Evidence> {
     let same = |stored: &&Evidence| {
         // The database rounds to microseconds.
         let apart = stored.started_at.signed_duration_since(made.started_at);

@@ -23,7 +23,7 @@ pub use planning::{BulkProposals, PlanningJob};
 /// The number of payments of a bulk plan that are resumed or approved in one batch.
 pub const BATCH_SIZE: usize = 100;
 
-/// Returns how fresh the provider look-ups must be when a resume plan for this many payments is approved or run.
+/// Returns how fresh the provider lookups must be when a resume plan for this many payments is approved or run.
 fn freshness_for_plan_size(steps: usize) -> EvidenceFreshness {
     if steps <= applying::SMALL_PLAN_MAX_STEPS {
         EvidenceFreshness::Fresh

@@ -24,16 +24,16 @@ use triage::verdict::SupportCaseVerdict;
 /// The maximum number of idempotency keys that are read and looked up for one support case.
 pub const MAX_KEYS_PER_SUPPORT_CASE: usize = 25;
 
-/// One idempotency key of a support case, with its idempotency record and the provider look-ups just made for it.
+/// One idempotency key of a support case, with its idempotency record and the provider lookups just made for it.
 pub struct SupportCaseIdempotencyKey {
     pub id: RecordId,
     /// The idempotency record with this key, together with its history, or `None` if the record no longer exists.
     pub record: Option<RecordWithHistory>,
-    /// The provider look-ups that were made for this key during the current run.
+    /// The provider lookups that were made for this key during the current run.
     pub asked: Vec<Evidence>,
 }
 
-/// The database rows and provider look-ups that were collected for one support case.
+/// The database rows and provider lookups that were collected for one support case.
 pub struct SupportCaseData {
     pub case: SupportCase,
     pub keys: Vec<SupportCaseIdempotencyKey>,
@@ -78,9 +78,9 @@ impl SupportCaseData {
         Ok(Some(Self { case, keys }))
     }
 
-    /// Returns true if the provider has responded to a look-up of every idempotency key during this
+    /// Returns true if the provider has responded to a lookup of every idempotency key during this
     /// run.
-    pub fn provider_responded_for_all_keys(&self) -> bool {
+    pub(crate) fn provider_responded_for_all_keys(&self) -> bool {
         self.keys.iter().all(|key| {
             key.asked
                 .iter()
@@ -107,7 +107,7 @@ impl SupportCaseData {
         inquiry::answer_support_question(&self.case, &keys, context, self.latest_observation_time())
     }
 
-    /// Returns the time of the most recent database read or provider look-up.
+    /// Returns the time of the most recent database read or provider lookup.
     fn latest_observation_time(&self) -> Instant {
         let read = self
             .keys
@@ -180,7 +180,7 @@ pub async fn look_up_support_case_payments(
     }
 }
 
-/// Returns whether a provider look-up is worth making. Without a provider adapter only an unfinished payment is looked
+/// Returns whether a provider lookup is worth making. Without a provider adapter only an unfinished payment is looked
 /// up, because settlement reports and webhook events can show a charge but cannot rule out a second one, which is what
 /// matters for a finished payment.
 fn is_look_up_worthwhile(
@@ -201,7 +201,7 @@ fn no_adapter_warning(id: &RecordId, provider: Option<&ProviderName>) -> String 
     provider_not_asked_warning(id, &format!("no adapter is configured for provider {name}"))
 }
 
-/// Returns a warning if a provider look-up failed, found nothing or may be incomplete.
+/// Returns a warning if a provider lookup failed, found nothing or may be incomplete.
 fn look_up_warning(id: &RecordId, evidence: &Evidence) -> Option<String> {
     match &evidence.outcome {
         LookupOutcome::Found {
@@ -220,7 +220,7 @@ fn look_up_warning(id: &RecordId, evidence: &Evidence) -> Option<String> {
     }
 }
 
-/// Returns the provider look-up request for an idempotency key, or `None` if there is no id to search by.
+/// Returns the provider lookup request for an idempotency key, or `None` if there is no id to search by.
 fn build_provider_look_up_request<'a>(
     store: &PgStore,
     case: &SupportCase,
@@ -270,7 +270,7 @@ pub(crate) fn provider_query_for_payment(
     Some((row.provider.clone(), query))
 }
 
-/// Builds the look-up query for a charge that appears only in a settlement report. In `id`, the
+/// Builds the lookup query for a charge that appears only in a settlement report. In `id`, the
 /// scope is the provider's name and the key is the charge id.
 fn provider_query_for_settlement_line(
     case: &SupportCase,

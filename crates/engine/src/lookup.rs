@@ -21,7 +21,7 @@ use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
 use store::postgres::PgStore;
 
-/// The reason why a provider look-up could not be made.
+/// The reason why a provider lookup could not be made.
 #[derive(Debug, thiserror::Error)]
 pub enum LookupError {
     #[error("{0}.")]
@@ -41,7 +41,7 @@ pub enum LookupError {
      ({1})."
     )]
     ReportsUnreadable(ProviderName, StoreError),
-    #[error("the look-up could not be written to the audit log ({0}).")]
+    #[error("the lookup could not be written to the audit log ({0}).")]
     IntentNotLogged(StoreError),
 }
 
@@ -49,7 +49,7 @@ pub enum LookupError {
 pub struct LookupRequest<'a> {
     pub provider: Option<ProviderName>,
     pub query: ProviderLookUpQuery,
-    /// The payment's idempotency record, if it has one. It is read again if the provider look-up reveals a new id.
+    /// The payment's idempotency record, if it has one. It is read again if the provider lookup reveals a new id.
     pub record: Option<&'a mut RecordWithHistory>,
 }
 
@@ -67,7 +67,7 @@ impl<'a> LookupRequest<'a> {
     }
 }
 
-/// An idempotency record, and the provider look-up that was just made for it.
+/// An idempotency record, and the provider lookup that was just made for it.
 #[derive(Debug)]
 pub struct RecordWithLookup {
     pub record: RecordWithHistory,
@@ -81,8 +81,8 @@ impl RecordWithLookup {
             .is_ok_and(|evidence| evidence.started_at > skew.after(self.record.at))
     }
 
-    /// Returns the idempotency record with this provider look-up as its newest evidence. If no look-up was made, all
-    /// its evidence is removed, so that an older look-up is not mistaken for a current one.
+    /// Returns the idempotency record with this provider lookup as its newest evidence. If no lookup was made, all
+    /// its evidence is removed, so that an older lookup is not mistaken for a current one.
     pub fn into_record(mut self) -> RecordWithHistory {
         match self.evidence {
             Ok(evidence) => {
@@ -98,7 +98,10 @@ impl RecordWithLookup {
 }
 
 /// Returns true if an adapter is configured for this provider.
-pub fn has_adapter(providers: &[Arc<ProviderAccountContext>], name: Option<&ProviderName>) -> bool {
+pub(crate) fn has_adapter(
+    providers: &[Arc<ProviderAccountContext>],
+    name: Option<&ProviderName>,
+) -> bool {
     providers
         .iter()
         .any(|provider| Some(provider.name()) == name)
@@ -150,7 +153,7 @@ pub async fn look_up_idempotency_records(
         .map(|record| LookupRequest::for_idempotency_record(store, record, operator))
         .collect();
     let results = look_up_payments(store, providers, requests, freshness).await;
-    // A look-up must not seem to lie in the future of the record that it is judged with.
+    // A lookup must not seem to lie in the future of the record that it is judged with.
     let passed = chrono::TimeDelta::from_std(elapsed()).unwrap_or_default();
     let advance = |(mut record, evidence): (RecordWithHistory, _)| {
         record.at = record.at.checked_add_signed(passed).unwrap_or(record.at);
@@ -186,7 +189,7 @@ async fn look_up_in_settlement_reports(
     }
 }
 
-/// An idempotency record and the result so far of its provider look-up.
+/// An idempotency record and the result so far of its provider lookup.
 type LookupInProgress<'a> = (&'a mut RecordWithHistory, &'a mut Evidence);
 
 async fn look_up_at_provider(
@@ -232,7 +235,7 @@ async fn look_up_at_provider(
     results
 }
 
-/// Pairs each provider look-up result with its idempotency record, and leaves out the payments that have none.
+/// Pairs each provider lookup result with its idempotency record, and leaves out the payments that have none.
 fn pair_results_with_records<'a>(
     requests: &'a mut [LookupRequest<'_>],
     results: &'a mut [Evidence],
@@ -244,7 +247,7 @@ fn pair_results_with_records<'a>(
         .collect()
 }
 
-/// Repeats the provider look-ups whose response has revealed an id that our rows lack, such as the order's.
+/// Repeats the provider lookups whose response has revealed an id that our rows lack, such as the order's.
 async fn repeat_with_new_ids(
     store: &PgStore,
     account: &ProviderAccountContext,
@@ -277,8 +280,8 @@ fn provider_query_for_record(
         .extend_window_to_last_attempt(&record.detail, store.policy())
 }
 
-/// Rereads from the database each idempotency record for which its provider look-up has revealed new ids, and returns
-/// those records with their look-ups. If a record cannot be read, its look-up is marked as incomplete.
+/// Rereads from the database each idempotency record for which its provider lookup has revealed new ids, and returns
+/// those records with their lookups. If a record cannot be read, its lookup is marked as incomplete.
 async fn reread_payments_with_new_ids<'a>(
     store: &PgStore,
     mut all: Vec<LookupInProgress<'a>>,

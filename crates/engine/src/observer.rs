@@ -2,6 +2,19 @@
 //!
 //! The console, `check`, `findings`, `list` and `resume` all call [`Observer::take_snapshot`]. They differ
 //! only in the [`SnapshotDetailLevel`] that they ask for.
+//!
+//! A snapshot combines data of different ages:
+//!
+//! | part | is read | by |
+//! |---|---|---|
+//! | signal counts, the newest responses | in every poll, in one read-only transaction | `store::poll` |
+//! | the lists of stuck and unknown payments | when a count has changed, and otherwise every 10 s to 3 min | `store::poll` |
+//! | the audit log, approvals, providers, settlement breaks | every 5 s | `store::poll` |
+//! | rules on recent rows | when a rule is due | `store::poll` |
+//! | rules on old rows, the last hour of responses | in short transactions on another connection | `store::background` |
+//! | live reconciliation, `[responses]`, `[changes]` | in background tasks | `sources` |
+//! | order numbers, customers, the last day's work | in a background task of the console | `screen_details` |
+//! | the state of each open payment | by background lookups, and until then from the findings | `background_lookups` |
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -116,7 +129,7 @@ impl Observer {
         self
     }
 
-    /// Adds background provider look-ups of the open payments to the snapshots that the console shows.
+    /// Adds background provider lookups of the open payments to the snapshots that the console shows.
     #[must_use]
     pub fn with_background_lookups(
         mut self,

@@ -15,7 +15,7 @@ use store::postgres::PgStore;
 use triage::case::{Charge, PayerCharges};
 use triage::search_term::SearchTerm;
 
-/// Lists the charges of the customer who paid the newest charge that the case's look-ups have just found.
+/// Lists the charges of the customer who paid the newest charge that the case's lookups have just found.
 pub async fn list_charges_of_payer(
     store: &PgStore,
     providers: &[Arc<ProviderAccountContext>],

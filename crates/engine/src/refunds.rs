@@ -138,7 +138,7 @@ pub async fn find_due_refunds(
         .await;
         for inquiry in &inquiries {
             let (case, mut triage) = inquiry.triage_verdict(context);
-            // An older, stored look-up would miss a refund that was made since.
+            // An older, stored lookup would miss a refund that was made since.
             for order in triage
                 .orders
                 .extract_if(.., |_| !inquiry.provider_responded_for_all_keys())
@@ -160,7 +160,7 @@ pub async fn find_due_refunds(
 }
 
 /// Adds what one provider's refund call takes beside the charge: the amount in its units, and the account in which a
-/// look-up has found the charge.
+/// lookup has found the charge.
 async fn add_refund_parameters(
     sheet: &mut RefundSheet,
     inquiries: &[SupportCaseData],

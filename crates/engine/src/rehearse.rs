@@ -1,4 +1,7 @@
 //! Rehearses resumes on the payments that the service has finished itself. It only reads.
+//!
+//! The real lookup and recovery table run on a store that reads those payments as a crash would have left them
+//! (`store::rewinding`), so neither has a case for the rehearsal.
 
 mod events;
 
@@ -30,7 +33,7 @@ const LOOK_UP_BATCH_SIZE: usize = 16;
 /// The maximum number of missing charges that are read again by their stored id, to explain why they were not found.
 const MAX_MISSING_CHARGES_EXPLAINED: usize = 3;
 
-/// The provider look-ups of a rehearsal, which is a dry run of resumes on completed payments. The look-ups do not
+/// The provider lookups of a rehearsal, which is a dry run of resumes on completed payments. The lookups do not
 /// depend on the `[finish]` configuration, so they can be reused to compare several versions of it.
 #[derive(Debug, Clone)]
 pub struct Rehearsal {
@@ -39,7 +42,7 @@ pub struct Rehearsal {
     pub results: Vec<RehearsedLookUpResult>,
     /// The other tables that the service writes. It is `None` until they have been looked at.
     pub footprint: Option<Footprint>,
-    /// The indexes of the sampled payments whose provider look-up failed its calibration (a test with payments that are
+    /// The indexes of the sampled payments whose provider lookup failed its calibration (a test with payments that are
     /// known to be paid), grouped by the reason.
     uncalibrated: BTreeMap<String, Vec<usize>>,
 }
@@ -72,7 +75,7 @@ impl Rehearsal {
         }
     }
 
-    /// Whether, in any of the rehearsal's look-ups, a provider's settings failed calibration (a test search for known
+    /// Whether, in any of the rehearsal's lookups, a provider's settings failed calibration (a test search for known
     /// paid payments).
     pub fn has_failed_provider_settings_check(&self) -> bool {
         !self.uncalibrated.is_empty()
@@ -248,7 +251,7 @@ impl Rehearsal {
     }
 }
 
-/// Makes the provider look-ups that a resume would make after this simulated crash, and judges their results.
+/// Makes the provider lookups that a resume would make after this simulated crash, and judges their results.
 async fn look_up_after_simulated_crash(
     session: &OperatorSession,
     operations: &[SampledPaymentOperation],

@@ -27,7 +27,7 @@ use payments::record::Record;
 use store::postgres::PgStore;
 use tokio::sync::watch;
 
-/// The number of provider look-ups that are stored in one database round trip.
+/// The number of provider lookups that are stored in one database round trip.
 const LOOK_UP_STORE_BATCH_SIZE: usize = 100;
 
 /// Up to this many abandoned payments are part of a plan over all payments, which may mark them as failed.
@@ -54,7 +54,7 @@ pub enum RecordProcessingError {
         "There is no record {0}. Check both the scope and the key; unstuck list stuck shows them."
     )]
     NoRecord(RecordId),
-    #[error("The look-up failed. {0}")]
+    #[error("The lookup failed. {0}")]
     LookUp(String),
 }
 
@@ -70,10 +70,10 @@ impl From<RecordProcessingError> for PlanStepResult {
     }
 }
 
-/// An idempotency record as it was read after a provider look-up, and the result of that look-up.
+/// An idempotency record as it was read after a provider lookup, and the result of that lookup.
 pub type RecordLookupResult = Result<(RecordWithHistory, Evidence), RecordProcessingError>;
 
-/// Returns true if a look-up was sent and the provider did not answer it.
+/// Returns true if a lookup was sent and the provider did not answer it.
 pub fn is_provider_unreachable(answer: &RecordLookupResult) -> bool {
     answer
         .as_ref()
@@ -102,7 +102,9 @@ impl OperatorSession {
     }
 
     /// Reads every stuck record and every payment with an unknown outcome.
-    pub async fn read_unresolved_payments(&self) -> Result<UnresolvedPaymentBacklog, StoreError> {
+    pub(crate) async fn read_unresolved_payments(
+        &self,
+    ) -> Result<UnresolvedPaymentBacklog, StoreError> {
         let observer = Observer::for_database_only(Arc::clone(&self.store));
         let snapshot = Box::pin(observer.take_snapshot(SnapshotDetailLevel::AllRows)).await?;
         Ok(UnresolvedPaymentBacklog::from_snapshot(
@@ -162,7 +164,7 @@ impl OperatorSession {
     }
 
     /// Waits until [`Self::interrupt`] has been called.
-    pub async fn wait_for_interrupt(&self) {
+    pub(crate) async fn wait_for_interrupt(&self) {
         // The sender lives as long as the session.
         let _ = self
             .interrupted
@@ -231,7 +233,7 @@ impl OperatorSession {
         plan.authorise(record, &OperatorInput::default(), &self.context, now)
     }
 
-    /// Announces that the next look-up is a batch of a plan, which has `later` more payments after it.
+    /// Announces that the next lookup is a batch of a plan, which has `later` more payments after it.
     pub(crate) fn expect_more_lookups(&self, batch: usize, later: usize) {
         for account in &self.providers {
             account.expect_batches(later.div_ceil(batch.max(1)));
@@ -239,7 +241,7 @@ impl OperatorSession {
     }
 
     /// Looks up several idempotency records at their providers together, and returns the results in the same order.
-    pub async fn look_up_at_providers(
+    pub(crate) async fn look_up_at_providers(
         &self,
         records: Vec<RecordWithHistory>,
         storage: LookupStorage,
@@ -277,7 +279,7 @@ impl OperatorSession {
         }
     }
 
-    /// Stores the results of provider look-ups, and replaces each idempotency record by a copy that is read afterwards.
+    /// Stores the results of provider lookups, and replaces each idempotency record by a copy that is read afterwards.
     async fn store_lookups(&self, all: &mut [RecordLookupResult]) {
         let mut pending = Vec::new();
         let mut armed = Vec::new();
@@ -314,7 +316,7 @@ impl OperatorSession {
     }
 
     /// Looks up one payment at its provider. The audit log gets an intent entry and an outcome entry for it, whereas
-    /// each look-up of a bulk operation gets only one entry.
+    /// each lookup of a bulk operation gets only one entry.
     async fn look_up_single_record(
         &self,
         record: &RecordWithHistory,

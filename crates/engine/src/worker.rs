@@ -40,7 +40,7 @@ use triage::verdict::DoubleChargeCause;
 #[derive(Debug)]
 pub struct ActionReport {
     pub outcome: Outcome,
-    /// The result of the provider look-up, if the action made one. The result has an id only if it
+    /// The result of the provider lookup, if the action made one. The result has an id only if it
     /// was stored in the database.
     pub evidence: Option<Evidence>,
     pub after: Result<Option<RecordWithHistory>, StoreError>,
@@ -94,7 +94,7 @@ impl Worker {
         .await
     }
 
-    /// Reads an idempotency record with its payments, provider look-ups and history.
+    /// Reads an idempotency record with its payments, provider lookups and history.
     pub async fn read_record_with_history(
         &self,
         id: &RecordId,

@@ -64,7 +64,7 @@ impl RequestedAction {
     fn label_help_and_sql_function(self) -> (&'static str, &'static str, Option<&'static str>) {
         match self {
             Self::LookUp => (
-                "Provider look-up",
+                "Provider lookup",
                 "asks the provider. Charges and changes nothing.",
                 None,
             ),
@@ -98,7 +98,7 @@ impl RequestedAction {
     }
 }
 
-/// The ids of two stored provider look-ups that together prove that a payment has no charge.
+/// The ids of two stored provider lookups that together prove that a payment has no charge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoChargeProof {
     pub first: EvidenceId,
@@ -302,7 +302,7 @@ impl GuardedChange {
     }
 
     /// Whether the change may be made without approval when no approver responds.
-    pub fn allows_break_glass(&self) -> bool {
+    pub(crate) fn allows_break_glass(&self) -> bool {
         matches!(
             self,
             Self::Adopt {
@@ -312,7 +312,7 @@ impl GuardedChange {
         )
     }
 
-    pub fn approval_rule(&self) -> ApprovalRule {
+    pub(crate) fn approval_rule(&self) -> ApprovalRule {
         match self {
             _ if self.correction().is_some() => {
                 ApprovalRule::Always("This corrects a state on which your shop may have acted")
@@ -332,7 +332,7 @@ impl GuardedChange {
     }
 
     /// Returns the confirmation that the change needs.
-    pub fn required_confirmation_level(&self) -> ConfirmationLevel {
+    pub(crate) fn required_confirmation_level(&self) -> ConfirmationLevel {
         match self {
             Self::LookUp => ConfirmationLevel::PlanLine,
             // Withdrawing can only prevent a charge, so it has to be quick.
@@ -347,9 +347,9 @@ impl GuardedChange {
         }
     }
 
-    /// Returns the parts of the change that go into the plan's hash. The ids of provider look-ups are left out, so that
-    /// a repeated look-up with the same result gives the same plan. The format of the returned texts must never change.
-    pub fn plan_hash_inputs(&self) -> Vec<String> {
+    /// Returns the parts of the change that go into the plan's hash. The ids of provider lookups are left out, so that
+    /// a repeated lookup with the same result gives the same plan. The format of the returned texts must never change.
+    pub(crate) fn plan_hash_inputs(&self) -> Vec<String> {
         let key = |terms: &ProviderKeyLimits| {
             format!(
                 "{} {} {}",

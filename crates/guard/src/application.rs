@@ -8,7 +8,7 @@ use payments::recovery::RecoveryStep;
 impl RecordWithHistory {
     /// Returns the step that the application has to take, given the recovery table's `step` for this record.
     ///
-    /// While a decision waits, its step is still named after the look-up has become too old for a new plan.
+    /// While a decision waits, its step is still named after the lookup has become too old for a new plan.
     pub fn instruction_for_application(
         &self,
         step: &RecoveryStep,
@@ -21,7 +21,7 @@ impl RecordWithHistory {
     }
 
     /// Returns the instruction that tells the team's application how to carry out the pending resume decision.
-    pub fn instruction_for_pending_resume(&self) -> Option<FinishViaAppInstruction> {
+    pub(crate) fn instruction_for_pending_resume(&self) -> Option<FinishViaAppInstruction> {
         let decision = self.resume_request_awaiting_service()?;
         if decision.action != ResumeKind::Adopt {
             return FinishViaAppInstruction::for_failing_payment(&self.detail);

@@ -2,6 +2,10 @@
 //! its hash chain.
 //!
 //! Only [`plan`] creates an `Armed`, and the store changes no record without one.
+//!
+//! A new guarded action needs its variant in `action.rs`, its plan in `plan/draw.rs`, its key in the console's key map, its
+//! step in `queries/install/evidence.sql` and its line in `crates/mapping/src/calls.rs`. The tests' `database_watch/witness.rs`
+//! says what it may change.
 
 pub mod acknowledgement;
 pub mod action;

@@ -26,7 +26,7 @@ pub enum PaymentState {
     InCheckout,
     /// The customer began to pay and has left.
     Abandoned,
-    /// The provider has no charge for the payment, according to a look-up that could not have missed one.
+    /// The provider has no charge for the payment, according to a lookup that could not have missed one.
     NoCharge,
     /// The charge was refunded in full.
     Refunded,
@@ -64,7 +64,7 @@ impl PaymentState {
         .find_map(|(known, state)| (known == kind).then_some(state))
     }
 
-    /// Words the balance of a payment by its newest look-up. Returns `None` if the payment was never looked up.
+    /// Words the balance of a payment by its newest lookup. Returns `None` if the payment was never looked up.
     pub fn from_newest_look_up(record: &RecordWithHistory) -> Option<Self> {
         record.balance().as_ref().map(Self::from_balance)
     }

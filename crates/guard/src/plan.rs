@@ -40,8 +40,9 @@ pub(super) use finishing::{
     expected_order_version, plan_lines_for_uncharged_payment, plan_lines_to_record_charge,
 };
 pub use payments::recovery::StepRefusal;
+pub(crate) use pending_command::planned_resend;
 pub(super) use pending_command::{COMMAND_HASH_PREFIX, plan_hash_part_for_external_command};
-pub use pending_command::{PendingExternalCommand, planned_external_command, planned_resend};
+pub use pending_command::{PendingExternalCommand, planned_external_command};
 pub use phrase::ConfirmationPhrase;
 pub(super) use writes::planned_writes;
 pub use writes::{PlannedWrite, WrittenRow};
@@ -121,7 +122,7 @@ impl OperatorInput {
     }
 
     /// Whether the operator asks to go on without approval.
-    pub fn breaks_glass(&self) -> bool {
+    pub(crate) fn breaks_glass(&self) -> bool {
         !self.incident.trim().is_empty()
     }
 }
@@ -132,7 +133,7 @@ impl OperatorInput {
 pub struct Armed {
     order: GuardedCallArguments,
     change: GuardedChange,
-    /// The provider look-up that the plan was based on.
+    /// The provider lookup that the plan was based on.
     rests_on: Option<Box<Evidence>>,
 }
 
@@ -181,7 +182,7 @@ impl Plan {
     }
 
     /// Returns the hash of the installed database functions that the plan was made for.
-    pub fn installed_functions_hash(&self) -> Option<&str> {
+    pub(crate) fn installed_functions_hash(&self) -> Option<&str> {
         self.mapping.as_deref()
     }
 
@@ -192,7 +193,7 @@ impl Plan {
 
     /// Returns this operator's approval request for this plan: an approved one, or else the newest
     /// that is waiting.
-    pub fn operators_open_approval_request<'f>(
+    pub(crate) fn operators_open_approval_request<'f>(
         &self,
         record: &'f RecordWithHistory,
         context: &OperatorContext,

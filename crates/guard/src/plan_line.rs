@@ -25,7 +25,7 @@ pub enum PlanLine {
         /// The provider's name, as the plan displays it.
         provider: String,
     },
-    /// The result of a new provider look-up is stored in the database.
+    /// The result of a new provider lookup is stored in the database.
     EvidenceKept { newest: Option<EvidenceId> },
     /// The plan is a correction.
     Correction(CorrectionNotice),
@@ -131,7 +131,7 @@ pub enum PlanEffectVerification {
 }
 
 /// Returns the notice of a plan that is a correction.
-pub fn planned_correction(lines: &[PlanLine]) -> Option<&CorrectionNotice> {
+pub(crate) fn planned_correction(lines: &[PlanLine]) -> Option<&CorrectionNotice> {
     lines.iter().find_map(|line| {
         let PlanLine::Correction(notice) = line else {
             return None;

@@ -11,12 +11,12 @@ use payments::record::RecordDetail;
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
 
-/// An idempotency record with its provider look-ups and history, all read in one transaction. Plans are made from this
+/// An idempotency record with its provider lookups and history, all read in one transaction. Plans are made from this
 /// data and checked against it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordWithHistory {
     pub detail: RecordDetail,
-    /// The provider look-ups of the idempotency record, newest first.
+    /// The provider lookups of the idempotency record, newest first.
     pub evidence: Vec<Evidence>,
     /// All known events of the payment record, in time order.
     pub timeline: DatabaseQueryOutcome<Vec<TimelineEntry>>,
@@ -40,14 +40,14 @@ impl RecordWithHistory {
             .unwrap_or_default()
     }
 
-    /// Returns the newest provider look-up, ordered by start time and then by row id.
+    /// Returns the newest provider lookup, ordered by start time and then by row id.
     pub fn newest_provider_look_up(&self) -> Option<&Evidence> {
         self.evidence
             .iter()
             .max_by_key(|evidence| (evidence.started_at, evidence.id))
     }
 
-    /// Judges the record's purchase by the newest look-up, and by the events and reports since.
+    /// Judges the record's purchase by the newest lookup, and by the events and reports since.
     pub fn balance(&self) -> Option<Balance> {
         let newest = std::slice::from_ref(self.newest_provider_look_up()?);
         let current = apply_webhook_and_settlement_changes(newest, &self.reported_charge_changes());

@@ -6,7 +6,7 @@ use payments::evidence::Evidence;
 use payments::record::RecordDetail;
 use payments::samples::sample_now;
 
-/// Builds a sample idempotency record with its provider look-ups, as if it was read at [`sample_now`].
+/// Builds a sample idempotency record with its provider lookups, as if it was read at [`sample_now`].
 pub fn sample_record_with_look_ups(
     detail: RecordDetail,
     evidence: Vec<Evidence>,

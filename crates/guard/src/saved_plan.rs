@@ -1,7 +1,7 @@
 //! A plan that outlives the process that made it: `unstuck resume` saves it, and `--apply` carries it out.
 //!
 //! A saved plan authorises nothing. It holds the hash of each step's [`Plan`](crate::plan::Plan), and a step runs
-//! only if a plan drawn from a new look-up has the same hash.
+//! only if a plan drawn from a new lookup has the same hash.
 
 mod completion;
 mod confirmed;
@@ -280,7 +280,10 @@ impl SavedPlan {
     }
 
     /// Refuses a plan that was made somewhere else or by somebody else.
-    pub fn check_same_operator_and_database(&self, here: &PlanOrigin) -> Result<(), StepRefusal> {
+    pub(crate) fn check_same_operator_and_database(
+        &self,
+        here: &PlanOrigin,
+    ) -> Result<(), StepRefusal> {
         if self.origin == *here {
             return Ok(());
         }

@@ -30,18 +30,18 @@ pub(super) use corrections::correction_function_body;
 pub(super) use effects::describe_direct_write_effects;
 pub use expression::{ALLOWED_FUNCTIONS, Expression};
 pub(super) use fit::{fetch_expression_types, sql_checking_constants_fit_columns};
-pub use function::target_row_condition;
 pub(super) use function::{
     LOCK_TIMEOUT, can_write_function_body, lock_rows_function_body, write_rows_function_body,
 };
 pub use rehearsal::{CLUSTER_WIDE_XMIN_SQL, DryRunColumnQuery, DryRunStatementQueries};
-pub use render::{ColumnValue, PLACEHOLDER_VALUES_VARIABLE, placeholder_values_sql};
+pub use render::{ColumnValue, PLACEHOLDER_VALUES_VARIABLE};
 pub(super) use same_row::DuplicateRowCheck;
 pub use statement::{WriteStatement, WriteTarget, direct_write_statements};
 pub(super) use statement::{
     configured_statements, find_table_with_lease_columns, payment_row_insert_timing,
 };
-pub use value::{ConfiguredValue, Placeholder, TemplatePiece, split_template};
+pub(crate) use value::split_template;
+pub use value::{ConfiguredValue, Placeholder, TemplatePiece};
 pub(super) use warnings::{finish_config_warnings, unfit_values};
 
 /// An internal column role of the payments table, which no configuration sets. It holds, as JSON text, the columns that

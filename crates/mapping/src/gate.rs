@@ -73,7 +73,7 @@ const WRITE_KEYWORDS: &str =
 ///
 /// # Errors
 /// It is not one SELECT, condition or name, or holds what PostgreSQL could read in another way.
-pub fn validate_sql(form: UserSqlKind, text: &str) -> Result<ValidatedSql, SqlRejection> {
+pub(crate) fn validate_sql(form: UserSqlKind, text: &str) -> Result<ValidatedSql, SqlRejection> {
     // Texts stay as they are written, with their doubled quotes.
     let tokens = Tokenizer::new(&PostgreSqlDialect {}, text)
         .with_unescape(false)

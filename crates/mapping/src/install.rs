@@ -1,5 +1,7 @@
 //! The part of the install script that follows from a mapping: the rights on the service's tables, and the functions that
 //! read and write them. No other function of schema `unstuck` names a table of the service.
+//!
+//! These functions are named `service_*`. They carry a hash of their text, which a console compares with its own before it acts.
 
 mod dynamic;
 mod prepared;

@@ -5,6 +5,8 @@
 //!
 //! A team's SQL becomes a [`statement::Checked`] only here, after it has passed the [`gate`]. The crate opens no
 //! connection: the store lends it one as a [`database::Database`].
+//!
+//! A new role is declared in `roles.rs`, and described in `crates/config/src/schema/roles.rs`.
 
 pub mod built_in;
 pub mod calls;

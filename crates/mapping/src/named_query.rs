@@ -37,7 +37,7 @@ pub enum NamedQuery {
     PlanFacts,
     /// Finds the payment operations that send the given idempotency keys to the provider.
     KeyOwners,
-    /// Reads the newest paid payments, which are used to test (calibrate) the provider look-ups.
+    /// Reads the newest paid payments, which are used to test (calibrate) the provider lookups.
     Paid,
     /// Finds the database rows that the given provider charges belong to.
     Owners,

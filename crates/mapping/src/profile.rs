@@ -79,7 +79,7 @@ pub enum SchemaInstallLevel {
     Hidden,
     /// Version 1 of schema `unstuck` is installed, which has the audit log.
     LogOnly,
-    /// Version 2 of schema `unstuck` is installed, which also stores provider look-ups, notes and approvals.
+    /// Version 2 of schema `unstuck` is installed, which also stores provider lookups, notes and approvals.
     Log,
     /// Version 2 of schema `unstuck` is installed, together with its settlement reports.
     Reports,

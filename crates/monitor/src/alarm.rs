@@ -114,7 +114,7 @@ impl Alarm {
     }
 
     /// Returns true if the alarm says that the data is old or incomplete.
-    pub fn is_data_warning(&self) -> bool {
+    pub(crate) fn is_data_warning(&self) -> bool {
         ["data_in_doubt", "not_answered"].contains(&self.key.as_str())
     }
 

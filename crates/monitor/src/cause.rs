@@ -156,7 +156,7 @@ fn is_worker_switch_off_event(change: &ChangeEvent) -> bool {
 /// Returns true if two snapshots have the same causes, so that the grouping need not be computed
 /// again. This requires that both share the same record lists in memory, which also means that they
 /// are close in time.
-pub fn has_same_causes(old: &Snapshot, new: &Snapshot) -> bool {
+pub(crate) fn has_same_causes(old: &Snapshot, new: &Snapshot) -> bool {
     Arc::ptr_eq(&old.stuck, &new.stuck)
         && Arc::ptr_eq(&old.unknown, &new.unknown)
         && (&old.at_risk, old.changes.value(), old.providers.value())
@@ -167,7 +167,7 @@ pub fn has_same_causes(old: &Snapshot, new: &Snapshot) -> bool {
 }
 
 /// Returns the causes that Stripe's deliveries show for the charges that are not recorded.
-pub fn webhook_causes(snapshot: &Snapshot) -> Vec<WebhookCause<'_>> {
+pub(crate) fn webhook_causes(snapshot: &Snapshot) -> Vec<WebhookCause<'_>> {
     snapshot
         .live
         .iter()

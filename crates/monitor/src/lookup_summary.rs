@@ -13,7 +13,7 @@ use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::time::Instant;
 
-/// A summary of the provider look-up of one payment. It applies to the version of the record that was looked up.
+/// A summary of the provider lookup of one payment. It applies to the version of the record that was looked up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentLookupSummary {
     pub id: RecordId,
@@ -27,9 +27,9 @@ pub struct PaymentLookupSummary {
 }
 
 impl PaymentLookupSummary {
-    /// Summarises a payment from its newest provider look-up. Returns `None` if it has not been looked up.
+    /// Summarises a payment from its newest provider lookup. Returns `None` if it has not been looked up.
     ///
-    /// The step is that of the time when the payment was read, because a plan repeats an old look-up by itself. Only a
+    /// The step is that of the time when the payment was read, because a plan repeats an old lookup by itself. Only a
     /// lease that has expired between then and `now` changes it.
     pub fn from_newest_lookup(
         history: &RecordWithHistory,
@@ -84,7 +84,7 @@ impl PaymentLookupSummary {
 /// The results of looking up the open payments at their providers in the background.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackgroundProviderLookups {
-    /// The summary of the provider look-up of each open payment, sorted by id.
+    /// The summary of the provider lookup of each open payment, sorted by id.
     results: Vec<PaymentLookupSummary>,
 }
 
@@ -94,7 +94,7 @@ impl BackgroundProviderLookups {
         Self { results }
     }
 
-    /// Returns the result of the background provider look-up for a record, unless the record has changed since.
+    /// Returns the result of the background provider lookup for a record, unless the record has changed since.
     pub fn result_for_record(&self, record: &Record) -> Option<&PaymentLookupSummary> {
         self.newest_result(&record.id)
             .filter(|found| found.version == record.version)

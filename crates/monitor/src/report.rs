@@ -71,7 +71,7 @@ impl AffectedPaymentOutcome {
     }
 
     /// Returns true if the payment is unfinished and took no money, which also happens on days without an incident.
-    pub fn is_open_and_uncharged(self) -> bool {
+    pub(crate) fn is_open_and_uncharged(self) -> bool {
         matches!(
             self,
             Self::Open(
@@ -153,7 +153,7 @@ impl AffectedPayment {
     /// Whether the incident cannot end because of this payment. An unfinished payment raises an alarm in `check`
     /// until live reconciliation sets it aside, so it counts here for as long. Otherwise only a lookup that shows
     /// wrong money counts, which may be newer than the comparison.
-    pub fn keeps_incident_open(&self) -> bool {
+    pub(crate) fn keeps_incident_open(&self) -> bool {
         if self.record.status == RecordStatus::Done {
             self.outcome == AffectedPaymentOutcome::Disagrees && !self.is_acknowledged
         } else {

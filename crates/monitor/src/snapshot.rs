@@ -256,7 +256,7 @@ pub struct Snapshot {
     /// violations in `rules`.
     #[serde(default)]
     pub live: Vec<LiveReconciliationSummary>,
-    /// The results of the provider look-ups that the console makes in the background, or `None` if it makes none.
+    /// The results of the provider lookups that the console makes in the background, or `None` if it makes none.
     #[serde(default)]
     pub survey: Option<Arc<crate::lookup_summary::BackgroundProviderLookups>>,
     #[serde(default)]

@@ -23,9 +23,9 @@ pub use command::{
     CommandNotRunnable, ExternalResumeCommand, FinishCommandOutcome, FinishCommandTemplate,
     ResumeCommand,
 };
+pub(crate) use event::format_retry_end;
 pub use event::{
     ChargeEvents, Delivery, EventSearch, STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, WebhookEvent,
-    format_retry_end,
 };
 pub use resend::{
     EndpointState, RESEND_COMPARES_BACK, RESEND_TIMEOUT, ResendCommand, ResendRoute, STRIPE_CLI,

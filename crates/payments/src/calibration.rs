@@ -1,4 +1,4 @@
-//! Calibration checks that the configured API key, account and look-ups can find payments that we
+//! Calibration checks that the configured API key, account and lookups can find payments that we
 //! know were paid.
 //!
 //! Until that check passes, an empty response from the provider proves nothing.
@@ -26,7 +26,7 @@ pub enum LookUpCalibrationResult {
     /// The API key has the expected mode (live or test), but the database has no paid payment with which to test it.
     /// The confidence of a verdict is then at most MEDIUM.
     NoPaidRows,
-    /// The test look-up of known paid payments failed, so an empty response from the provider does not prove that there
+    /// The test lookup of known paid payments failed, so an empty response from the provider does not prove that there
     /// is no charge.
     Failed {
         /// Sentences that say why the calibration failed and which setting fixes it.
@@ -34,7 +34,7 @@ pub enum LookUpCalibrationResult {
     },
 }
 
-/// The result of one calibration, which tests that provider look-ups find payments that are known to be paid.
+/// The result of one calibration, which tests that provider lookups find payments that are known to be paid.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderCalibrationReport {
     /// The name of the database from which the paid payments were sampled, as the PostgreSQL store reports it.
@@ -74,7 +74,7 @@ impl ProviderCalibrationReport {
     }
 }
 
-/// The name of the step in a provider look-up that records the calibration, which is a test search for known paid
+/// The name of the step in a provider lookup that records the calibration, which is a test search for known paid
 /// payments.
 const CALIBRATION_LOOKUP_STEP_NAME: &str = "calibration";
 
@@ -92,13 +92,13 @@ impl LookUpCalibrationResult {
 
 impl Evidence {
     /// Returns the result of the calibration (a test search for known paid payments) that applied when this provider
-    /// look-up was made. Look-ups that earlier releases stored, and those built from reports, have none.
+    /// lookup was made. Lookups that earlier releases stored, and those built from reports, have none.
     pub fn provider_calibration_result(&self) -> Option<LookUpCalibrationResult> {
         self.steps.iter().find_map(|step| step.calibration.clone())
     }
 
-    /// Records the result of the calibration (a test search for known paid payments) in the provider look-up's
-    /// evidence. If the calibration failed, the look-up may have missed any charge.
+    /// Records the result of the calibration (a test search for known paid payments) in the provider lookup's
+    /// evidence. If the calibration failed, the lookup may have missed any charge.
     #[must_use]
     pub fn with_calibration_result(mut self, calibration: LookUpCalibrationResult) -> Self {
         if let LookUpCalibrationResult::Failed { why: reason } = &calibration {

@@ -1,4 +1,4 @@
-//! Evidence: the charges that a provider reported in a look-up, and how complete that report is.
+//! Evidence: the charges that a provider reported in a lookup, and how complete that report is.
 
 use std::fmt;
 
@@ -185,14 +185,14 @@ pub enum LookupOutcome {
         /// than were found.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         unanswered: Option<String>,
-        /// Whether this look-up could have missed another charge.
+        /// Whether this lookup could have missed another charge.
         #[serde(default)]
         others: AbsenceCertainty,
     },
-    /// The provider reports no charge. The look-up counts towards proving that no charge exists only if `absence` says
+    /// The provider reports no charge. The lookup counts towards proving that no charge exists only if `absence` says
     /// that it could not have missed one.
     NotFound {
-        /// Whether this look-up could have missed a charge.
+        /// Whether this lookup could have missed a charge.
         absence: AbsenceCertainty,
         /// A description of the provider requests that found no charge.
         why: String,
@@ -220,54 +220,54 @@ impl LookupOutcome {
     }
 }
 
-/// Says whether a provider look-up is certain to have found every charge, or may have missed one.
+/// Says whether a provider lookup is certain to have found every charge, or may have missed one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AbsenceCertainty {
-    /// The look-up was strongly consistent: a list read to its end, or the adapter's declared "no
+    /// The lookup was strongly consistent: a list read to its end, or the adapter's declared "no
     /// such object" response.
     Consistent,
-    /// The look-up may have missed a charge, because it relied on a search index, on a truncated list, or on a 404
+    /// The lookup may have missed a charge, because it relied on a search index, on a truncated list, or on a 404
     /// response that the adapter does not recognise.
     #[default]
     MayHaveMissed,
 }
 
-/// The name prefix of a look-up step that read a settlement report instead of asking the provider;
+/// The name prefix of a lookup step that read a settlement report instead of asking the provider;
 /// `WEBHOOK_LOOKUP_STEP_PREFIX` is the same for webhook events. The installed SQL functions also compare against both
 /// prefixes.
 pub const SETTLEMENT_LOOKUP_STEP_PREFIX: &str = "settlement report";
 pub const WEBHOOK_LOOKUP_STEP_PREFIX: &str = "verified event";
 
-/// The record of one provider look-up, which says who made it, at which provider, when, and with what result.
+/// The record of one provider lookup, which says who made it, at which provider, when, and with what result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Evidence {
-    /// The id of its row. `None` if the look-up is not stored.
+    /// The id of its row. `None` if the lookup is not stored.
     pub id: Option<EvidenceId>,
     pub operator: Operator,
     pub provider: ProviderName,
-    /// The start of the look-up, from which its age is counted.
+    /// The start of the lookup, from which its age is counted.
     pub started_at: Instant,
     pub outcome: LookupOutcome,
     /// The requests made, each with its status and the SHA-256 of the body.
     pub steps: Vec<LookupTraceEntry>,
-    /// The operator who disputed the look-up, and the reason. A disputed look-up is kept but is no
+    /// The operator who disputed the lookup, and the reason. A disputed lookup is kept but is no
     /// longer proof.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disputed: Option<String>,
 }
 
 impl Evidence {
-    /// Returns a sentence that says which operator disputed the result of the provider look-up, and why.
-    pub fn describe_operator_objection(&self) -> Option<String> {
+    /// Returns a sentence that says which operator disputed the result of the provider lookup, and why.
+    pub(crate) fn describe_operator_objection(&self) -> Option<String> {
         let why = self.disputed.as_ref()?.trim_end_matches('.');
         Some(format!(
-            "The look-up at {} is disputed by {why}.",
+            "The lookup at {} is disputed by {why}.",
             time::format_time_of_day(self.started_at)
         ))
     }
 
-    /// Whether settlement reports or webhook events took the place of a provider look-up, so that the provider itself
+    /// Whether settlement reports or webhook events took the place of a provider lookup, so that the provider itself
     /// was not asked.
     pub fn is_from_settlement_or_webhooks(&self) -> bool {
         self.steps.iter().any(|step| {
@@ -284,7 +284,7 @@ impl Evidence {
     }
 }
 
-/// The log of one HTTP request of a provider look-up. It never contains a secret or a request or response body.
+/// The log of one HTTP request of a provider lookup. It never contains a secret or a request or response body.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LookupTraceEntry {
     /// The method and path of the request, without secrets.
@@ -299,8 +299,8 @@ pub struct LookupTraceEntry {
     /// The id under which the provider's support finds this request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<String>,
-    /// The result of the calibration (a test look-up of payments that are known to be paid). It is set only on the
-    /// look-up step that records this result, which is not a request.
+    /// The result of the calibration (a test lookup of payments that are known to be paid). It is set only on the
+    /// lookup step that records this result, which is not a request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calibration: Option<LookUpCalibrationResult>,
     /// How completely the order's charges were searched for. It is set only on the one entry that exists to record

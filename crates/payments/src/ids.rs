@@ -183,6 +183,6 @@ number_id! {
     ApprovalId: "ap_";
     /// The id of a resume decision or retry request for the payment service's recovery worker.
     ResumeId: "hb_";
-    /// The id of a stored provider look-up.
+    /// The id of a stored provider lookup.
     EvidenceId: "ev_";
 }

@@ -3,7 +3,11 @@
 //! [`ReconciliationState`] is the state machine, and holds its progress and the [`OpenItems`]. A [`ReconciliationRound`] is
 //! one series of requests to the provider. It returns its next [`ReconciliationStep`], and the caller performs
 //! the IO and passes in the results. Every listing adds to the [`ProviderChargeCache`] in that state, which
-//! look-ups share. Nothing here does IO or reads a clock.
+//! lookups share. Nothing here does IO or reads a clock.
+//!
+//! The result also describes which open payments are abandoned. Each poll applies that description in SQL
+//! (`queries/questions/parts/set_aside.sql`), so no list of them is kept. A provider without a list by time is asked about
+//! each row instead.
 
 mod accounts;
 mod asked_rows;

@@ -1,4 +1,4 @@
-//! The limits that a payments team configures, such as the maximum age of a look-up and the
+//! The limits that a payments team configures, such as the maximum age of a lookup and the
 //! duration of a hold.
 
 use std::collections::BTreeMap;
@@ -21,12 +21,12 @@ pub struct Policy {
     pub stuck_after: Seconds,
     /// The maximum age of a plan. An older plan is refused.
     pub plan_life: Seconds,
-    /// The maximum age of a look-up that a decision may use, counted from its start.
+    /// The maximum age of a lookup that a decision may use, counted from its start.
     pub evidence_freshness: Seconds,
-    /// The minimum time between two provider look-ups that found no charge, for the two together to prove that there is
+    /// The minimum time between two provider lookups that found no charge, for the two together to prove that there is
     /// none.
     pub not_found_gap: Seconds,
-    /// The maximum time between two provider look-ups that found no charge, for the two together to prove that there is
+    /// The maximum time between two provider lookups that found no charge, for the two together to prove that there is
     /// none.
     pub not_found_gap_max: Seconds,
     /// The safety margin before the provider forgets an idempotency key. During this last part of its retention, the
@@ -106,13 +106,13 @@ pub struct RuleParameters {
     pub grace_s: Option<u64>,
 }
 
-/// A provider's guarantees about its idempotency keys and look-ups.
+/// A provider's guarantees about its idempotency keys and lookups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ProviderGuarantees {
     /// The time for which the provider remembers a key. `None` if it has no keys or publishes no
     /// retention.
     pub key_retention: Option<Seconds>,
-    /// The longest delay between a call and its charge appearing in look-ups.
+    /// The longest delay between a call and its charge appearing in lookups.
     pub settle: Seconds,
     /// How long after the last possible charge attempt a payment is escalated if its charge is still not final. If this
     /// is set, payments that waiting cannot resolve are escalated too; `None` means waiting indefinitely.
@@ -165,7 +165,7 @@ pub struct OperatorContext {
     pub operator: Operator,
     pub role: String,
     pub policy: Policy,
-    /// The guarantees that each provider gives about its idempotency keys and look-ups. A provider that is not listed
+    /// The guarantees that each provider gives about its idempotency keys and lookups. A provider that is not listed
     /// has none.
     pub terms: BTreeMap<ProviderName, ProviderGuarantees>,
 }

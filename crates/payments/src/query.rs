@@ -1,4 +1,4 @@
-//! The parameters of a look-up at a payment provider.
+//! The parameters of a lookup at a payment provider.
 
 use serde::{Deserialize, Serialize};
 
@@ -65,7 +65,7 @@ impl ProviderLookUpQuery {
         }
     }
 
-    /// Extends the look-up's time range to the last possible charge attempt. For a payment operation without a lease to
+    /// Extends the lookup's time range to the last possible charge attempt. For a payment operation without a lease to
     /// end its attempts, that is `[policy] last_send_after` after its creation.
     #[must_use]
     pub fn extend_window_to_last_attempt(mut self, detail: &RecordDetail, policy: &Policy) -> Self {

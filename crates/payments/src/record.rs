@@ -124,7 +124,7 @@ pub struct SiblingPayment {
 impl SiblingPayment {
     /// Returns true if this payment row has the idempotency record's scope and key, and so belongs to the same
     /// operation. Some services write one row for each attempt.
-    pub fn has_same_idempotency_key(&self, record: &RecordId) -> bool {
+    pub(crate) fn has_same_idempotency_key(&self, record: &RecordId) -> bool {
         self.scope == record.scope && self.key == record.key
     }
 }
@@ -191,7 +191,7 @@ impl RecordDetail {
 
     /// Whether an operator's hold on the idempotency record has replaced the lease of the last worker. If so, that
     /// worker's lease had already expired when the record last changed.
-    pub fn is_lease_held_by_operator(&self) -> bool {
+    pub(crate) fn is_lease_held_by_operator(&self) -> bool {
         self.terms.hold == OperatorHoldKind::Lease
             && self
                 .record
@@ -203,7 +203,7 @@ impl RecordDetail {
 
     /// Returns the time until which a service worker that keeps running after its lease has expired may overwrite a
     /// resumed payment. Returns `None` if the worker's last write is guarded against that.
-    pub fn latest_time_worker_may_overwrite(&self) -> Option<Instant> {
+    pub(crate) fn latest_time_worker_may_overwrite(&self) -> Option<Instant> {
         let lease = self
             .worker_lease_end()
             .filter(|_| !self.is_lease_held_by_operator());

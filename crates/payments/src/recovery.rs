@@ -39,13 +39,13 @@ pub enum RecoveryStep {
     NothingToDo,
     /// The payment must be looked up at the provider before a recovery step can be chosen.
     LookUpFirst {
-        /// The reason why the existing look-ups are not enough.
+        /// The reason why the existing lookups are not enough.
         why: String,
     },
     /// Nothing can be concluded yet. The payment has to be looked up again later.
     Wait {
         why: String,
-        /// The earliest time at which another look-up is useful.
+        /// The earliest time at which another lookup is useful.
         look_again: Instant,
     },
     /// Mark the payment as paid with this existing charge. No new charge is made.
@@ -182,7 +182,7 @@ pub fn next_step(
     case.wait_if_worker_may_write(allowed)
 }
 
-/// Returns the two provider look-ups that together prove that nothing was charged, the earlier first, or `None` while
+/// Returns the two provider lookups that together prove that nothing was charged, the earlier first, or `None` while
 /// nothing is proven.
 pub fn lookups_proving_no_charge<'a>(
     detail: &RecordDetail,
@@ -203,7 +203,7 @@ pub fn lookups_proving_no_charge<'a>(
     }
 }
 
-/// Returns a refusal if the provider look-up's test search for known paid payments (its calibration) failed, because an
+/// Returns a refusal if the provider lookup's test search for known paid payments (its calibration) failed, because an
 /// empty response then proves nothing. Waiting would not change that.
 fn refuse_if_calibration_failed(row: u8, latest: &Evidence, seen: &str) -> Option<Decision> {
     let LookUpCalibrationResult::Failed { why } = latest.provider_calibration_result()? else {
@@ -228,7 +228,7 @@ struct RecoveryInputs<'a> {
 }
 
 impl<'a> RecoveryInputs<'a> {
-    /// Decides rows 4 to 18, which all rest on the latest look-up.
+    /// Decides rows 4 to 18, which all rest on the latest lookup.
     fn decide_by_latest_lookup(&self) -> Decision {
         let latest = match self.latest_usable_lookup() {
             Ok(latest) => latest,
@@ -304,7 +304,7 @@ impl<'a> RecoveryInputs<'a> {
         }
     }
 
-    /// Returns every charge of every provider look-up with the time it was seen, newest first. Look-ups that an
+    /// Returns every charge of every provider lookup with the time it was seen, newest first. Lookups that an
     /// operator has disputed are included only if `disputed` is set.
     fn observed_charges_newest_first(&self, disputed: bool) -> Vec<(&'a ObservedCharge, Instant)> {
         let mut look_ups: Vec<&'a Evidence> = self
@@ -322,8 +322,8 @@ impl<'a> RecoveryInputs<'a> {
         look_ups.into_iter().flat_map(reported).collect()
     }
 
-    /// Describes a charge that an earlier provider look-up found and the latest one lacks, which means that one of the
-    /// two is wrong. A missing declined charge counts only if the latest look-up found nothing, and a look-up that was
+    /// Describes a charge that an earlier provider lookup found and the latest one lacks, which means that one of the
+    /// two is wrong. A missing declined charge counts only if the latest lookup found nothing, and a lookup that was
     /// marked as disputed does not prevent marking the payment as paid.
     fn describe_charge_no_longer_found(
         &self,
@@ -353,38 +353,38 @@ impl<'a> RecoveryInputs<'a> {
             time::format_time_dated_unless_today(at, self.now),
         );
         Some(format!(
-            "The look-up at {at} found {name} ({class}, {money}), but the latest look-up \
+            "The lookup at {at} found {name} ({class}, {money}), but the latest lookup \
              does not show it."
         ))
     }
 
-    /// Returns the latest provider look-up, or the reason why it cannot be used.
+    /// Returns the latest provider lookup, or the reason why it cannot be used.
     fn latest_usable_lookup(&self) -> Result<&Evidence, String> {
         let latest = self
             .evidence
             .iter()
             .max_by_key(|evidence| (evidence.started_at, evidence.id));
-        let latest = latest.ok_or("No look-up has been made.")?;
+        let latest = latest.ok_or("No lookup has been made.")?;
         if let Some(why) = latest.describe_operator_objection() {
             return Err(why);
         }
         let age = time::age(latest.started_at, self.now);
         if age > self.policy.evidence_freshness {
             return Err(format!(
-                "The last look-up is {} old, and the limit is {}.",
+                "The last lookup is {} old, and the limit is {}.",
                 time::format_duration(age),
                 time::format_duration(self.policy.evidence_freshness)
             ));
         }
         if time::time_until(latest.started_at, self.now) > self.policy.skew {
-            return Err("The time of the last look-up is in the future.".to_owned());
+            return Err("The time of the last lookup is in the future.".to_owned());
         }
         if self
             .detail
             .last_attempt_at
             .is_some_and(|attempt| attempt > latest.started_at)
         {
-            return Err("The provider was called again after the last look-up.".to_owned());
+            return Err("The provider was called again after the last lookup.".to_owned());
         }
         Ok(latest)
     }

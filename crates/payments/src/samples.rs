@@ -1,4 +1,4 @@
-//! Sample records, charges and look-ups for tests, based on one ordinary stuck record.
+//! Sample records, charges and lookups for tests, based on one ordinary stuck record.
 
 use chrono::DateTime;
 
@@ -111,7 +111,7 @@ pub fn charge_matching_order_only(provider_ref: &str, class: ChargeStatusClass) 
     }
 }
 
-/// Returns a sample provider look-up with the given outcome that started `seconds` seconds ago.
+/// Returns a sample provider lookup with the given outcome that started `seconds` seconds ago.
 pub fn sample_lookup_with_outcome(seconds: u64, outcome: LookupOutcome) -> Evidence {
     Evidence {
         id: Some(EvidenceId(1_000_000_i64.saturating_sub_unsigned(seconds))),
@@ -124,7 +124,7 @@ pub fn sample_lookup_with_outcome(seconds: u64, outcome: LookupOutcome) -> Evide
     }
 }
 
-/// Returns a sample provider look-up that found the given charges.
+/// Returns a sample provider lookup that found the given charges.
 pub fn sample_lookup_with_charges(seconds: u64, observed: Vec<ObservedCharge>) -> Evidence {
     sample_lookup_with_outcome(
         seconds,
@@ -136,7 +136,7 @@ pub fn sample_lookup_with_charges(seconds: u64, observed: Vec<ObservedCharge>) -
     )
 }
 
-/// Returns a sample provider look-up that found no charge and could not have missed one.
+/// Returns a sample provider lookup that found no charge and could not have missed one.
 pub fn empty_lookup(seconds: u64) -> Evidence {
     sample_lookup_with_outcome(
         seconds,

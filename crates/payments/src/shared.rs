@@ -1,6 +1,6 @@
 //! A value that its copies share until one of them changes it.
 //!
-//! Live reconciliation copies its whole state for each round, look-up and save. In a large incident that state holds tens
+//! Live reconciliation copies its whole state for each round, lookup and save. In a large incident that state holds tens
 //! of thousands of charges, so each copy must cost a pointer and no more.
 
 use std::ops::{Deref, DerefMut};

@@ -278,7 +278,7 @@ impl PaymentMappingDetails {
     }
 
     /// Returns true if the service stores a decline only in its idempotency record, and keeps no payment row for it.
-    pub fn fails_without_payment_row(&self) -> bool {
+    pub(crate) fn fails_without_payment_row(&self) -> bool {
         matches!(
             self.fail,
             ResumeExecutor::Function(RowWritesOnResume {

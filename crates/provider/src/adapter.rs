@@ -86,7 +86,7 @@ pub struct Adapter {
     /// The time zone that is assumed for timestamps without one.
     pub utc_offset: Option<FixedOffset>,
     pub fees: CustomerFeeHandling,
-    /// The time after which a declined charge makes its payment count as failed, even if the provider look-up is
+    /// The time after which a declined charge makes its payment count as failed, even if the provider lookup is
     /// incomplete.
     pub decline_final_after: Option<Seconds>,
     pub caveats: ProviderLimitationWarnings,
@@ -96,9 +96,9 @@ pub struct Adapter {
     /// The form in which the payment service sends its key to the provider.
     pub key_encoding: KeyEncoding,
     pub look_ups: Vec<LookUpDefinition>,
-    /// The request that lists charges for live reconciliation, if none of the adapter's look-ups lists charges by time.
+    /// The request that lists charges for live reconciliation, if none of the adapter's lookups lists charges by time.
     pub reconciliation_list: Option<LookUpDefinition>,
-    /// The look-ups that list refunds and disputes by the time of the refund or dispute.
+    /// The lookups that list refunds and disputes by the time of the refund or dispute.
     pub changes: Vec<LookUpDefinition>,
     /// The list of payments that failed after they were pending, by the time of the failure.
     pub failure_list: Option<LookUpDefinition>,
@@ -113,8 +113,8 @@ impl Adapter {
         self.kind == "stripe"
     }
 
-    /// Returns the adapter's look-up that lists all charges in a time period, if the provider offers one.
-    pub fn look_up_listing_charges_by_time(&self) -> Option<&LookUpDefinition> {
+    /// Returns the adapter's lookup that lists all charges in a time period, if the provider offers one.
+    pub(crate) fn look_up_listing_charges_by_time(&self) -> Option<&LookUpDefinition> {
         let lists = || self.look_ups.iter().filter(|one| one.matched.is_none());
         let marked = || lists().find(|one| one.usage == LookUpSendCondition::ReconciliationToo);
         let plain = || lists().find(|one| one.usage == LookUpSendCondition::Always);
@@ -146,7 +146,7 @@ impl Adapter {
         objects.filter(|one| one.of_charge.is_some() && self.used_objects.contains(&one.name))
     }
 
-    /// Returns the look-up that lists one kind of object by time.
+    /// Returns the lookup that lists one kind of object by time.
     pub(super) fn look_up_listing_objects_by_time(
         &self,
         object: &ProviderObjectKind,
@@ -166,7 +166,7 @@ impl Adapter {
         look_ups.any(|one| one.matched == Some(LookUpIdKind::ProviderRef))
     }
 
-    /// Whether a look-up applies to a payment that stores this id.
+    /// Whether a lookup applies to a payment that stores this id.
     pub(super) fn should_send_look_up(
         &self,
         look_up: &LookUpDefinition,
@@ -277,7 +277,7 @@ pub enum KeyEncoding {
 }
 
 impl KeyEncoding {
-    pub fn encode_key(self, key: &ProviderKey) -> String {
+    pub(crate) fn encode_key(self, key: &ProviderKey) -> String {
         match self {
             Self::Raw => key.as_str().to_owned(),
             Self::Quoted => format!("\"{}\"", key.as_str()),
@@ -286,7 +286,7 @@ impl KeyEncoding {
 
     /// Returns our key, given the value that the provider stores. If keys are sent quoted, an
     /// unquoted value is a different key.
-    pub fn decode_stored_idempotency_key(self, stored: String) -> ProviderKey {
+    pub(crate) fn decode_stored_idempotency_key(self, stored: String) -> ProviderKey {
         match self {
             Self::Raw => ProviderKey::new(stored),
             Self::Quoted => stored
@@ -302,9 +302,9 @@ impl KeyEncoding {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LookUpDefinition {
-    /// The look-up's name in request traces and explanations, such as "by key".
+    /// The lookup's name in request traces and explanations, such as "by key".
     pub name: String,
-    /// The kind of provider object that the look-up returns; empty for the main kind, which represents a charge.
+    /// The kind of provider object that the lookup returns; empty for the main kind, which represents a charge.
     pub object: String,
     pub usage: LookUpSendCondition,
     pub path: RequestPathTemplate,
@@ -325,7 +325,7 @@ pub struct LookUpDefinition {
     /// The kind of id by which each charge in the response is matched to our payment. With `None`, the provider lists
     /// all charges of a period, and a charge matches if it carries any of the payment's ids.
     pub matched: Option<LookUpIdKind>,
-    /// Whether this look-up always returns an existing charge, or uses a search index that may lag behind.
+    /// Whether this lookup always returns an existing charge, or uses a search index that may lag behind.
     pub consistency: LookUpConsistency,
     pub support: ProviderFilterSupport,
     /// The responses that mean "no such object". Any other 404 may be a missing route.
@@ -340,9 +340,9 @@ pub struct LookUpDefinition {
 }
 
 impl LookUpDefinition {
-    /// Whether a complete response holds all charges of a payment. A look-up by provider id or by
+    /// Whether a complete response holds all charges of a payment. A lookup by provider id or by
     /// order does not.
-    pub fn returns_all_payment_charges(&self) -> bool {
+    pub(crate) fn returns_all_payment_charges(&self) -> bool {
         self.consistency == LookUpConsistency::Strong
             && matches!(
                 self.matched,
@@ -350,8 +350,8 @@ impl LookUpDefinition {
             )
     }
 
-    /// Whether the provider may respond to this look-up with "not found" although the payment exists.
-    pub fn may_falsely_report_not_found(&self) -> bool {
+    /// Whether the provider may respond to this lookup with "not found" although the payment exists.
+    pub(crate) fn may_falsely_report_not_found(&self) -> bool {
         self.absent
             .iter()
             .any(|one| one.proof == NotFoundProof::None)
@@ -438,35 +438,35 @@ pub enum CustomerFeeHandling {
     InCaptured,
 }
 
-/// The condition under which a look-up is sent.
+/// The condition under which a lookup is sent.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum LookUpSendCondition {
     #[default]
     Always,
-    /// The look-up is sent only if the shop uses the kind of provider object that the look-up returns. The shop does so
+    /// The lookup is sent only if the shop uses the kind of provider object that the lookup returns. The shop does so
     /// if it stores the ids of such objects, or puts its own ids on them.
     IfUsed,
-    /// The look-up is always sent, and live reconciliation also uses it to list the provider's charges.
+    /// The lookup is always sent, and live reconciliation also uses it to list the provider's charges.
     ReconciliationToo,
     /// The request is sent whenever an individual payment is looked up, but never by live reconciliation.
     LookUpsOnly,
 }
 
-/// Whether the provider is known to support the query filter that a look-up request uses.
+/// Whether the provider is known to support the query filter that a lookup request uses.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum ProviderFilterSupport {
     #[default]
     Declared,
-    /// The provider may reject the request or ignore its filter. If it does, the response is discarded and the look-up
+    /// The provider may reject the request or ignore its filter. If it does, the response is discarded and the lookup
     /// does not count as failed.
     Optional,
 }
 
-/// Whether a look-up can miss a charge that exists.
+/// Whether a lookup can miss a charge that exists.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum LookUpConsistency {
     Strong,
-    /// The look-up uses the provider's search index, which may lag behind.
+    /// The lookup uses the provider's search index, which may lag behind.
     #[default]
     Search,
 }

@@ -27,7 +27,7 @@ pub struct ProviderAmountFormat {
 
 impl ProviderAmountFormat {
     /// Converts an amount to the provider's own minor units. Returns `None` if it is no whole number of those.
-    pub fn to_provider_units(&self, money: &Money) -> Option<i64> {
+    pub(crate) fn to_provider_units(&self, money: &Money) -> Option<i64> {
         let Some(theirs) = self.exponents.get(money.currency.code()) else {
             return Some(money.minor);
         };
@@ -37,7 +37,11 @@ impl ProviderAmountFormat {
     }
 
     /// Converts an amount to ISO minor units.
-    pub fn parse_minor_units(&self, value: &Json, currency: &Currency) -> Result<i64, String> {
+    pub(crate) fn parse_minor_units(
+        &self,
+        value: &Json,
+        currency: &Currency,
+    ) -> Result<i64, String> {
         let text = match value {
             Json::Number(text) | Json::Text(text) => text,
             Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => {

@@ -51,7 +51,7 @@ pub fn classify_response(
             }
             Err(why) => why,
         },
-        _ => "unexpected HTTP status for a look-up",
+        _ => "unexpected HTTP status for a lookup",
     };
     let description = json
         .as_ref()

@@ -1,4 +1,4 @@
-//! Runs the look-ups of an adapter: sends the requests, page by page, and collects the results.
+//! Runs the lookups of an adapter: sends the requests, page by page, and collects the results.
 
 mod account_list;
 mod decline;
@@ -56,7 +56,7 @@ pub use listing::{ChargeListCursor, ChargePageBatch, RefundAndDisputeListResult}
 use together::ChargeListCache;
 pub use together::MAX_CONCURRENT_LOOK_UPS;
 
-/// The charges that one look-up of a provider adapter returned, and whether there may be more.
+/// The charges that one lookup of a provider adapter returned, and whether there may be more.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LookUpResponse {
     /// The charges that were found and may belong to the payment being looked up.
@@ -65,14 +65,14 @@ pub struct LookUpResponse {
     pub rest: LookUpCompleteness,
 }
 
-/// How complete the result of a look-up is. Later variants are worse.
+/// How complete the result of a lookup is. Later variants are worse.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LookUpCompleteness {
-    /// The look-up missed nothing: the provider has no other charges with the requested id or in the requested period.
+    /// The lookup missed nothing: the provider has no other charges with the requested id or in the requested period.
     Complete,
     /// The adapter declares no paging, so the list may be incomplete.
     Unpaged,
-    /// The list of charges for the period has more pages than a look-up reads, so trying again does not help.
+    /// The list of charges for the period has more pages than a lookup reads, so trying again does not help.
     TooLong(usize),
     /// The list held charges that were not requested, so its filter cannot be trusted.
     FilterIgnored,
@@ -83,7 +83,7 @@ pub enum LookUpCompleteness {
         retry_after_s: Option<u64>,
     },
     NotAsked(LookUpSkipReason),
-    /// The provider rejected or ignored the filter of an optional look-up, as the text explains.
+    /// The provider rejected or ignored the filter of an optional lookup, as the text explains.
     Unsupported(String),
 }
 
@@ -190,7 +190,7 @@ impl<'l> From<&'l LookUpDefinition> for ProviderRequestOptions<'l> {
     }
 }
 
-/// Runs one adapter's provider look-ups for a batch of payments, and holds their shared state.
+/// Runs one adapter's provider lookups for a batch of payments, and holds their shared state.
 #[derive(Debug)]
 pub struct LookUpRunner<'a> {
     queries: &'a [ProviderLookUpQuery],
@@ -252,7 +252,7 @@ pub fn no_response_outcome(why: impl Into<String>) -> LookUpCompleteness {
 }
 
 impl<'a> LookUpRunner<'a> {
-    /// Prepares the provider look-ups for these payments.
+    /// Prepares the provider lookups for these payments.
     pub fn for_queries(
         queries: &'a [ProviderLookUpQuery],
         adapter: &'a Adapter,
@@ -286,7 +286,7 @@ impl<'a> LookUpRunner<'a> {
         }
     }
 
-    /// Makes every look-up that applies to a payment.
+    /// Makes every lookup that applies to a payment.
     pub async fn look_up_payment(
         &mut self,
         query: &ProviderLookUpQuery,
@@ -353,7 +353,7 @@ impl<'a> LookUpRunner<'a> {
         outcome
     }
 
-    /// Runs one provider look-up for one payment. Every returned charge is checked again on our side.
+    /// Runs one provider lookup for one payment. Every returned charge is checked again on our side.
     async fn run_look_up(
         &mut self,
         look_up: &LookUpDefinition,
@@ -377,7 +377,7 @@ impl<'a> LookUpRunner<'a> {
             LookUpResponseShape::List { .. } => {
                 match self.fetch_list_cached(look_up, query, trace).await {
                     // Discard an unfiltered list. Our charge would be on its first page only by chance,
-                    // and repeated look-ups must agree.
+                    // and repeated lookups must agree.
                     Ok(list) if matches!(list.rest, LookUpCompleteness::Unsupported(_)) => {
                         (Vec::new(), list.rest.clone())
                     }
@@ -520,7 +520,7 @@ impl<'a> LookUpRunner<'a> {
         charge
     }
 
-    /// Builds the path and query string of a look-up's request for a payment.
+    /// Builds the path and query string of a lookup's request for a payment.
     fn build_request_path(
         &self,
         look_up: &LookUpDefinition,
@@ -538,7 +538,7 @@ impl<'a> LookUpRunner<'a> {
     }
 
     /// Fetches a list of charges, or reuses it if it was already fetched for another payment. The list's requests are
-    /// added to the look-up's trace only once.
+    /// added to the lookup's trace only once.
     async fn fetch_list_cached(
         &mut self,
         look_up: &LookUpDefinition,
@@ -631,7 +631,7 @@ impl<'a> LookUpRunner<'a> {
     ) -> Result<LookUpCompleteness, LookUpCompleteness> {
         let LookUpResponseShape::List { paging, .. } = &look_up.shape else {
             return Err(no_response_outcome(
-                "this look-up returns one charge, not a list",
+                "this lookup returns one charge, not a list",
             ));
         };
         let paging = paging.as_ref();
@@ -724,7 +724,7 @@ impl<'a> LookUpRunner<'a> {
         });
         let reply = match timeout_at(self.deadline, sent).await {
             Ok(reply) => reply,
-            Err(_) => Err("timeout: the look-up as a whole took too long".to_owned()),
+            Err(_) => Err("timeout: the lookup as a whole took too long".to_owned()),
         };
         let reply = match reply {
             Ok(reply) => reply,

@@ -43,12 +43,12 @@ pub enum ProviderAuthScheme {
 
 impl Auth {
     /// Whether the authentication scheme can send a second credential, such as a client id.
-    pub fn accepts_second_credential(&self) -> bool {
+    pub(crate) fn accepts_second_credential(&self) -> bool {
         self.scheme != ProviderAuthScheme::Header || self.user_header.is_some()
     }
 
     /// The mode that a key's prefix shows. The longest prefix decides, as with `sk_` and `sk_sbox_`.
-    pub fn mode_from_key_prefix(&self, key: &str) -> Option<LiveOrTestMode> {
+    pub(crate) fn mode_from_key_prefix(&self, key: &str) -> Option<LiveOrTestMode> {
         let modes = self.modes.iter();
         let fitting = modes.filter(|(_, prefix)| key.starts_with(prefix));
         let longest = fitting.max_by_key(|(_, prefix)| prefix.len());

@@ -71,12 +71,12 @@ impl HttpProvider {
     }
 
     /// Returns which field of the provider's charges holds each of our ids, as configured or as detected by test
-    /// look-ups of paid payments (calibration).
+    /// lookups of paid payments (calibration).
     pub fn charge_fields_holding_our_ids(&self) -> ChargeFieldLinks {
         self.adapter_with_detected_id_fields().links.clone()
     }
 
-    /// Returns the result of the provider's calibration (a test look-up of known paid payments) for a database, unless
+    /// Returns the result of the provider's calibration (a test lookup of known paid payments) for a database, unless
     /// that result has expired.
     pub fn unexpired_calibration_report(
         &self,
@@ -87,7 +87,7 @@ impl HttpProvider {
     }
 
     /// Stores a calibration report, such as one that an earlier run saved, and applies it to all later provider
-    /// look-ups.
+    /// lookups.
     pub fn apply_calibration(&self, mut report: ProviderCalibrationReport) {
         let mut calibrations = self.lock_calibrations();
         if report.found > 0 {
@@ -98,7 +98,7 @@ impl HttpProvider {
         calibrations.reports.insert(report.database.clone(), report);
     }
 
-    /// Looks up a few paid payments at the provider, and uses the resulting calibration for later look-ups.
+    /// Looks up a few paid payments at the provider, and uses the resulting calibration for later lookups.
     pub async fn calibrate_on_paid_payments(
         &self,
         database: &str,
@@ -283,7 +283,7 @@ impl HttpProvider {
         }
     }
 
-    /// Checks that a charge which was found by its stored id is also found without it, by the look-ups that are relied
+    /// Checks that a charge which was found by its stored id is also found without it, by the lookups that are relied
     /// on to prove that a charge is absent.
     async fn check_charge_is_found_by_our_ids(
         &self,
@@ -322,7 +322,7 @@ impl HttpProvider {
 
     /// Finds out which of our other ids the provider stores as the merchant reference, if no charge can be fetched by a
     /// stored id and searching by our payment id finds none. Returns the adapter variant that finds all sampled
-    /// payments, with its look-up results.
+    /// payments, with its lookup results.
     async fn detect_merchant_reference_column<'r>(
         &self,
         probes: &[KnownPaidPaymentLookup<'r>],

@@ -44,7 +44,7 @@ impl HttpProvider {
         }
     }
 
-    /// Whether a provider look-up attaches a warning from the adapter to a paid charge. A charge that comes from the
+    /// Whether a provider lookup attaches a warning from the adapter to a paid charge. A charge that comes from the
     /// provider's list would lack that warning.
     pub fn look_ups_warn_about_paid_charges(&self) -> bool {
         let caveats = &self.declared.caveats;

@@ -1,4 +1,4 @@
-//! Applies what an adapter says about its provider's limits to the outcome of a look-up.
+//! Applies what an adapter says about its provider's limits to the outcome of a lookup.
 
 use payments::evidence::{
     AbsenceCertainty, ChargeStatusClass, LookupOutcome, ObservedCharge, RefundVisibility,
@@ -17,7 +17,7 @@ pub struct ProviderLimitationWarnings {
     pub paid: Option<String>,
     /// The warning that is shown with a refund or chargeback whose amount was not read from the provider's response.
     pub returned: Option<String>,
-    /// The warning that is shown when a look-up at this provider finds no charge.
+    /// The warning that is shown when a lookup at this provider finds no charge.
     pub not_found: Option<String>,
     /// A sentence that says which unpaid checkouts the provider does not show.
     pub unknown_id: Option<String>,

@@ -14,7 +14,7 @@ use payments::time::Instant;
 use super::adapter::Adapter;
 use super::read::ParsedProviderCharge;
 
-/// Removes duplicates from the outcome of a provider look-up: it keeps either a hosted checkout or the payments made in
+/// Removes duplicates from the outcome of a provider lookup: it keeps either a hosted checkout or the payments made in
 /// it, never both, whichever request found them.
 pub fn deduplicate_checkouts_and_payments(
     adapter: &Adapter,

@@ -1,6 +1,6 @@
-//! Combines the results of several look-ups.
+//! Combines the results of several lookups.
 //!
-//! A failed look-up does not cancel what another one found. If two results disagree, the strongly
+//! A failed lookup does not cancel what another one found. If two results disagree, the strongly
 //! consistent one wins; if both are equally reliable, nothing is concluded.
 
 use std::collections::BTreeMap;
@@ -19,16 +19,14 @@ use super::template::{LookUpIdKind, LookUpSkipReason};
 
 pub type LookUpWithResponse<'a> = (&'a LookUpDefinition, LookUpResponse);
 
-/// Combines the responses to several provider look-ups for one payment into one outcome.
+/// Combines the responses to several provider lookups for one payment into one outcome.
 pub fn combine_look_up_results(
     query: &ProviderLookUpQuery,
     responses: &[LookUpWithResponse<'_>],
     period: AttemptPeriodListing,
 ) -> LookupOutcome {
     let Some(observed) = merge_charges(query, responses) else {
-        return unreachable_outcome(
-            "two look-ups disagree about the same charge; look it up again",
-        );
+        return unreachable_outcome("two lookups disagree about the same charge; look it up again");
     };
     let (complete, failed) = (
         responses_hold_all_payment_charges(responses),
@@ -216,7 +214,7 @@ fn has_provider_ref(hit: &ObservedCharge, wanted: &ProviderRef) -> bool {
     hit.provider_ref == *wanted || hit.aliases.contains(wanted)
 }
 
-/// Describes the failed look-ups that could have found more charges.
+/// Describes the failed lookups that could have found more charges.
 fn describe_failed_look_ups(
     query: &ProviderLookUpQuery,
     responses: &[LookUpWithResponse<'_>],
@@ -242,7 +240,7 @@ fn describe_failed_look_ups(
         (Some(LookUpIdKind::ProviderRef), LookUpConsistency::Strong) => !stored_is_there(),
         (Some(LookUpIdKind::Order), LookUpConsistency::Strong) => true,
     };
-    // A list that is too long stays too long, so a look-up by id has to be enough in that case.
+    // A list that is too long stays too long, so a lookup by id has to be enough in that case.
     let by_id = responses.iter().any(|(look_up, part)| {
         !matches!(look_up.matched, None | Some(LookUpIdKind::ProviderRef))
             && part.rest < LookUpCompleteness::TooLong(0)
@@ -250,7 +248,7 @@ fn describe_failed_look_ups(
     let is_paid =
         |hit: &ObservedCharge| hit.class.has_ever_moved_money() && belongs_to_payment(hit, query);
     let by_id = by_id || observed.iter().any(is_paid);
-    // A reason that several look-ups share is reported once.
+    // A reason that several lookups share is reported once.
     let mut reasons: Vec<(Vec<&str>, String)> = Vec::new();
     let mut longest = None;
     for (look_up, part) in responses.iter().filter(|(look_up, _)| needed(look_up)) {
@@ -283,9 +281,9 @@ fn describe_failed_look_ups(
     (!message.is_empty()).then(|| (message.join("; "), longest))
 }
 
-/// Returns how certain it is that no charge exists. It is certain only if a strongly consistent look-up by idempotency
+/// Returns how certain it is that no charge exists. It is certain only if a strongly consistent lookup by idempotency
 /// key, by our reference or by time was read to its last page. A charge id that the provider does not know says nothing
-/// about other charges, and a look-up by order covers more than this payment.
+/// about other charges, and a lookup by order covers more than this payment.
 fn certainty_that_no_charge_exists(responses: &[LookUpWithResponse<'_>]) -> AbsenceCertainty {
     let foreign = responses
         .iter()

@@ -26,7 +26,7 @@ pub struct DashboardUrlTemplate {
 impl DashboardUrls {
     /// Returns the URL of a charge in the provider's dashboard, or `None` if the charge lacks the id that the URL
     /// needs.
-    pub fn charge_url(
+    pub(crate) fn charge_url(
         &self,
         id: &ProviderRef,
         json: &Json,

@@ -83,7 +83,7 @@ impl SignedStatusQuery {
     }
 
     /// Describes the second credential, for error messages.
-    pub fn describe_second_credential(self) -> &'static str {
+    pub(crate) fn describe_second_credential(self) -> &'static str {
         match self {
             Self::VnPay => "the terminal code (vnp_TmnCode)",
             Self::MoMo => "PARTNER_CODE:ACCESS_KEY, with the colon",
@@ -93,7 +93,7 @@ impl SignedStatusQuery {
 
     /// Whether the provider's second credential from `user_env`, such as a merchant code, has the expected format. An
     /// invalid credential is never sent.
-    pub fn is_valid_second_credential(self, user: &str) -> bool {
+    pub(crate) fn is_valid_second_credential(self, user: &str) -> bool {
         let is_plain = |text| InjectionSafeId::new(text).is_some();
         match self {
             Self::VnPay => is_plain(user),

@@ -27,7 +27,7 @@ use payments::time::{Instant, Seconds};
 pub struct ProviderRequestLimits {
     /// The timeout of one request, including the connection.
     pub request: Duration,
-    /// The timeout for one whole provider look-up, including all its HTTP requests.
+    /// The timeout for one whole provider lookup, including all its HTTP requests.
     pub whole: Duration,
     /// The maximum size of one body in bytes. A hundred expanded charges fill a megabyte.
     pub body: usize,
@@ -64,7 +64,7 @@ pub struct ProviderHttpResponse {
     pub reused_after: Option<Seconds>,
 }
 
-/// The kind of HTTP request that a provider look-up sends.
+/// The kind of HTTP request that a provider lookup sends.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum LookUpRequestKind {
     /// A GET request, whose target is a path with its query string.

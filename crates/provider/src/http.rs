@@ -79,7 +79,7 @@ pub enum ProviderSetupError {
     NoTls(ProviderName),
 }
 
-/// A provider's HTTP API, as its adapter describes it. It supports only look-ups.
+/// A provider's HTTP API, as its adapter describes it. It supports only lookups.
 pub struct HttpProvider {
     /// The provider's adapter as it is configured, without the settings that calibration (a test search for known paid
     /// payments) has detected.
@@ -274,7 +274,7 @@ impl HttpProvider {
             LookUpCompleteness::FilterIgnored => {
                 "the provider listed charges outside the requested period".to_owned()
             }
-            LookUpCompleteness::NotAsked(_) => "the provider has no look-up by that id".to_owned(),
+            LookUpCompleteness::NotAsked(_) => "the provider has no lookup by that id".to_owned(),
             LookUpCompleteness::Complete
             | LookUpCompleteness::TooLong(_)
             | LookUpCompleteness::Unpaged
@@ -292,7 +292,7 @@ impl HttpProvider {
         let turn = self.client.pace.requests.ensure_not_paused();
         let mut trace = LookUpRequestLog::new();
         let outcome = if let Err(too_soon) = turn {
-            let why = "not asked, because the provider asked for a pause or too many look-ups are \
+            let why = "not asked, because the provider asked for a pause or too many lookups are \
              waiting";
             let retry_after_s = Some(too_soon.wait_s);
             trace.steps.push(LookupTraceEntry {
@@ -419,7 +419,7 @@ impl HttpProvider {
         &self.declared.name
     }
 
-    /// Runs every provider look-up that applies to a payment. A failure is reported as `Unreachable`.
+    /// Runs every provider lookup that applies to a payment. A failure is reported as `Unreachable`.
     pub async fn lookup(&self, query: &ProviderLookUpQuery) -> Evidence {
         let adapter = self.adapter_with_detected_id_fields();
         let mut asking = self.new_look_up_runner(std::slice::from_ref(query), &adapter);

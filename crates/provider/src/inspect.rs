@@ -19,7 +19,7 @@ use super::object::ProviderObjectKind;
 pub struct KeyReadPermission {
     /// The name of the provider list that was requested to test the API key, such as "charges by time".
     pub list: String,
-    /// Whether this shop's provider look-ups or live reconciliation need permission to read this provider list.
+    /// Whether this shop's provider lookups or live reconciliation need permission to read this provider list.
     pub is_needed: bool,
     /// The reason why the list could not be read.
     pub refusal: Option<String>,

@@ -71,7 +71,7 @@ impl Json {
     }
 
     /// The value at a JSON pointer (RFC 6901). `null` counts as absent.
-    pub fn value_at(&self, pointer: &JsonPointer) -> Option<&Self> {
+    pub(crate) fn value_at(&self, pointer: &JsonPointer) -> Option<&Self> {
         let mut here = self;
         for step in &pointer.0 {
             here = match here {
@@ -84,7 +84,7 @@ impl Json {
     }
 
     /// Every value at a JSON pointer in which `*` stands for each item of a list.
-    pub fn all_values_at(&self, pointer: &JsonPointer) -> Vec<&Self> {
+    pub(crate) fn all_values_at(&self, pointer: &JsonPointer) -> Vec<&Self> {
         let mut here = vec![self];
         for step in &pointer.0 {
             here = here
@@ -116,14 +116,14 @@ impl Json {
     }
 
     /// The text of an object's member that is a string or a number.
-    pub fn member_text(&self, name: &str) -> Option<&str> {
+    pub(crate) fn member_text(&self, name: &str) -> Option<&str> {
         self.value_at(&JsonPointer(vec![name.to_owned()]))?
             .scalar_text()
     }
 
     /// Sets a member of an object. Any other value is returned unchanged.
     #[must_use]
-    pub fn with_object_member(mut self, name: &str, value: Self) -> Self {
+    pub(crate) fn with_object_member(mut self, name: &str, value: Self) -> Self {
         if let Self::Object(members) = &mut self {
             members.insert(name.to_owned(), value);
         }
@@ -131,7 +131,7 @@ impl Json {
     }
 
     /// Returns the value's type, for messages.
-    pub fn type_description(&self) -> &'static str {
+    pub(crate) fn type_description(&self) -> &'static str {
         match self {
             Self::Null => "null",
             Self::Truth(_) => "true or false",
@@ -199,7 +199,7 @@ impl JsonPointer {
 
     /// Parses a dotted field name such as `metadata.code`. A metadata name may contain dots itself, so a name under
     /// `metadata` is split only at the first dot.
-    pub fn from_dotted(field: &str) -> Self {
+    pub(crate) fn from_dotted(field: &str) -> Self {
         match field.split_once('.') {
             Some((METADATA_FIELD, name)) => Self(vec![METADATA_FIELD.to_owned(), name.to_owned()]),
             Some(_) | None => Self(field.split('.').map(str::to_owned).collect()),
@@ -207,14 +207,14 @@ impl JsonPointer {
     }
 
     /// Splits the pointer into the parts before and after its first `*`, if it has one.
-    pub fn split_at_wildcard(&self) -> (Self, Option<Self>) {
+    pub(crate) fn split_at_wildcard(&self) -> (Self, Option<Self>) {
         let mut parts = self.0.splitn(2, |step| step == "*");
         let outer = Self(parts.next().unwrap_or_default().to_vec());
         (outer, parts.next().map(|inner| Self(inner.to_vec())))
     }
 
     /// Whether the first segment of this JSON pointer is `name`.
-    pub fn starts_with_member(&self, name: &str) -> bool {
+    pub(crate) fn starts_with_member(&self, name: &str) -> bool {
         self.0.first().is_some_and(|first| first == name)
     }
 

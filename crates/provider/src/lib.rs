@@ -2,7 +2,7 @@
 //! It sends GET requests, and the five fixed logins and status queries of `fixed.rs`.
 //!
 //! A provider is described by an adapter, which is one TOML file. It holds the address, the
-//! authentication, the fields of a charge, the meaning of each status, the look-ups, and whether an
+//! authentication, the fields of a charge, the meaning of each status, the lookups, and whether an
 //! empty result proves anything. To add a provider, add a file and a line in [`BUILT_IN_ADAPTERS`], or name
 //! a file of your own in the configuration.
 //!

@@ -103,7 +103,7 @@ impl Adapter {
         }
     }
 
-    /// Returns the declared links from our ids to provider fields that can be verified by test look-ups of paid
+    /// Returns the declared links from our ids to provider fields that can be verified by test lookups of paid
     /// payments (calibration). A charge that is fetched by its id may lack the merchant reference, as at Razorpay, so
     /// that link may be left out.
     pub(super) fn id_links_visible_on_fetched_charge(&self) -> ChargeFieldLinks {
@@ -126,7 +126,7 @@ impl Adapter {
         self.reference_field == Some(JsonPointer::from_dotted(field))
     }
 
-    /// Makes the look-ups by merchant reference search for our order id or our idempotency key, because the shop sent
+    /// Makes the lookups by merchant reference search for our order id or our idempotency key, because the shop sent
     /// that id to the provider as its merchant reference.
     fn use_id_as_merchant_reference(&mut self, target: LinkedIdKind) {
         let id = match target {
@@ -148,7 +148,7 @@ impl Adapter {
     }
 
     /// Returns the provider fields in which the adapter file itself expects our ids, such as `metadata.order_id`.
-    pub fn default_id_field_mappings(&self) -> ChargeFieldLinks {
+    pub(crate) fn default_id_field_mappings(&self) -> ChargeFieldLinks {
         let mut links = ChargeFieldLinks::default();
         for column in [
             ChargeLinkColumn::Order,
@@ -226,7 +226,7 @@ impl Adapter {
             self.set_id_field_for_all_object_kinds(column.linked_id_kind(), Some(&pointer));
             self.links.set(column, field);
         }
-        // Often only the first search is sent, so the searches by a known link go first. Other look-ups keep their places.
+        // Often only the first search is sent, so the searches by a known link go first. Other lookups keep their places.
         let links = &self.links;
         let is_search =
             |look_up: &LookUpDefinition| look_up.consistency == LookUpConsistency::Search;

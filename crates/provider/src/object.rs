@@ -126,7 +126,7 @@ pub struct RefundOrDisputeLookUp {
 
 impl RefundOrDisputeLookUp {
     /// Returns the id of the charge that a listed refund or dispute belongs to.
-    pub fn charge_id_of_refund_or_dispute<'j>(&self, entry: &'j Json) -> Option<&'j str> {
+    pub(crate) fn charge_id_of_refund_or_dispute<'j>(&self, entry: &'j Json) -> Option<&'j str> {
         entry.value_at(self.refers_to.as_ref()?)?.scalar_text()
     }
 }
@@ -235,7 +235,7 @@ pub struct ObjectFieldPointers {
 }
 
 impl ObjectFieldPointers {
-    pub fn merchant_id_field(&self, target: LinkedIdKind) -> Option<&JsonPointer> {
+    pub(crate) fn merchant_id_field(&self, target: LinkedIdKind) -> Option<&JsonPointer> {
         match target {
             LinkedIdKind::Order => self.order.as_ref(),
             LinkedIdKind::Payment => self.reference.as_ref(),
@@ -243,7 +243,11 @@ impl ObjectFieldPointers {
         }
     }
 
-    pub fn set_merchant_id_field(&mut self, target: LinkedIdKind, field: Option<JsonPointer>) {
+    pub(crate) fn set_merchant_id_field(
+        &mut self,
+        target: LinkedIdKind,
+        field: Option<JsonPointer>,
+    ) {
         match target {
             LinkedIdKind::Order => self.order = field,
             LinkedIdKind::Payment => self.reference = field,
@@ -255,7 +259,7 @@ impl ObjectFieldPointers {
 impl ProviderObjectKind {
     /// Pairs each field that holds one of our ids in this kind of provider object with the field that holds the same id
     /// in the charge object, `main`.
-    pub fn map_id_fields_to_main_object(&mut self, main: &ObjectFieldPointers) {
+    pub(crate) fn map_id_fields_to_main_object(&mut self, main: &ObjectFieldPointers) {
         let pair = |target: &LinkedIdKind| {
             Some((
                 main.merchant_id_field(*target)?.clone(),
@@ -267,12 +271,15 @@ impl ProviderObjectKind {
 
     /// Returns the field of this kind of provider object that corresponds to `field` of the adapter's main kind, which
     /// represents a charge.
-    pub fn equivalent_of_charge_field<'p>(&'p self, field: &'p JsonPointer) -> &'p JsonPointer {
+    pub(crate) fn equivalent_of_charge_field<'p>(
+        &'p self,
+        field: &'p JsonPointer,
+    ) -> &'p JsonPointer {
         let pair = self.counterparts.iter().find(|(main, _)| main == field);
         pair.map_or(field, |(_, own)| own)
     }
 
-    pub fn is_identified_by_id_prefix(&self, id: &ProviderRef) -> bool {
+    pub(crate) fn is_identified_by_id_prefix(&self, id: &ProviderRef) -> bool {
         self.prefixes
             .iter()
             .any(|prefix| id.as_str().starts_with(prefix))

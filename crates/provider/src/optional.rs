@@ -1,9 +1,9 @@
-//! Lets a team declare how its provider answers the optional look-ups of an adapter.
+//! Lets a team declare how its provider answers the optional lookups of an adapter.
 
 use super::adapter::{Adapter, LookUpConsistency, ProviderFilterSupport};
 use super::template::LookUpIdKind;
 
-/// The id, idempotency key or order id, by which an optional look-up of an adapter filters the provider's charges.
+/// The id, idempotency key or order id, by which an optional lookup of an adapter filters the provider's charges.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
 #[strum(serialize_all = "snake_case")]
 pub enum OptionalChargeSearchFilter {
@@ -15,25 +15,25 @@ pub enum OptionalChargeSearchFilter {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
 pub enum LookUpFilterConsistency {
-    /// A look-up with this filter is strongly consistent, so its response has every matching charge that exists.
+    /// A lookup with this filter is strongly consistent, so its response has every matching charge that exists.
     Strong,
     /// The provider supports the filter, but recent charges may take a while to appear in its results.
     Search,
-    /// The optional look-up that uses this filter is never sent to the provider.
+    /// The optional lookup that uses this filter is never sent to the provider.
     Off,
 }
 
-/// The adapter has no optional look-up that uses this filter.
+/// The adapter has no optional lookup that uses this filter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "this adapter has no optional look-up by {0}. Remove the line, or set `consistency` in an adapter file of your own"
+    "this adapter has no optional lookup by {0}. Remove the line, or set `consistency` in an adapter file of your own"
 )]
 pub struct MissingOptionalLookUpError(OptionalChargeSearchFilter);
 
 impl Adapter {
-    /// Applies a team's statement to the optional look-ups that use `filter`.
+    /// Applies a team's statement to the optional lookups that use `filter`.
     ///
-    /// Other look-ups cannot be changed, so that a search index that is known to lag never becomes proof.
+    /// Other lookups cannot be changed, so that a search index that is known to lag never becomes proof.
     pub fn configure_optional_look_ups(
         &mut self,
         filter: OptionalChargeSearchFilter,

@@ -35,7 +35,7 @@ impl ParsedChargePage {
         window: Option<TimeWindow>,
     ) -> Result<Self, String> {
         let LookUpResponseShape::List { items, .. } = &look_up.shape else {
-            return Err("this look-up returns one charge, not a list".to_owned());
+            return Err("this lookup returns one charge, not a list".to_owned());
         };
         let object = adapter.object_kind_by_name(&look_up.object);
         let (outer, inner) = items.split_at_wildcard();

@@ -25,7 +25,7 @@ pub struct ProviderRequestCapacity {
     pub requests_per_second: Option<usize>,
     /// A lower rate for the requests to one endpoint.
     pub requests_per_endpoint: Option<usize>,
-    /// A lower rate for look-ups with `consistency = "search"`.
+    /// A lower rate for lookups with `consistency = "search"`.
     pub searches_per_second: Option<usize>,
     pub any_of: Option<MultiIdSearchSyntax>,
 }
@@ -194,7 +194,7 @@ impl RequestRateLimiter {
         }
     }
 
-    /// Pauses all look-ups for the time that the provider asked for.
+    /// Pauses all lookups for the time that the provider asked for.
     pub fn pause_requests(&self, seconds: u64) {
         let until = Instant::now().checked_add(Duration::from_secs(seconds));
         let mut state = self.lock_state();

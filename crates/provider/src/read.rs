@@ -417,7 +417,7 @@ fn read_id_or_status(
     };
     match value {
         Json::Text(text) | Json::Number(text) if text.chars().count() <= MAX_ID_OR_STATUS_CHARS => {
-            // PostgreSQL cannot store NUL, so the look-up could not be saved with one.
+            // PostgreSQL cannot store NUL, so the lookup could not be saved with one.
             Ok(Some(text.replace('\0', "\u{fffd}")).filter(|text| !text.is_empty()))
         }
         Json::Text(_) | Json::Number(_) => Err(format!(

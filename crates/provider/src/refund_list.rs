@@ -21,7 +21,7 @@ pub struct RefundListSettings {
 
 impl RefundListSettings {
     /// Reads the refunds of a charge. A charge without the list has none.
-    pub fn parse_refunds(
+    pub(crate) fn parse_refunds(
         &self,
         charge: &Json,
         counting: &ProviderAmountFormat,

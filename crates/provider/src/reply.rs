@@ -1,4 +1,4 @@
-//! What a look-up shows besides its charges: whether it searched for all charges of the order, and
+//! What a lookup shows besides its charges: whether it searched for all charges of the order, and
 //! which of its charges have to be read again.
 
 use payments::evidence::{Evidence, ObservedCharge};
@@ -12,11 +12,11 @@ use super::ask::LookUpCompleteness;
 use super::conclude::LookUpWithResponse;
 use super::template::LookUpIdKind;
 
-/// Selects whether a look-up lists all charges from the time of the payment's attempts.
+/// Selects whether a lookup lists all charges from the time of the payment's attempts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AttemptPeriodListing {
     List,
-    /// The provider is asked only by id, without listing the period's charges. Such a look-up cannot show that there is
+    /// The provider is asked only by id, without listing the period's charges. Such a lookup cannot show that there is
     /// no charge.
     Skip,
 }

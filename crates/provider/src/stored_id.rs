@@ -23,7 +23,7 @@ impl Adapter {
             && look_up.values.accepts_value(id.as_str())
     }
 
-    /// Returns sentences that name the kind of an id, if no look-up is meant for that kind.
+    /// Returns sentences that name the kind of an id, if no lookup is meant for that kind.
     pub fn explain_unsupported_id(&self, id: &ProviderRef) -> Option<String> {
         let name = &self.name;
         let fits = self
@@ -42,7 +42,7 @@ impl Adapter {
     }
 }
 
-/// If a provider look-up did not find the stored charge id, adds the reason to its request trace.
+/// If a provider lookup did not find the stored charge id, adds the reason to its request trace.
 pub fn explain_unknown_stored_id(
     adapter: &Adapter,
     query: &ProviderLookUpQuery,

@@ -35,7 +35,7 @@ impl LookUpIdKind {
         self.into()
     }
 
-    pub fn merchant_id_kind(self) -> Option<LinkedIdKind> {
+    pub(crate) fn merchant_id_kind(self) -> Option<LinkedIdKind> {
         match self {
             Self::ProviderRef => None,
             Self::ProviderKey => Some(LinkedIdKind::Key),
@@ -45,7 +45,7 @@ impl LookUpIdKind {
     }
 
     /// Returns the payment's value for this kind of id, as it was sent to the provider.
-    pub fn id_value_of_payment(
+    pub(crate) fn id_value_of_payment(
         self,
         query: &ProviderLookUpQuery,
         encoding: KeyEncoding,
@@ -62,7 +62,7 @@ impl LookUpIdKind {
     }
 }
 
-/// The characters that an id may contain to be sent in a provider look-up.
+/// The characters that an id may contain to be sent in a provider lookup.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum AllowedIdCharacters {
     /// An id may contain any character, because percent-encoding is enough to make it safe.
@@ -80,7 +80,7 @@ pub enum AllowedIdCharacters {
 }
 
 impl AllowedIdCharacters {
-    pub fn accepts_value(self, value: &str) -> bool {
+    pub(crate) fn accepts_value(self, value: &str) -> bool {
         match self {
             Self::Any => true,
             Self::Plain => value
@@ -150,17 +150,17 @@ const TIME_PLACEHOLDERS: [(&str, PeriodBoundary, ProviderTimeFormat); 6] = [
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RequestPathTemplate(Vec<TemplatePiece>);
 
-/// The reason why a look-up is not sent.
+/// The reason why a lookup is not sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LookUpSkipReason {
-    /// The payment has no id of the kind that the look-up needs.
+    /// The payment has no id of the kind that the lookup needs.
     Absent(LookUpIdKind),
     /// The payment's id of this kind cannot be inserted into the provider request without changing what the request
     /// means.
     Unfit(LookUpIdKind),
-    /// The look-up needs the time at which the charge was requested, and that time is not known.
+    /// The lookup needs the time at which the charge was requested, and that time is not known.
     NoTime,
-    /// The id that the look-up would search by is not stored in any searchable field at the provider.
+    /// The id that the lookup would search by is not stored in any searchable field at the provider.
     NoLink,
 }
 
@@ -184,7 +184,7 @@ impl RequestPathTemplate {
     }
 
     /// Parses a request path template that does not have to contain a placeholder for an id or a period.
-    pub fn parse_with_optional_placeholders(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse_with_optional_placeholders(text: &str) -> Result<Self, String> {
         if !text.starts_with('/') {
             return Err(
                 "a path must start with /, such as \"/v1/charges/{provider_ref}\"".to_owned(),
@@ -236,13 +236,13 @@ impl RequestPathTemplate {
     }
 
     /// Creates a path template that consists of nothing but one id, as a signed status query needs.
-    pub fn from_single_id(id: LookUpIdKind) -> Self {
+    pub(crate) fn from_single_id(id: LookUpIdKind) -> Self {
         Self(vec![TemplatePiece::Id(id)])
     }
 
     /// Returns the path template with the placeholder for our payment id replaced by the one for `other`. Returns
     /// `None` for a search of metadata, because such a search already names the metadata field for each kind of id.
-    pub fn replace_payment_placeholder(&self, other: LookUpIdKind) -> Option<Self> {
+    pub(crate) fn replace_payment_placeholder(&self, other: LookUpIdKind) -> Option<Self> {
         let replace = |piece: &TemplatePiece| match piece {
             TemplatePiece::MetadataName => None,
             TemplatePiece::Id(LookUpIdKind::Payment) => Some(TemplatePiece::Id(other)),
@@ -254,7 +254,7 @@ impl RequestPathTemplate {
     }
 
     /// Appends a query parameter with a constant value.
-    pub fn add_parameter(&mut self, name: &str, value: &str) {
+    pub(crate) fn add_parameter(&mut self, name: &str, value: &str) {
         let separator = if self.to_string().contains('?') {
             '&'
         } else {
@@ -268,7 +268,7 @@ impl RequestPathTemplate {
         self.0.push(TemplatePiece::Literal(parameter));
     }
 
-    pub fn id_placeholders(&self) -> impl Iterator<Item = LookUpIdKind> + '_ {
+    pub(crate) fn id_placeholders(&self) -> impl Iterator<Item = LookUpIdKind> + '_ {
         self.0.iter().filter_map(|piece| match piece {
             TemplatePiece::Id(id) => Some(*id),
             TemplatePiece::Literal(_) | TemplatePiece::Time(..) | TemplatePiece::MetadataName => {
@@ -279,7 +279,7 @@ impl RequestPathTemplate {
 
     /// Replaces the placeholder `{metadata}` with the name of a metadata key. If `name` is missing or is not safe in a
     /// search query, the placeholder stays and the request is not sent.
-    pub fn fill_metadata_key(&self, name: Option<&str>) -> Self {
+    pub(crate) fn fill_metadata_key(&self, name: Option<&str>) -> Self {
         let is_plain = |c: char| c.is_alphanumeric() || "-_.: ".contains(c);
         let name = name.filter(|name| name.chars().all(is_plain));
         let fill = |piece: &TemplatePiece| match (piece, name) {
@@ -292,7 +292,7 @@ impl RequestPathTemplate {
     }
 
     /// Returns the path and query string of the request that lists the charges of a time period.
-    pub fn fill_for_period(&self, window: TimeWindow) -> Result<String, LookUpSkipReason> {
+    pub(crate) fn fill_for_period(&self, window: TimeWindow) -> Result<String, LookUpSkipReason> {
         self.fill_placeholders(|_| None, Some(window), AllowedIdCharacters::Any)
     }
 

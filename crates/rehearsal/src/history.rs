@@ -30,7 +30,7 @@ pub enum SampledOperationOutcome {
     Paid,
     Declined,
     /// The payment was paid and later refunded. Its rows have changed since it was paid, so the rehearsal tests only
-    /// its provider look-up.
+    /// its provider lookup.
     Refunded,
 }
 
@@ -131,7 +131,7 @@ impl PaymentOperationRowKind {
     pub const ALL: [Self; 3] = [Self::Record, Self::Payment, Self::Order];
 
     /// Returns the name that the configuration uses for the relation with this kind of row.
-    pub fn mapped_table_config_name(self) -> &'static str {
+    pub(crate) fn mapped_table_config_name(self) -> &'static str {
         match self {
             Self::Record => "idempotency_keys",
             Self::Payment => "payments",
@@ -191,7 +191,7 @@ impl SampledPaymentOperation {
 }
 
 impl MappedTable {
-    pub fn role_of_column(&self, column: &str) -> Option<&str> {
+    pub(crate) fn role_of_column(&self, column: &str) -> Option<&str> {
         let column = self.columns.iter().find(|own| own.name == column)?;
         column.role.as_deref()
     }
@@ -208,7 +208,7 @@ impl PaymentHistorySample {
 
     /// Returns the transaction that last wrote a row, unless it wrote that row of another operation too. In a restored
     /// copy one transaction wrote them all.
-    pub fn own_xmin<'o>(
+    pub(crate) fn own_xmin<'o>(
         &self,
         operation: &'o SampledPaymentOperation,
         part: PaymentOperationRowKind,
@@ -238,7 +238,7 @@ impl PaymentHistorySample {
         self.config_location(line.copied().unwrap_or(1))
     }
 
-    pub fn config_location(&self, line: usize) -> String {
+    pub(crate) fn config_location(&self, line: usize) -> String {
         format!("{}:{line}", self.file)
     }
 }

@@ -1,9 +1,9 @@
 //! Rehearses a resume on payments that the service has finished itself, whose right outcome is known.
 //!
 //! The crate is pure. The store reads a [`history::PaymentHistorySample`] and evaluates `[finish]`, the engine
-//! makes the look-ups, and this crate compares both with what the service did:
+//! makes the lookups, and this crate compares both with what the service did:
 //!
-//! - [`crash`] hides what a crash would have lost, and [`look_up`] judges the look-up and the recovery table;
+//! - [`crash`] hides what a crash would have lost, and [`look_up`] judges the lookup and the recovery table;
 //! - [`changes`] finds the columns that the service sets when it finishes, and [`writes`] compares `[finish]` with them;
 //! - [`footprint`] finds the other tables that the service writes, which [`writes`] compares too;
 //! - [`report`] counts the results, and [`summary`] is what is kept of them.

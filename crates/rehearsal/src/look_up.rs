@@ -1,4 +1,4 @@
-//! Judges whether the look-up of a rewound operation finds its charge, and the recovery table chooses the service's step.
+//! Judges whether the lookup of a rewound operation finds its charge, and the recovery table chooses the service's step.
 
 use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{OrderId, ProviderKey};
@@ -22,7 +22,7 @@ const STRIPE_STATUS_AFTER_DECLINE: &str = "requires_payment_method";
 #[derive(Debug, Clone)]
 pub struct RehearsedLookUpResult {
     pub verdict: RehearsalVerdict,
-    /// The charge that belongs to the rehearsed payment, if the provider look-up found it.
+    /// The charge that belongs to the rehearsed payment, if the provider lookup found it.
     pub charge: Option<ObservedCharge>,
 }
 
@@ -42,7 +42,7 @@ pub enum RehearsalVerdict {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RehearsalLookUpProblem {
     NotFound,
-    /// The charge exists, but the provider look-up finds it only by the stored charge id, which a crash would have
+    /// The charge exists, but the provider lookup finds it only by the stored charge id, which a crash would have
     /// lost.
     FoundOnlyByStoredId,
     OtherKey {
@@ -113,7 +113,7 @@ impl RehearsedLookUpResult {
         )
     }
 
-    /// Explains why a charge was not found, using a second provider look-up that was given the charge's id.
+    /// Explains why a charge was not found, using a second provider lookup that was given the charge's id.
     pub fn explain_missing_charge(&mut self, with_id: Self) {
         let Some(charge) = with_id.charge else {
             return;
@@ -131,7 +131,7 @@ impl RehearsedLookUpResult {
     }
 }
 
-/// Judges whether a rehearsed provider look-up found the payment's charge and leads to the right recovery step.
+/// Judges whether a rehearsed provider lookup found the payment's charge and leads to the right recovery step.
 /// `crashed` is the finished payment `operation` as a simulated crash would have left it.
 pub fn judge_rehearsed_look_up(
     operation: &SampledPaymentOperation,
@@ -375,7 +375,7 @@ fn isolate_payment_and_expire_lease(crashed: &RecordDetail) -> RecordDetail {
     detail
 }
 
-/// Returns the provider look-up's result without the charges of other payments, and without later refunds and disputes.
+/// Returns the provider lookup's result without the charges of other payments, and without later refunds and disputes.
 fn look_up_result_as_of_crash(
     evidence: &Evidence,
     own: &ObservedCharge,

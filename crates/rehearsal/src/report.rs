@@ -30,13 +30,13 @@ const MAX_TABLES_NAMED: usize = 12;
 pub struct RehearsalDifference {
     pub table: String,
     /// The name of the column that would differ. It is `*` if the difference concerns a whole row, and `None` if it
-    /// concerns a provider look-up.
+    /// concerns a provider lookup.
     pub column: Option<String>,
     /// A description of one example of this difference.
     pub detail: String,
     /// Advice on which line of the configuration to change, and how.
     pub fix: String,
-    /// The recovery step in which the difference occurs, or `None` if it occurs in the provider look-up.
+    /// The recovery step in which the difference occurs, or `None` if it occurs in the provider lookup.
     pub step: Option<RehearsedRecoveryStep>,
     /// The number of payments that have this difference.
     pub payments: usize,
@@ -59,7 +59,7 @@ pub struct RehearsalReport {
     pub steps: BTreeMap<RehearsedRecoveryStep, RecoveryStepRehearsalCounts>,
     /// A sentence for each thing that the rehearsal does not prove.
     pub not_judged: Vec<String>,
-    /// One sentence for each provider setting that the look-ups had to correct, based on known paid payments.
+    /// One sentence for each provider setting that the lookups had to correct, based on known paid payments.
     pub corrected: Vec<String>,
     /// The differences that `accepted_differences` names. They count as agreement.
     pub accepted: Vec<RehearsalDifference>,
@@ -75,12 +75,6 @@ impl RehearsalReport {
         let count = self.steps.get(&step);
         self.not_compared.is_empty()
             && count.is_some_and(|count| count.rows_compared > 0 && count.agreed == count.tried)
-    }
-
-    /// Whether the provider look-up of any rehearsed payment missed its charge, or found a charge that a resume would
-    /// refuse.
-    pub fn has_look_up_differences(&self) -> bool {
-        self.differences.iter().any(|one| one.column.is_none())
     }
 }
 
@@ -125,7 +119,7 @@ impl<'h> RehearsalReportBuilder<'h> {
     }
 
     #[expect(clippy::needless_pass_by_value, reason = "callers format the text")]
-    pub fn add_inconclusive_note(&mut self, not_judged: String) {
+    pub(crate) fn add_inconclusive_note(&mut self, not_judged: String) {
         let masked = self.masks.mask_text(&not_judged).into_owned();
         self.report.not_judged.push(masked);
     }
@@ -149,7 +143,7 @@ impl<'h> RehearsalReportBuilder<'h> {
         }
     }
 
-    /// Only a column's value can be accepted: not a missing row, a look-up or a link.
+    /// Only a column's value can be accepted: not a missing row, a lookup or a link.
     fn is_accepted(&self, difference: &RehearsalDifference) -> bool {
         let column = difference.column.as_deref().filter(|column| *column != "*");
         let mut entries = self.accepted.iter().filter_map(|one| one.rsplit_once('.'));
@@ -245,13 +239,13 @@ impl<'h> RehearsalReportBuilder<'h> {
     /// operations.
     pub fn add_failed_provider_settings_check(&mut self, operations: &[usize], why: &str) {
         let difference = self.build_provider_look_up_difference(
-            "The provider's settings fail their check, so no look-up could prove that a charge is absent.".to_owned(),
+            "The provider's settings fail their check, so no lookup could prove that a charge is absent.".to_owned(),
             why.to_owned(),
         );
         self.add_difference(operations.iter().copied(), difference);
     }
 
-    /// Adds the results of the provider look-ups to the rehearsal report. `results` has one result for each sampled
+    /// Adds the results of the provider lookups to the rehearsal report. `results` has one result for each sampled
     /// payment operation.
     pub fn add_look_ups(
         &mut self,
@@ -362,7 +356,7 @@ impl<'h> RehearsalReportBuilder<'h> {
     }
 
     /// Counts the rehearsed payment operations and returns the report. An operation counts as tried if its provider
-    /// look-up was evaluated, or if any difference was found for it.
+    /// lookup was evaluated, or if any difference was found for it.
     pub fn finish(mut self) -> RehearsalReport {
         self.add_unexplained_refusals();
         for (nth, operation) in self.history.operations.iter().enumerate() {
@@ -390,7 +384,7 @@ pub fn format_payment_count(count: usize) -> String {
     format!("{count} payment{}", if count == 1 { "" } else { "s" })
 }
 
-/// Whether two look-up problems are of the same kind. If the problem `known` explains why a charge was not found, a
+/// Whether two lookup problems are of the same kind. If the problem `known` explains why a charge was not found, a
 /// later missing charge is assumed to have the same cause.
 fn is_same_problem_kind(known: &RehearsalLookUpProblem, other: &RehearsalLookUpProblem) -> bool {
     let explains = matches!(
@@ -401,7 +395,7 @@ fn is_same_problem_kind(known: &RehearsalLookUpProblem, other: &RehearsalLookUpP
         || (explains && *other == RehearsalLookUpProblem::NotFound)
 }
 
-/// Checks whether the results of the other sampled payments show that this payment's look-up problem is no evidence of
+/// Checks whether the results of the other sampled payments show that this payment's lookup problem is no evidence of
 /// a wrong configuration, and returns the reason if they do.
 fn reason_mismatch_is_inconclusive(
     history: &PaymentHistorySample,
@@ -479,7 +473,7 @@ fn is_about_amount(refusal: &str) -> bool {
     refusal.contains("our payment is for") || refusal.contains("amount")
 }
 
-/// Returns an example of a problem with a rehearsed provider look-up, and its fix.
+/// Returns an example of a problem with a rehearsed provider lookup, and its fix.
 fn describe_problem_and_fix(
     history: &PaymentHistorySample,
     operation: &SampledPaymentOperation,
@@ -497,7 +491,7 @@ fn describe_problem_and_fix(
     );
     match problem {
         RehearsalLookUpProblem::NotFound => (
-            format!("After a crash, the look-up of {label} would not have found its charge."),
+            format!("After a crash, the lookup of {label} would not have found its charge."),
             ids,
         ),
         RehearsalLookUpProblem::FoundOnlyByStoredId => (

@@ -19,7 +19,7 @@ pub struct SavedRehearsalSummary {
     pub tried: usize,
     pub agreed: usize,
     /// Whether the rehearsal also compared the writes of the `[finish]` section, and did not only make provider
-    /// look-ups.
+    /// lookups.
     pub has_writes: bool,
     /// What the pass over the whole database found. Results that 0.3.0 saved do not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,7 +63,7 @@ impl SavedRehearsalSummary {
         }
     }
 
-    pub fn status_for_config_hash(&self, setup: &str) -> LastRehearsalStatus {
+    pub(crate) fn status_for_config_hash(&self, setup: &str) -> LastRehearsalStatus {
         if self.version != SUMMARY_FORMAT_VERSION || self.setup != setup {
             LastRehearsalStatus::Outdated
         } else if self.tried == 0 {

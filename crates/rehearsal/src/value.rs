@@ -96,7 +96,7 @@ pub struct StoredTime {
 const MAX_TIMESTAMP_DISTANCE: TimeDelta = TimeDelta::days(400);
 
 impl StoredTime {
-    pub fn from_zoned_timestamp(at: Instant) -> Self {
+    pub(crate) fn from_zoned_timestamp(at: Instant) -> Self {
         let form = StoredTimestampFormat::Zoned;
         Self { at, form }
     }
@@ -139,7 +139,7 @@ impl StoredTime {
     }
 
     #[must_use]
-    pub fn earlier_by(self, seconds: i64) -> Self {
+    pub(crate) fn earlier_by(self, seconds: i64) -> Self {
         let shift = TimeDelta::try_seconds(seconds);
         let at = shift.and_then(|shift| self.at.checked_sub_signed(shift));
         Self {
@@ -157,7 +157,7 @@ impl StoredTime {
             && (self.at - other.at).abs() < TimeDelta::milliseconds(1)
     }
 
-    pub fn to_json_value(self) -> Value {
+    pub(crate) fn to_json_value(self) -> Value {
         match self.form {
             StoredTimestampFormat::Zoned => {
                 self.at.to_rfc3339_opts(SecondsFormat::AutoSi, false).into()
@@ -201,7 +201,7 @@ pub struct WrittenValueComparer {
 impl WrittenValueComparer {
     /// Returns the first place at which two values differ. Documents are compared as values if both have the same
     /// encoding, and times within [`timestamp_tolerance_seconds`].
-    pub fn find_first_mismatch(self, ours: &Value, theirs: &Value) -> Option<ValueMismatch> {
+    pub(crate) fn find_first_mismatch(self, ours: &Value, theirs: &Value) -> Option<ValueMismatch> {
         if self.are_equivalent(ours, theirs) {
             return None;
         }

@@ -165,7 +165,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
         self.check_payment_state(planned, tally);
     }
 
-    /// Notes that `[finish]` configures no writes for this recovery step, so that only its provider look-ups were
+    /// Notes that `[finish]` configures no writes for this recovery step, so that only its provider lookups were
     /// rehearsed.
     pub fn note_recovery_step_not_enabled(&self, tally: &mut RehearsalReportBuilder<'_>) {
         let mut operations = self

@@ -29,7 +29,7 @@ pub struct LineSplitter {
 
 impl LineSplitter {
     /// A splitter for a stream that begins in the middle of a line.
-    pub fn starting_mid_line() -> Self {
+    pub(crate) fn starting_mid_line() -> Self {
         Self {
             partial: Vec::new(),
             state: SplitState::Skipping,

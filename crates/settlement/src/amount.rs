@@ -160,7 +160,7 @@ fn parse_exact_scientific_amount(text: &str, decimals: u32) -> Option<i64> {
 }
 
 /// Reads an amount in minor units.
-pub fn parse_minor_amount(text: &str, currency: &str) -> Result<Money, AmountParseError> {
+pub(crate) fn parse_minor_amount(text: &str, currency: &str) -> Result<Money, AmountParseError> {
     let minor: i64 = text
         .trim()
         .parse()

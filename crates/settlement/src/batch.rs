@@ -33,7 +33,7 @@ impl PayoutBatchTotals {
     }
 
     /// Checks that each batch whose payout is in the report adds up to zero.
-    pub fn check_sums_to_zero(self) -> Result<(), BadReport> {
+    pub(crate) fn check_sums_to_zero(self) -> Result<(), BadReport> {
         for ((name, currency), batch) in self.0 {
             let has = |side| batch.sides.contains(&side);
             if batch.sum != 0

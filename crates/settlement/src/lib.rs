@@ -3,6 +3,8 @@
 //! `source` turns a file into records, `table` finds the columns, and `format` gives each row its
 //! meaning. `report` reads the file twice: first to learn how it writes amounts and dates, and then
 //! for its lines.
+//!
+//! A new kind of report is a file in `format` and a line in `format.rs`.
 
 pub mod amount;
 pub mod batch;

@@ -65,7 +65,7 @@ impl PgStore {
         self.writes.send_replace(());
     }
 
-    /// Writes the intent of a provider look-up to the audit log, before the provider is asked.
+    /// Writes the intent of a provider lookup to the audit log, before the provider is asked.
     pub async fn log_provider_lookup_intent(&self, armed: &Armed) -> Result<LogId, StoreError> {
         let mut line = open_write_session(self).await?;
         let answer = call_guarded_function(
@@ -89,7 +89,7 @@ impl PgStore {
         })
     }
 
-    /// Stores the result of a provider look-up, together with the outcome of its intent in the audit log.
+    /// Stores the result of a provider lookup, together with the outcome of its intent in the audit log.
     pub async fn store_lookup_result(
         &self,
         armed: Armed,
@@ -403,7 +403,7 @@ struct FinishCommandLogEvent<'a> {
     order: &'a GuardedCallArguments,
 }
 
-/// Converts the result of a provider look-up to the JSON form that the database stores.
+/// Converts the result of a provider lookup to the JSON form that the database stores.
 fn evidence_to_json(evidence: &Evidence) -> Value {
     let (outcome, absence, why, observed) = match &evidence.outcome {
         LookupOutcome::Found {

@@ -18,7 +18,7 @@ use payments::policy::Policy;
 use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, Seconds};
 
-/// The number of paid payments that are read as possible samples for testing a provider's look-ups (calibration).
+/// The number of paid payments that are read as possible samples for testing a provider's lookups (calibration).
 const TEST_LOOKUP_CANDIDATE_PAYMENTS: i64 = 50;
 
 /// The maximum number of database rows that may match one set of charges. With more rows than this, nothing is
@@ -87,12 +87,12 @@ struct IdsSentToProvider {
     changed_at: Option<Instant>,
 }
 
-/// The parameters of a provider look-up, with our ids replaced by those that were sent to the provider. It also holds
+/// The parameters of a provider lookup, with our ids replaced by those that were sent to the provider. It also holds
 /// the time span of the order's rows.
 #[derive(Debug, Clone)]
 pub struct LookUpQueryWithIdsAsSent {
     pub query: ProviderLookUpQuery,
-    /// The time span of the order's rows, or `None` if neither the look-up query nor any row has a time.
+    /// The time span of the order's rows, or `None` if neither the lookup query nor any row has a time.
     pub life: Option<OrderTimeSpan>,
 }
 
@@ -114,7 +114,7 @@ impl PgStore {
         self.options.environment.as_ref()
     }
 
-    /// Returns the newest paid payments of at least this age. They are used to test that the provider's look-ups find
+    /// Returns the newest paid payments of at least this age. They are used to test that the provider's lookups find
     /// known charges.
     pub async fn paid_payments_for_calibration(
         &self,
@@ -133,7 +133,7 @@ impl PgStore {
         ))
     }
 
-    /// Rewrites provider look-up queries to use the ids that were sent to the provider, and adds each payment's
+    /// Rewrites provider lookup queries to use the ids that were sent to the provider, and adds each payment's
     /// account.
     pub async fn translate_to_provider_ids(
         &self,

@@ -25,11 +25,11 @@ use triage::verdict::evidence_from_reports_or_events;
 /// as truncated.
 pub const MAX_CASE_ROWS_PER_SOURCE: i64 = 500;
 
-/// The maximum number of idempotency keys whose provider look-ups are read. An order with more keys has other problems,
+/// The maximum number of idempotency keys whose provider lookups are read. An order with more keys has other problems,
 /// and its support case is reported as truncated.
 const MAX_KEYS_PER_SUPPORT_CASE: usize = 25;
 
-/// The maximum number of stored provider look-ups that are read for one idempotency key.
+/// The maximum number of stored provider lookups that are read for one idempotency key.
 const MAX_LOOKUPS_PER_KEY: i64 = 20;
 
 impl PgStore {

@@ -1,4 +1,4 @@
-//! Facts about operations that come from look-ups and operators, not from the rows. They are kept
+//! Facts about operations that come from lookups and operators, not from the rows. They are kept
 //! in memory and added to later reads.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,12 +11,12 @@ use payments::record::RecordDetail;
 use payments::terms::PaymentWithSameIdempotencyKey;
 
 /// The maximum number of payment operations whose discovered ids are cached. Beyond that, the cache is cleared, and the
-/// next provider look-ups fill it again.
+/// next provider lookups fill it again.
 const MAX_OPERATIONS_WITH_CACHED_IDS: usize = 20_000;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct DiscoveredPaymentIds {
-    /// The order id that a provider look-up or an operator supplied for a payment operation whose database rows name no
+    /// The order id that a provider lookup or an operator supplied for a payment operation whose database rows name no
     /// order.
     pub order: Option<OrderId>,
     /// The payment that the charge was made for, if the idempotency key has several payment rows.
@@ -76,7 +76,7 @@ impl PgStore {
         self.update_discovered_payment_ids(id, |known| known.order = Some(order));
     }
 
-    /// Caches the ids that a provider look-up has revealed and the database rows lack: the order id on the payment's
+    /// Caches the ids that a provider lookup has revealed and the database rows lack: the order id on the payment's
     /// own charge, and provider idempotency keys that may belong to another record. Returns true if any id was new, in
     /// which case the record is worth reading again.
     pub fn cache_ids_from_provider_lookup(

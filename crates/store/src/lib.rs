@@ -3,6 +3,8 @@
 //! Text from a file reaches a server only as a [`Checked`], and only through `trusted_statement_sql`,
 //! `mark_batch_sql_as_safe` and `install_script_as_sqlx_sql` below, which are the only places that
 //! tell sqlx to trust it. Every other statement is a literal.
+//!
+//! A change to a table of schema `unstuck` needs a file in `queries/install/migrations`, and a new number in [`version`].
 
 use std::sync::Arc;
 

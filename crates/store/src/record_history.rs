@@ -1,4 +1,4 @@
-//! Reads one operation with its look-ups, its timeline and its approvals.
+//! Reads one operation with its lookups, its timeline and its approvals.
 
 mod plan_facts;
 
@@ -29,8 +29,8 @@ use payments::terms::{
     RowWritesOnResume,
 };
 
-/// The maximum number of provider look-ups that are read for one idempotency record. It leaves room for the two empty
-/// look-ups that prove that nothing was charged, and for earlier ones.
+/// The maximum number of provider lookups that are read for one idempotency record. It leaves room for the two empty
+/// lookups that prove that nothing was charged, and for earlier ones.
 pub const MAX_LOOKUPS_PER_RECORD: i64 = 50;
 
 /// The maximum number of timeline events that are read for a record. The latest ones are kept.
@@ -214,7 +214,7 @@ impl IdempotencyRecordRow {
 }
 
 impl PgStore {
-    /// Reads one idempotency record with its provider look-ups, timeline and approvals. Returns `None` if there is no
+    /// Reads one idempotency record with its provider lookups, timeline and approvals. Returns `None` if there is no
     /// such record.
     pub async fn load_record_with_history(
         &self,
@@ -227,7 +227,7 @@ impl PgStore {
             .flatten())
     }
 
-    /// Reads several idempotency records with their provider look-ups, timelines and approvals, and returns them in the
+    /// Reads several idempotency records with their provider lookups, timelines and approvals, and returns them in the
     /// same order. A hundred records take one round trip.
     pub async fn load_records_with_history(
         &self,
@@ -237,7 +237,7 @@ impl PgStore {
         let mut all = Vec::with_capacity(ids.len());
         for ids in ids.chunks(RECORDS_PER_TRANSACTION) {
             let mut record = self.read_record_batch(&bound, ids).await?;
-            // A stored look-up may name the order, which changes what is read about its record.
+            // A stored lookup may name the order, which changes what is read about its record.
             let mut has_learned = false;
             for one in record.iter().flatten() {
                 has_learned |= one
@@ -315,7 +315,7 @@ impl PgStore {
     }
 }
 
-/// An idempotency record to read, and the ids that provider look-ups have revealed for it.
+/// An idempotency record to read, and the ids that provider lookups have revealed for it.
 struct IdempotencyRecordQuery<'i> {
     id: &'i RecordId,
     known: DiscoveredPaymentIds,

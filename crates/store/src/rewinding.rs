@@ -1,4 +1,4 @@
-//! Shows finished operations as a crash would have left them, so that a rehearsal can run the real look-up.
+//! Shows finished operations as a crash would have left them, so that a rehearsal can run the real lookup.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ pub(super) struct SimulatedCrashState {
 
 impl PgStore {
     /// Makes this store return these payment operations as a simulated crash would have left them, so that the normal
-    /// provider look-up code can run on them. The store must afterwards be used only for the rehearsal.
+    /// provider lookup code can run on them. The store must afterwards be used only for the rehearsal.
     pub fn simulate_crash(&self, operations: &[SampledPaymentOperation], crash: CrashModel) {
         let records = operations.iter().map(|one| &one.detail.record);
         let payments = records.clone().flat_map(|record| {

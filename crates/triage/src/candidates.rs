@@ -45,7 +45,7 @@ impl PaymentSearchMatch {
 
     /// Whether this search result was found by the internal id of a payment, order or customer row, which customers do
     /// not see.
-    pub fn is_found_by_row_id(&self, text: &str) -> bool {
+    pub(crate) fn is_found_by_row_id(&self, text: &str) -> bool {
         ["order", "payment", "customer"].contains(&self.why.as_str())
             && !self.is_found_by_order_number(text)
     }

@@ -73,7 +73,7 @@ pub struct SupportCase {
     /// The recovery step that was decided for each idempotency record, where a decision was made.
     #[serde(rename = "step", skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<RecommendedRecoveryStep>,
-    /// The idempotency keys that were not looked up at the provider, or whose look-up failed. The provider may have
+    /// The idempotency keys that were not looked up at the provider, or whose lookup failed. The provider may have
     /// more charges for them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub not_asked: Vec<RecordId>,
@@ -81,7 +81,7 @@ pub struct SupportCase {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub cut: Vec<String>,
     /// The result of the test that shows whether an empty provider response can be trusted. Evidence bundles and
-    /// look-ups from earlier releases have none.
+    /// lookups from earlier releases have none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub calibration: Option<LookUpCalibrationResult>,
     /// Charges of about the same time that no id ties to any payment or order.
@@ -94,7 +94,7 @@ pub struct SupportCase {
     /// The payer's charges at the provider. It is absent if the payer was not considered, as in older bundles.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub payer: Option<PayerCharges>,
-    /// A summary of the provider look-ups that were made for this support case, if any were requested.
+    /// A summary of the provider lookups that were made for this support case, if any were requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lookup: Option<ProviderLookupSummary>,
     /// The time zone for the dates in the reply to the customer. If it is not set, UTC is used.
@@ -135,11 +135,11 @@ pub struct NearbyCustomerOrder {
     pub charges: Vec<ProviderRef>,
 }
 
-/// A summary of a provider look-up, which `triage --json` prints in the field `lookup`.
+/// A summary of a provider lookup, which `triage --json` prints in the field `lookup`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderLookupSummary {
     pub outcome: ProviderLookupResult,
-    /// Whether this look-up counts as one of the two that are needed to prove that no charge exists.
+    /// Whether this lookup counts as one of the two that are needed to prove that no charge exists.
     pub counts_as_proof: bool,
 }
 
@@ -355,7 +355,7 @@ pub struct Charge {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[serde(rename = "doubt")]
     pub warning: Option<String>,
-    /// The time of the look-up, if it was recorded.
+    /// The time of the lookup, if it was recorded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub asked_at: Option<Instant>,
     /// The provider's reason for declining the last attempt.
@@ -482,14 +482,14 @@ pub struct RecommendedRecoveryStep {
     /// The recommended next action, or `None` if nothing is left to do.
     pub next: Option<SupportNextStep>,
     pub why: Option<String>,
-    /// The earliest time at which another look-up is useful.
+    /// The earliest time at which another lookup is useful.
     pub look_again: Option<Instant>,
     /// Whether it is proven that the provider made no charge for this idempotency record.
     pub not_charged: Option<bool>,
     /// The instruction for completing the payment through the team's application, with the payment's ids filled in.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub instruction: Option<String>,
-    /// Whether a payment attempt that took no money is over or can still be paid. It is set only if a provider look-up
+    /// Whether a payment attempt that took no money is over or can still be paid. It is set only if a provider lookup
     /// that passed its test on known paid payments (calibration) shows this.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attempt: Option<UnpaidAttemptState>,
@@ -499,10 +499,10 @@ pub struct RecommendedRecoveryStep {
     /// The reason why the provider does not know `unknown_id`, if that reason is not a wrong API key or account.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unknown_id_because: Option<String>,
-    /// The reason why the latest look-up failed, wholly or in part.
+    /// The reason why the latest lookup failed, wholly or in part.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unanswered: Option<String>,
-    /// How completely the order's charges were searched for by the latest provider look-up that got a response.
+    /// How completely the order's charges were searched for by the latest provider lookup that got a response.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_search: Option<payments::evidence::OrderChargeSearchCoverage>,
 }
@@ -516,7 +516,7 @@ macro_rules! of_record {
                 Some(RecordId { scope: self.scope.clone()?, key: self.key.clone()? })
             }
 
-            pub fn belongs_to_record(&self, record: &RecordId) -> bool {
+            pub(crate) fn belongs_to_record(&self, record: &RecordId) -> bool {
                 self.scope.as_ref() == Some(&record.scope) && self.key.as_ref() == Some(&record.key)
             }
         }
@@ -532,7 +532,7 @@ of_record!(
 
 impl PaymentRow {
     /// Returns the payment's id for use in a sentence, or a placeholder if it has none.
-    pub fn id_for_display(&self) -> &str {
+    pub(crate) fn id_for_display(&self) -> &str {
         self.id.as_ref().map_or("without an id", PaymentId::as_str)
     }
 
@@ -647,7 +647,7 @@ impl SupportCase {
     }
 
     /// Returns the payer's charges that no row stores, if the question names the customer and not one purchase.
-    pub fn rowless_charges_of_asked_customer(&self) -> Vec<&Charge> {
+    pub(crate) fn rowless_charges_of_asked_customer(&self) -> Vec<&Charge> {
         let asked = self.asked.as_deref().map(str::trim);
         let mut rows = self.payments.iter().flatten();
         let names_customer = asked.is_some() && rows.any(|row| row.customer.as_deref() == asked);

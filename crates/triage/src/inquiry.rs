@@ -40,7 +40,7 @@ use payments::recovery::{
 };
 use payments::time::{Instant, Seconds};
 
-/// The provider look-ups that were made when a support ticket was opened, and the time zone for the reply to the
+/// The provider lookups that were made when a support ticket was opened, and the time zone for the reply to the
 /// customer.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct TicketProviderLookups {
@@ -50,17 +50,17 @@ pub struct TicketProviderLookups {
     pub zone: Option<crate::zone::ShopTimeZone>,
 }
 
-/// One idempotency key of a support case, with its idempotency record and its provider look-ups.
+/// One idempotency key of a support case, with its idempotency record and its provider lookups.
 #[derive(Debug, Clone, Copy)]
 pub struct IdempotencyKeyEvidence<'a> {
     pub id: &'a RecordId,
     /// The idempotency record of the key, or `None` if it no longer exists.
     pub detail: Option<&'a RecordDetail>,
-    /// The provider look-ups for this idempotency key, in any order.
+    /// The provider lookups for this idempotency key, in any order.
     pub evidence: &'a [Evidence],
 }
 
-/// Adds the provider look-ups and the next recovery step of each idempotency record to a support case, and returns the
+/// Adds the provider lookups and the next recovery step of each idempotency record to a support case, and returns the
 /// case with its verdict.
 pub fn answer_support_question(
     read: &SupportCase,
@@ -125,7 +125,7 @@ pub fn application_recovery_instructions<'c>(
         .collect()
 }
 
-/// Returns the latest provider look-up of an idempotency key that got a response.
+/// Returns the latest provider lookup of an idempotency key that got a response.
 fn latest_lookup_with_response<'a>(key: &IdempotencyKeyEvidence<'a>) -> Option<&'a Evidence> {
     key.evidence
         .iter()
@@ -133,7 +133,7 @@ fn latest_lookup_with_response<'a>(key: &IdempotencyKeyEvidence<'a>) -> Option<&
         .max_by_key(|one| (one.started_at, one.id))
 }
 
-/// Returns the worst calibration result among the keys' latest provider look-ups. Calibration shows whether an empty
+/// Returns the worst calibration result among the keys' latest provider lookups. Calibration shows whether an empty
 /// response can be trusted.
 fn worst_calibration_of_latest_lookups(
     keys: &[IdempotencyKeyEvidence<'_>],
@@ -147,7 +147,7 @@ fn worst_calibration_of_latest_lookups(
         })
 }
 
-/// Returns the charge id that is stored for an idempotency key, if a complete provider look-up asked for that id and
+/// Returns the charge id that is stored for an idempotency key, if a complete provider lookup asked for that id and
 /// did not find it.
 fn stored_charge_id_if_not_found(key: &IdempotencyKeyEvidence<'_>) -> Option<ProviderRef> {
     let record = &key.detail?.record;
@@ -286,7 +286,7 @@ fn recovery_step_for_record(
             NoChargeVerdict::NotYet { look_again, .. } => {
                 step.not_charged = Some(false);
                 step.look_again = step.look_again.or(Some(look_again));
-                // The recovery table has no step for a finished row. Escalate it too if no look-up
+                // The recovery table has no step for a finished row. Escalate it too if no lookup
                 // can prove absence.
                 let unprovable = |latest| {
                     explain_unprovable_charge_absence(latest, last, &context.policy, &terms)
@@ -340,7 +340,7 @@ fn order_completion_instruction(
     })
 }
 
-/// Whether a provider look-up found one charge but may have missed another, because the provider's search index lags
+/// Whether a provider lookup found one charge but may have missed another, because the provider's search index lags
 /// behind.
 fn may_have_missed_another_charge(
     case: &SupportCase,

@@ -21,11 +21,11 @@ pub const MAX_SHOWN_TIMELINE_ENTRIES: usize = 200;
 const TIME_OUT_OF_RANGE_LABEL: &str = "out of range";
 
 /// Formats the time of a timeline entry, such as `09:00:11.240Z`, or returns a label if it has none.
-pub fn format_timeline_time_of_day(entry: &CaseTimelineEntry) -> String {
+pub(crate) fn format_timeline_time_of_day(entry: &CaseTimelineEntry) -> String {
     format_timeline_time_in_zone(entry, None)
 }
 
-/// Like [`format_timeline_time_of_day`], but in the shop's zone if it has one. Only UTC is marked with `Z`.
+/// Like `format_timeline_time_of_day`, but in the shop's zone if it has one. Only UTC is marked with `Z`.
 pub fn format_timeline_time_in_zone(
     entry: &CaseTimelineEntry,
     zone: Option<&ShopTimeZone>,

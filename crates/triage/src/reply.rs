@@ -54,13 +54,13 @@ fn has_known_minor_units(amount: &Money) -> bool {
 }
 
 fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> CustomerReplyKind {
-    // A definite reply needs a look-up that lists every charge of the verdict. Without our
+    // A definite reply needs a lookup that lists every charge of the verdict. Without our
     // payments, there may be keys that were not looked up.
     let asked = case.payments.is_some() || triage.confidence == Confidence::High;
     let listed = asked
         && case.charges.is_some()
         && rows_of_charges(case, triage).all(|charge| charge.is_some());
-    // Only calibrated cases need high confidence. Bundles and look-ups from earlier releases have
+    // Only calibrated cases need high confidence. Bundles and lookups from earlier releases have
     // no calibration, and keep their reply.
     let is_unproven = case.calibration.is_some()
         && triage.confidence != Confidence::High

@@ -188,7 +188,7 @@ impl OrderVerdict {
     }
 
     /// Returns the charges that may be refunded without a person's check. Only these go on a sheet or are marked on a page.
-    pub fn certain_refunds(&self) -> &[ChargeToRefund] {
+    pub(crate) fn certain_refunds(&self) -> &[ChargeToRefund] {
         let is_certain = self.verdict == DoubleChargeVerdict::ChargedTwice
             && self.confidence == Confidence::High
             && self.next == SupportNextStep::RefundOne;

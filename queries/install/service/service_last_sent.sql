@@ -1,4 +1,4 @@
--- The latest time a charge may have been sent. A look-up that began earlier may be out of date.
+-- The latest time a charge may have been sent. A lookup that began earlier may be out of date.
 -- This equals last_attempt_at in get_record.sql.
 -- $1 text: scope; $2 text: key.
 SELECT greatest(

@@ -1,5 +1,5 @@
 -- The other payment, order or record that an id on a charge belongs to; NULL when there is none.
--- $1 unstuck.target; $2 jsonb: the charge, as a look-up stores it.
+-- $1 unstuck.target; $2 jsonb: the charge, as a lookup stores it.
 WITH around AS (
   SELECT ($1).first_use AS at
 )

@@ -82,7 +82,7 @@ enum DateOrderArg {
 
 impl ReconcileArgs {
     /// Returns the options for parsing settlement reports, as the command-line flags set them.
-    pub fn report_parsing_options(&self) -> Options {
+    pub(crate) fn report_parsing_options(&self) -> Options {
         Options {
             decimal_mark: self.decimal.map(|mark| match mark {
                 DecimalMarkArg::Point => DecimalMark::Point,

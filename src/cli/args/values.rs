@@ -14,7 +14,7 @@ pub enum TimeRangeStart {
 
 impl TimeRangeStart {
     /// Returns the start of the range, given the database's current time.
-    pub fn resolve_start_time(self, now: Instant) -> Instant {
+    pub(crate) fn resolve_start_time(self, now: Instant) -> Instant {
         match self {
             Self::At(at) => at,
             Self::Back(length) => length.before(now),
@@ -35,7 +35,7 @@ pub(super) fn parse_lookup_id(text: &str) -> Result<EvidenceId, String> {
     number
         .parse()
         .map(EvidenceId)
-        .map_err(|_| "expected the id of a look-up, such as ev_17".to_owned())
+        .map_err(|_| "expected the id of a lookup, such as ev_17".to_owned())
 }
 
 /// Reads a duration, a date or a moment. A time without a zone is UTC, like every time that is shown.

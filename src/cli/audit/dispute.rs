@@ -1,7 +1,7 @@
-//! `unstuck audit dispute`: an approver marks a stored look-up as untrustworthy.
+//! `unstuck audit dispute`: an approver marks a stored lookup as untrustworthy.
 //!
 //! Like every step of an approver, it is checked here and again by a database function. That
-//! function also knows which database user stored the look-up.
+//! function also knows which database user stored the lookup.
 
 use super::DatabaseAuditLog;
 use super::args::DisputeLookupArgs;
@@ -13,7 +13,7 @@ use guard::log::Outcome;
 use payments::ids::RecordId;
 use payments::policy::OperatorContext;
 
-/// Marks a stored provider look-up as disputed, or returns why that is not possible.
+/// Marks a stored provider lookup as disputed, or returns why that is not possible.
 pub(super) async fn run(
     args: &DisputeLookupArgs,
     log: &DatabaseAuditLog,
@@ -53,7 +53,7 @@ pub(super) async fn run(
                 "Done: {}",
                 detail
                     .as_deref()
-                    .unwrap_or("the look-up is marked as disputed")
+                    .unwrap_or("the lookup is marked as disputed")
             ));
             Ok(ExitCode::Ok)
         }

@@ -115,7 +115,7 @@ fn advice_to_enable_actions(facts: &DatabaseServerInfo) -> String {
             .is_none_or(|rights| !rights.is_empty())
     {
         "fix the problem on the \"rights\" line above. Until then the \
-         console is read-only and look-ups are not stored"
+         console is read-only and lookups are not stored"
     } else {
         "have an administrator run unstuck install --apply --environment NAME --kind KIND. \
          Until then the console is read-only"
@@ -280,7 +280,7 @@ fn report_disabled_features(facts: &DatabaseServerInfo) -> Vec<DoctorFinding> {
 }
 
 /// Checks the difference between this machine's clock and the database's. Operators' holds, leases and provider
-/// look-ups expire by the database's clock.
+/// lookups expire by the database's clock.
 pub fn check_clock_skew(theirs: Instant, ours: Now, allowed: Seconds) -> DoctorFinding {
     let apart = time::age(theirs, ours.0).max(time::time_until(theirs, ours.0));
     if apart > allowed {
@@ -289,7 +289,7 @@ pub fn check_clock_skew(theirs: Instant, ours: Now, allowed: Seconds) -> DoctorF
                 "clocks: this machine and the database are {} apart",
                 time::format_duration(apart)
             ),
-            "synchronise both clocks with NTP. A look-up is timestamped by this machine, but \
+            "synchronise both clocks with NTP. A lookup is timestamped by this machine, but \
              the database checks its age by its own clock",
         )
     } else {

@@ -85,11 +85,11 @@ fn report_idempotency_key_retention(provider: &HttpProvider) -> DoctorFinding {
     let name = provider.name();
     DoctorFinding::check_passed(match provider.key_retention_and_delays().key_retention {
         Some(kept) => format!(
-            "provider {name}: supports look-ups; keeps idempotency keys for {}",
+            "provider {name}: supports lookups; keeps idempotency keys for {}",
             payments::time::format_duration(kept)
         ),
         None => format!(
-            "provider {name}: supports look-ups; it is not known how long it \
+            "provider {name}: supports lookups; it is not known how long it \
              keeps idempotency keys, so your service is never told to retry a charge"
         ),
     })
@@ -111,7 +111,7 @@ fn report_provider_lookup_test(
         LookUpCalibrationResult::Confirmed => DoctorFinding::check_passed(counted),
         LookUpCalibrationResult::Failed { why } => DoctorFinding::check_failed(
             format!(
-                "{counted}, so a look-up that finds nothing is no proof that nothing was charged"
+                "{counted}, so a lookup that finds nothing is no proof that nothing was charged"
             ),
             why,
         ),

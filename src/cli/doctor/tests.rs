@@ -112,7 +112,7 @@ fn each_problem_gets_its_own_finding() {
         DoctorCheckOutcome::Wrong
     );
     assert_eq!(
-        state_of_matching_finding(&all, "failed for the audit log, stored look-ups: no right"),
+        state_of_matching_finding(&all, "failed for the audit log, stored lookups: no right"),
         DoctorCheckOutcome::NotKnown
     );
     assert_eq!(
@@ -190,7 +190,7 @@ async fn reports_provider_setup_problems() {
         DoctorCheckOutcome::Wrong
     );
     assert_eq!(
-        state_of_matching_finding(&found, "provider x: supports look-ups"),
+        state_of_matching_finding(&found, "provider x: supports lookups"),
         DoctorCheckOutcome::Good
     );
     assert_eq!(

@@ -33,13 +33,13 @@ const REFERENCE_COLUMN_CANDIDATES: [ChargeLinkColumn; 4] = [
 /// its key.
 const COMMON_PROVIDER_KEY_TEMPLATES: [&str; 4] = ["{key}", "{scope}:{key}", "{payment}", "{order}"];
 
-/// The optional roles of the payments with which a wrong guess makes every look-up fail.
+/// The optional roles of the payments with which a wrong guess makes every lookup fail.
 const DROPPABLE_GUESSES: [&str; 4] = ["provider", "provider_key", "provider_account", "reference"];
 
 /// How long a worker is assumed to keep running after its lease has ended, unless the user says otherwise.
 pub const DEFAULT_WORKER_LIFETIME: &str = "30m";
 
-/// The provider look-ups that `unstuck init` made to test a draft configuration, and the session that it used for them.
+/// The provider lookups that `unstuck init` made to test a draft configuration, and the session that it used for them.
 pub struct DraftConfigTestLookups {
     pub session: OperatorSession,
     pub rehearsal: Rehearsal,
@@ -121,7 +121,7 @@ impl DraftConfigTestLookups {
 }
 
 /// Infers the lease, the idempotency key that is sent to the provider, and the merchant reference. Returns the provider
-/// look-ups that were made with the resulting configuration.
+/// lookups that were made with the resulting configuration.
 pub async fn infer_provider_lookup_settings(
     draft: &mut ConfigDraft<'_>,
     answers: Option<&mut PromptInputReader<'_>>,

@@ -1,4 +1,4 @@
-//! Names the settings of a provider that calibration has corrected. Look-ups work with them only as
+//! Names the settings of a provider that calibration has corrected. Lookups work with them only as
 //! long as recent paid payments show the right values.
 
 use payments::calibration::ProviderCalibrationReport;
@@ -7,7 +7,7 @@ use provider::Adapter;
 
 /// Returns the column whose value calibration found in the provider's merchant reference field, if the configuration
 /// assumes that the field holds another of our ids.
-pub fn merchant_reference_correction(
+pub(crate) fn merchant_reference_correction(
     adapter: &Adapter,
     learned: &ProviderCalibrationReport,
 ) -> Option<ChargeLinkColumn> {
@@ -24,7 +24,7 @@ pub fn merchant_reference_correction(
     .then_some(column)
 }
 
-pub fn describe_provider_config_fixes(
+pub(crate) fn describe_provider_config_fixes(
     adapter: &Adapter,
     learned: &ProviderCalibrationReport,
 ) -> Vec<String> {

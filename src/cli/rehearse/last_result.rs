@@ -30,7 +30,10 @@ pub struct LastRehearsalResult {
 impl LastRehearsalResult {
     /// Loads the result of the last rehearsal of these settings. Returns `None` for the built-in table mappings, which
     /// no team has written.
-    pub fn load_for_settings(settings: &Settings, variable: EnvVarReader<'_>) -> Option<Self> {
+    pub(crate) fn load_for_settings(
+        settings: &Settings,
+        variable: EnvVarReader<'_>,
+    ) -> Option<Self> {
         settings.mapping.as_ref()?;
         let saved = rehearsal_result_path(settings, variable).and_then(|file| fs::read(file).ok());
         let summary: Option<SavedRehearsalSummary> =
@@ -51,7 +54,7 @@ impl LastRehearsalResult {
 
     /// Takes back a rehearsal's agreement if the service's newest rows contradict it.
     #[must_use]
-    pub fn in_view_of(mut self, readiness: &Readiness) -> Self {
+    pub(crate) fn in_view_of(mut self, readiness: &Readiness) -> Self {
         let has_agreed = matches!(
             self.standing,
             LastRehearsalStatus::Agreed | LastRehearsalStatus::Incomplete
@@ -66,7 +69,7 @@ impl LastRehearsalResult {
 
     /// Returns the result of the last `unstuck rehearse` as one line. The line advises running it again unless the
     /// rehearsal matched the service's own results for all payments.
-    pub fn summary_line(&self) -> String {
+    pub(crate) fn summary_line(&self) -> String {
         let advice = if self.standing == LastRehearsalStatus::Agreed {
             ""
         } else {
@@ -76,7 +79,7 @@ impl LastRehearsalResult {
     }
 
     /// Returns the last rehearsal's result with its date, because a console stays open while the result ages.
-    pub fn text_with_date(&self) -> String {
+    pub(crate) fn text_with_date(&self) -> String {
         let at = self
             .summary
             .as_ref()
@@ -96,13 +99,16 @@ impl LastRehearsalResult {
     }
 }
 
-pub fn summarise_rehearsal(report: &RehearsalReport, settings: &Settings) -> SavedRehearsalSummary {
+pub(crate) fn summarise_rehearsal(
+    report: &RehearsalReport,
+    settings: &Settings,
+) -> SavedRehearsalSummary {
     SavedRehearsalSummary::new(report, hash_with_dismissals(settings), clock::now().0)
 }
 
 /// Saves the result of a rehearsal and returns it. If it cannot be saved, this only prints a warning, because the
 /// result is still valid.
-pub fn save_rehearsal_result(
+pub(crate) fn save_rehearsal_result(
     report: &RehearsalReport,
     settings: &Settings,
     variable: EnvVarReader<'_>,

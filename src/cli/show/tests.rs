@@ -71,7 +71,7 @@ fn unknown_values_show_as_dash_or_null_never_zero() {
         "attempt -",
         "order        -",
         "amount not known",
-        "No look-up is stored",
+        "No lookup is stored",
         "NOT KNOWN (this schema keeps no history)",
     ] {
         assert!(message.contains(part), "{part}\nin\n{message}");

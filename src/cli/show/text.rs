@@ -24,7 +24,7 @@ use triage::verdict::{SupportCaseVerdict, SupportNextStep};
 /// The placeholder for an unknown value.
 const UNKNOWN_VALUE_PLACEHOLDER: &str = "-";
 
-/// The purchase of a record, as far as its stored look-ups show it.
+/// The purchase of a record, as far as its stored lookups show it.
 #[derive(Clone, Copy)]
 pub struct Purchase<'a> {
     pub case: &'a SupportCase,
@@ -219,7 +219,7 @@ fn add_provider_lookups_section(record_facts: &RecordWithHistory, page: &mut Exp
     let all = &record_facts.evidence;
     let now = record_facts.at;
     if all.is_empty() {
-        page.add_paragraph("Evidence: none. No look-up is stored.");
+        page.add_paragraph("Evidence: none. No lookup is stored.");
         return;
     }
     page.add_section("Evidence, newest first");
@@ -273,7 +273,7 @@ fn add_provider_lookups_section(record_facts: &RecordWithHistory, page: &mut Exp
             } => {
                 page.add_labelled_value(
                     "",
-                    format!("this look-up does not prove that there is no charge: {why}"),
+                    format!("this lookup does not prove that there is no charge: {why}"),
                 );
             }
             LookupOutcome::Unreachable { why, .. } => page.add_labelled_value("", why),

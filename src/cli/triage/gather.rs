@@ -30,7 +30,7 @@ pub(super) struct TriagedSupportCase {
     pub store: Arc<PgStore>,
     pub providers: Vec<Arc<ProviderAccountContext>>,
     pub context: OperatorContext,
-    /// A message for each provider look-up that failed or proved nothing.
+    /// A message for each provider lookup that failed or proved nothing.
     pub unanswered: Vec<String>,
     /// The terms of the search text that were not used to find the case.
     pub unused: Vec<String>,
@@ -126,7 +126,7 @@ pub(super) async fn find_and_triage_case(
         ids => (ids?, None),
     };
     let (mut inquiry, id) = read_support_case_for_records(&store, &ids, what).await?;
-    // The order's own look-up may miss the charge that was searched for, which must be part of the
+    // The order's own lookup may miss the charge that was searched for, which must be part of the
     // verdict.
     if let Some(charge) = charge {
         let charges = inquiry.case.charges.get_or_insert_default();
@@ -191,7 +191,7 @@ async fn read_support_case_for_records(
     Ok((inquiry, id))
 }
 
-/// Summarises the provider look-ups that were just made. Stored ones are left out.
+/// Summarises the provider lookups that were just made. Stored ones are left out.
 fn summarise_new_lookups(
     inquiry: &SupportCaseData,
     case: &SupportCase,

@@ -28,7 +28,7 @@ pub struct Transcript {
 
 impl Transcript {
     /// Parses a version 1 recording up to its first damaged line. Returns `None` if the file is not of version 1.
-    pub fn parse_version_1(text: &str) -> Option<Self> {
+    pub(crate) fn parse_version_1(text: &str) -> Option<Self> {
         let mut lines = (1..).zip(text.lines());
         let header: Value = serde_json::from_str(lines.next()?.1).ok()?;
         if header.get("format")? != "unstuck recording" || header.get("version")? != 1 {
@@ -65,7 +65,7 @@ impl Transcript {
     }
 
     /// Returns a recording in which the lines appear one after another.
-    pub fn into_recording(self) -> ConsoleRecording {
+    pub(crate) fn into_recording(self) -> ConsoleRecording {
         let mut earliest = Duration::ZERO;
         let piece = |(at, text): (Duration, String)| {
             let at = at.max(earliest);

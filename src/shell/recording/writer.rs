@@ -50,7 +50,7 @@ pub struct RecordingFile {
 
 impl RecordingFile {
     /// Checks that no file of this name exists, without making one.
-    pub fn check_name_is_unused(path: &Path) -> Result<(), RecordingStartError> {
+    pub(crate) fn check_name_is_unused(path: &Path) -> Result<(), RecordingStartError> {
         if path.symlink_metadata().is_ok() {
             Err(RecordingStartError::Exists(path.to_owned()))
         } else {
@@ -83,7 +83,7 @@ impl RecordingFile {
     }
 
     /// Starts recording a console that was opened with `setup`.
-    pub fn start_recording(
+    pub(crate) fn start_recording(
         self,
         setup: &ConsoleSettings,
         message: mpsc::Sender<Msg>,
@@ -148,14 +148,14 @@ impl RecordingWriter {
     }
 
     /// Passes a message that the console is about to handle to the masked copy of the console that is recorded.
-    pub fn mirror_console_message(&mut self, model: &Model, msg: &Msg, now: Now) {
+    pub(crate) fn mirror_console_message(&mut self, model: &Model, msg: &Msg, now: Now) {
         if self.lines.is_some() {
             self.masked.apply_masked_copy_of_message(model, msg, now);
         }
     }
 
     /// Records the frame that the console has just drawn.
-    pub fn record_frame(&mut self, now: Now) {
+    pub(crate) fn record_frame(&mut self, now: Now) {
         if self.lines.is_none() {
             return;
         }

@@ -199,6 +199,6 @@ pub const RECORD: &[&str] = &[
 pub const SIBLING: &str = "INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency, provider_ref) \
     VALUES ('other_' || $1, 'ord_' || $1, 'shop-eu', 'other-' || $1, 'labpay', 'succeeded', 4250, 'EUR', 'ch_other_' || $1)";
 
-/// A look-up of long ago that found nothing of record `$1`.
+/// A lookup of long ago that found nothing of record `$1`.
 pub const NOTHING_FOUND: &str = "INSERT INTO unstuck.evidence (at, scope, key, operator, session_role, provider, started_at, outcome, definitive, observed, steps) \
     SELECT t, 'shop-eu', $1, 'nobody', 'nobody', 'labpay', t, 'not_found', true, '[]', '[]' FROM (SELECT now() - interval '400 seconds' AS t) x";

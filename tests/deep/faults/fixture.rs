@@ -332,7 +332,7 @@ impl Fixture {
         );
     }
 
-    /// Keeps a look-up of this person, with what the provider knows.
+    /// Keeps a lookup of this person, with what the provider knows.
     async fn look_up(&mut self, who: &str, action: Action, stuck: &Stuck) {
         let (outcome, observed) = match (
             action.truth(),

@@ -29,7 +29,7 @@ impl Depth {
 pub enum Part {
     /// From the connection of the intent to the goodbye after the change, the provider's answers among them.
     Acting,
-    /// The re-reading of the record, before a look-up and after every action: the same for all of them.
+    /// The re-reading of the record, before a lookup and after every action: the same for all of them.
     Reading,
 }
 

@@ -98,7 +98,7 @@ impl Rounds {
     /// The moments of several runs together: an answer that is there at once has no moment under way.
     async fn discover_all(&mut self, action: Action) -> Vec<Point> {
         if action == Action::Fail {
-            // The first look-up of a decline calibrates the search. Those requests never come again.
+            // The first lookup of a decline calibrates the search. Those requests never come again.
             self.discover(action).await;
         }
         let mut points = self.discover(action).await;
@@ -338,7 +338,7 @@ impl Rounds {
     async fn honest(&mut self, action: Action, stuck: &Stuck, ended: &Ended, reported: &str) {
         let facts = self.fixture.facts(action, stuck).await;
         let so = match ended {
-            // A look-up that got no answer is done, and says so.
+            // A lookup that got no answer is done, and says so.
             Ended::Done => facts.effect == 1 || action == Action::LookUp,
             Ended::Refused(_) | Ended::Conflict(_) | Ended::NoPlan(_) => facts.effect == 0,
             Ended::Unknown(intent) => intent.is_some(),

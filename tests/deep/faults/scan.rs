@@ -97,12 +97,12 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     (
         "crates/engine/src/worker.rs",
         "look_up_support_case_payments",
-        "a look-up for a ticket, which is no action",
+        "a lookup for a ticket, which is no action",
     ),
     (
         "crates/engine/src/worker.rs",
         "list_charges_of_payer",
-        "a look-up for a ticket, which is no action",
+        "a lookup for a ticket, which is no action",
     ),
     (
         "crates/engine/src/worker.rs",
@@ -167,7 +167,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     (
         "crates/engine/src/group/applying.rs",
         "work",
-        "the look-ups or the changes of a batch, whose requests are steps",
+        "the lookups or the changes of a batch, whose requests are steps",
     ),
     (
         "crates/engine/src/ask_provider/from_lists.rs",
@@ -182,7 +182,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     (
         "crates/engine/src/group/applying.rs",
         "answers",
-        "the look-ups of a small batch, whose requests are steps",
+        "the lookups of a small batch, whose requests are steps",
     ),
     (
         "crates/engine/src/session.rs",

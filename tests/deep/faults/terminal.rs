@@ -18,7 +18,7 @@ use crate::support::terminal::{
     Terminal, ask_about_the_oldest, finish_the_oldest, send_the_resume,
 };
 
-/// Where the console is ended, and whether its look-up or its resume is under way then.
+/// Where the console is ended, and whether its lookup or its resume is under way then.
 const MOMENTS: &[(&str, Job)] = &[
     ("under-way GET head", Job::LookUp),
     ("under-way call do_adopt", Job::Resume),

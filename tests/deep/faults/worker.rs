@@ -237,7 +237,7 @@ pub async fn act(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Out
 async fn consent(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Outcome, StepRefusal> {
     let facts = console.read(stuck).await;
     let none = || StepRefusal::new("there is no request", "");
-    let reason = "two look-ups found nothing";
+    let reason = "two lookups found nothing";
     let consent = match deed {
         Deed::Ask => console.ask(stuck).await?,
         Deed::TakeBack => {

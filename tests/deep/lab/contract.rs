@@ -1,4 +1,4 @@
-//! The recoverer that `docs/guides/recoverer.md` shows, run as it stands there: another service's own code on the contract.
+//! Runs `examples/recoverer` as another service's own code.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ struct Ours {
     db: PgPool,
     provider: String,
     client: reqwest::Client,
-    /// Sleeps after its look-up until the hand back's time is up.
+    /// Sleeps after its lookup until the hand back's time is up.
     sleepy: Option<i64>,
 }
 
@@ -243,14 +243,4 @@ async fn the_recoverer_of_the_page_ends_retry_requests_with_one_charge_or_none()
         "taken: , finished: found it done"
     );
     shop.close().await;
-}
-
-#[test]
-fn the_page_shows_the_recoverer_that_is_tested() {
-    let page = include_str!("../../../docs/guides/recoverer.md");
-    let code = include_str!("port.rs").split_once("\n\n").unwrap().1;
-    assert!(
-        page.contains(&format!("```rust\n{code}```\n")),
-        "docs/guides/recoverer.md shows tests/deep/lab/port.rs as it is"
-    );
 }

@@ -107,7 +107,7 @@ async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
 #[tokio::test]
 async fn without_look_up_the_payment_waits_for_the_webhook() {
     let shop = ShopWithJobs::open_with(
-        "no look-up",
+        "no lookup",
         ProviderFeatures::with_id_lookup_only(),
         by_hand(),
     )

@@ -1,4 +1,4 @@
-//! The lab's provider behaves like a real one where it matters: keys, look-ups, pages, silence.
+//! The lab's provider behaves like a real one where it matters: keys, lookups, pages, silence.
 
 use demo::provider::{
     ChargeResponseDelivery, DefaultProviderBehaviour, DemoPaymentProvider, EndpointAvailability,

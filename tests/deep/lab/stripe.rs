@@ -1,4 +1,4 @@
-//! Two payments that got stuck at a provider in Stripe's shape, from the first look-up to their end. The service sends
+//! Two payments that got stuck at a provider in Stripe's shape, from the first lookup to their end. The service sends
 //! its charges to one address, the consoles ask at another.
 
 use demo::service::{DEMO_PROVIDER_NAME, DemoPaymentService, RecoveryWorkerMode, ServiceOptions};

@@ -1,8 +1,8 @@
 //! The service's tables in four variants, and the configuration that describes each.
 
-const RECOVERY_POINT: &str = include_str!("../../../examples/c_recovery_point/unstuck.toml");
-const WITH_ATTEMPT: &str = include_str!("../../../examples/c_with_attempt/unstuck.toml");
-const PAYMENT_LAST: &str = include_str!("../../../examples/b_started_resolved/unstuck.toml");
+const RECOVERY_POINT: &str = include_str!("../../../examples/recovery-point/unstuck.toml");
+const WITH_ATTEMPT: &str = include_str!("../../../examples/with-attempt/unstuck.toml");
+const PAYMENT_LAST: &str = include_str!("../../../examples/started-resolved/unstuck.toml");
 
 const PAYMENT_LAST_TABLES: &str = "
     CREATE TABLE idempotency_records (

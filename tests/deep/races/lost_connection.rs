@@ -147,7 +147,7 @@ async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
         .await
         .unwrap_err()
         .to_string();
-    assert!(refused.contains("No look-up has been made"), "{refused}");
+    assert!(refused.contains("No lookup has been made"), "{refused}");
     assert!(is_done(&kim.resume(&stuck).await));
     shop.close().await;
 }

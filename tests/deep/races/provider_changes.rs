@@ -1,4 +1,4 @@
-//! The provider changes its word between the look-up and the phrase, which no lock of the database can see.
+//! The provider changes its word between the lookup and the phrase, which no lock of the database can see.
 
 use demo::provider::{DefaultProviderBehaviour, EndpointAvailability, MockChargeBehaviour};
 use guard::action::RequestedAction;

@@ -13,7 +13,7 @@ use super::shop::{Attempt, Order, Provider, Shop, StoredId, Trace, Weather};
 use crate::support::http::MockServer;
 use crate::support::stripe::{Stripe, seconds_ago};
 
-/// Lists have short pages, so that every look-up needs several.
+/// Lists have short pages, so that every lookup needs several.
 const PAGE: usize = 5;
 
 pub struct Gateway {

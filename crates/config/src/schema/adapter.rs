@@ -79,16 +79,16 @@ pub(super) fn adapter_file_keys() -> Vec<TomlKeySpec> {
         describe_key(
             "settle",
             Duration,
-            "How long after a call a charge may take to appear in look-ups.",
+            "How long after a call a charge may take to appear in lookups.",
         )
         .with_default("0s"),
         describe_key(
             "decline_final_after",
             Duration,
             "How long a declined charge may still succeed. After that and `settle`, it ends its \
-             payment even if no look-up is complete.",
+             payment even if no lookup is complete.",
         )
-        .with_default_description("a decline needs a complete look-up"),
+        .with_default_description("a decline needs a complete lookup"),
         describe_key(
             "hold_life",
             Duration,
@@ -190,7 +190,7 @@ pub(super) fn adapter_file_keys() -> Vec<TomlKeySpec> {
             Table(lookup_request_keys()),
             "The list by time that live reconciliation reads.",
         )
-        .with_default_description("a look-up with `match = \"any\"`"),
+        .with_default_description("a lookup with `match = \"any\"`"),
         describe_key(
             "changes",
             Tables(lookup_request_keys()),
@@ -824,7 +824,7 @@ fn lookup_request_keys() -> Vec<TomlKeySpec> {
         describe_key(
             "name",
             Text,
-            "The name of the look-up in messages, such as `by key`.",
+            "The name of the lookup in messages, such as `by key`.",
         )
         .required(),
         describe_key(
@@ -833,7 +833,7 @@ fn lookup_request_keys() -> Vec<TomlKeySpec> {
             "The path and query. It may use `{provider_ref}`, `{provider_key}`, `{payment}` \
              and `{order}`, and the times `{from}` and `{to}` or `{from_rfc3339}` and \
              `{to_rfc3339}`. For milliseconds, add `_ms` to the last two. \
-             Every look-up needs it, except a signed status query.",
+             Every lookup needs it, except a signed status query.",
         ),
         describe_key(
             "match",
@@ -920,14 +920,14 @@ fn lookup_request_keys() -> Vec<TomlKeySpec> {
         describe_key(
             "consistency",
             ValueType::string_enum(&["strong", "search"]),
-            "A `strong` look-up never misses a charge that exists. A `search` may lag, so \
+            "A `strong` lookup never misses a charge that exists. A `search` may lag, so \
              its empty result proves nothing.",
         )
         .required(),
         describe_key(
             "object",
             Text,
-            "The `[objects.NAME]` that the look-up returns.",
+            "The `[objects.NAME]` that the lookup returns.",
         )
         .with_default_description("the main object"),
         describe_key(
@@ -951,14 +951,14 @@ fn lookup_request_keys() -> Vec<TomlKeySpec> {
             Boolean,
             "Marks a `search` list by key or order whose filter the provider may not have. \
              A response that rejects or ignores the filter is discarded. In `[[changes]]`, \
-             such a list is reported as not covered. A look-up of another `object` by an id may be \
+             such a list is reported as not covered. A lookup of another `object` by an id may be \
              optional too, for a key that may lack the right to it.",
         )
         .with_default(false),
         describe_key(
             "not_found",
             OneOrMore(not_found_response_keys()),
-            "The responses of this look-up that mean that the object does not exist.",
+            "The responses of this lookup that mean that the object does not exist.",
         )
         .with_default_description("the top-level `[not_found]`, for one object"),
         describe_key(
@@ -1008,7 +1008,7 @@ fn rate_limit_and_batch_keys() -> Vec<TomlKeySpec> {
         describe_key(
             "searches_per_second",
             count(),
-            "A lower rate for look-ups with `consistency = \"search\"`.",
+            "A lower rate for lookups with `consistency = \"search\"`.",
         ),
         describe_key(
             "any_of",

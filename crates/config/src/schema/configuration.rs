@@ -251,20 +251,20 @@ fn provider_section_keys() -> Vec<TomlKeySpec> {
         describe_aliased_key(
             aliases::VISIBILITY_DELAY_KEY_ALIAS,
             Duration,
-            "How long after a call a charge may take to appear in look-ups.",
+            "How long after a call a charge may take to appear in lookups.",
         )
         .with_default_description("the adapter's"),
         describe_key(
             "lookup_by_key",
             ValueType::string_enum(LOOKUP_CONSISTENCY_CHOICES),
-            "The reliability of an adapter's optional look-up by idempotency key: `strong` \
+            "The reliability of an adapter's optional lookup by idempotency key: `strong` \
              never misses a charge, `search` may lag, and `off` is never sent.",
         )
         .with_default_description("tried, and ignored if the provider has no such filter"),
         describe_key(
             "lookup_by_order",
             ValueType::string_enum(LOOKUP_CONSISTENCY_CHOICES),
-            "The reliability of an adapter's optional look-up by order, with the same \
+            "The reliability of an adapter's optional lookup by order, with the same \
              values as `lookup_by_key`.",
         )
         .with_default_description("tried, and ignored if the provider has no such filter"),

@@ -24,20 +24,20 @@ pub(super) fn policy_section_keys() -> Vec<TomlKeySpec> {
         describe_aliased_key(
             aliases::LOOKUP_MAX_AGE_KEY_ALIAS,
             Duration,
-            "A look-up that started longer ago than this is not used for a decision.",
+            "A lookup that started longer ago than this is not used for a decision.",
         )
         .with_default_duration(policy.evidence_freshness),
         describe_key(
             "not_found_gap",
             Duration,
-            "The shortest time between the two look-ups that prove that a charge does not \
+            "The shortest time between the two lookups that prove that a charge does not \
              exist.",
         )
         .with_default_duration(policy.not_found_gap),
         describe_key(
             "not_found_gap_max",
             Duration,
-            "The longest time between those two look-ups.",
+            "The longest time between those two lookups.",
         )
         .with_default_duration(policy.not_found_gap_max),
         describe_key(

@@ -376,7 +376,7 @@ const PROVIDER_CALL_COLUMN_ROLES: ColumnRoleDescriptions = &[
     ("declined", "The provider declined the charge."),
     (
         "purpose",
-        "The purpose of the call, such as a charge or a look-up.",
+        "The purpose of the call, such as a charge or a lookup.",
     ),
     ("charge", "The call may charge the customer."),
     (

@@ -1,6 +1,9 @@
 //! The checklist of an incident: every purchase that is not over, counted once under its state and its next step.
 //!
 //! The Overview draws it, and its next step, the coach and the debrief read it.
+//!
+//! Until a payment is looked up, its step is inferred from its finding, and the plan may still refuse it. What was done comes
+//! from the audit log, so every console shows the same.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -126,7 +129,7 @@ impl Checklist {
         lines.map(|(_, all)| all.count).sum()
     }
 
-    pub fn unescalated(&self) -> usize {
+    pub(crate) fn unescalated(&self) -> usize {
         self.queued(Queue::Open) + self.queued(Queue::Later)
     }
 
@@ -307,7 +310,7 @@ impl ConsoleData {
         let known = survey
             .zip(operation)
             .and_then(|(all, id)| all.newest_result(id));
-        // A look-up from before the refund is being repeated.
+        // A lookup from before the refund is being repeated.
         let known = known.filter(|one| one.state != PaymentState::ChargedTwice);
         let step = match (known, operation) {
             (_, Some(_)) if first.kind == FindingKind::ChargedTwice => NextStep::Refund,
@@ -331,7 +334,7 @@ impl ConsoleData {
     }
 
     /// Whether a worker or a colleague holds a payment's lease, so that every step would be refused.
-    pub fn is_leased_to_another(&self, record: &Record) -> bool {
+    pub(crate) fn is_leased_to_another(&self, record: &Record) -> bool {
         let is_live = |snapshot: &Snapshot| record.lease.is_live(snapshot.db_now);
         self.snapshot().is_some_and(is_live)
             && record.lease.holder != Some(self.setup.context.operator_as_lease_holder())

@@ -38,7 +38,7 @@ pub enum DataFreshness {
 
 impl DataFreshness {
     /// Whether the data is outdated, so that numbers must be labelled "as of" their time and trends must not be shown.
-    pub fn is_outdated(self) -> bool {
+    pub(crate) fn is_outdated(self) -> bool {
         matches!(self, Self::Stale(_) | Self::Lost(_) | Self::Paused(_))
     }
 }
@@ -74,7 +74,7 @@ pub struct LatestPoll {
 
 impl LatestPoll {
     /// Returns the snapshot that is on the screen.
-    pub fn displayed_snapshot(&self) -> Option<&ReceivedSnapshot> {
+    pub(crate) fn displayed_snapshot(&self) -> Option<&ReceivedSnapshot> {
         self.shown.as_ref()
     }
 
@@ -144,7 +144,7 @@ impl LatestPoll {
     }
 
     /// Pauses the display, or returns to the newest snapshot.
-    pub fn toggle_pause(&mut self, now: Now) {
+    pub(crate) fn toggle_pause(&mut self, now: Now) {
         if self.paused.take().is_some() {
             if let Some(newer) = self.newer.take() {
                 self.shown = Some(newer);
@@ -155,7 +155,7 @@ impl LatestPoll {
     }
 
     /// Returns true while the display is paused.
-    pub fn is_paused(&self) -> bool {
+    pub(crate) fn is_paused(&self) -> bool {
         self.paused.is_some()
     }
 
@@ -200,7 +200,7 @@ impl LatestPoll {
     }
 
     /// Finds a payment record by id in the lists of the displayed database snapshot.
-    pub fn find_listed_record(&self, id: &RecordId) -> Option<&Record> {
+    pub(crate) fn find_listed_record(&self, id: &RecordId) -> Option<&Record> {
         self.shown.as_ref()?.situation.find_record(id)
     }
 

@@ -1,4 +1,4 @@
-//! The look-up that the operator has started. It runs while the screens stay usable.
+//! The lookup that the operator has started. It runs while the screens stay usable.
 
 use chrono::TimeDelta;
 
@@ -7,11 +7,11 @@ use guard::saved_plan::BulkTaskProgress;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now};
 
-/// The maximum number of payments in one provider look-up. The console has to cache each payment record to show its
+/// The maximum number of payments in one provider lookup. The console has to cache each payment record to show its
 /// result.
 pub const MAX_PAYMENTS_PER_LOOK_UP: usize = 400;
 
-/// The delay between the key press and the start of a provider look-up, so that the first letter of pasted text does
+/// The delay between the key press and the start of a provider lookup, so that the first letter of pasted text does
 /// not start one.
 const LOOK_UP_START_DELAY: TimeDelta = TimeDelta::milliseconds(100);
 
@@ -21,7 +21,7 @@ pub struct RunningProviderLookUp {
     /// The payments to look up, or `None` once the request has been sent.
     pub unsent: Option<Vec<RecordId>>,
     pub starts_at: Instant,
-    /// The number of payments that were left out of the provider look-up because they exceed
+    /// The number of payments that were left out of the provider lookup because they exceed
     /// [`MAX_PAYMENTS_PER_LOOK_UP`].
     pub left_out: usize,
     pub progress: BulkTaskProgress,
@@ -46,8 +46,8 @@ impl RunningProviderLookUp {
         }
     }
 
-    /// Returns the status line that is shown while the provider look-up runs.
-    pub fn status_line(&self) -> String {
+    /// Returns the status line that is shown while the provider lookup runs.
+    pub(crate) fn status_line(&self) -> String {
         if self.progress.all == 1 {
             return "Asking the provider. This changes no payment.".to_owned();
         }

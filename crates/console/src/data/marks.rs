@@ -51,7 +51,7 @@ pub struct MarkedRecords(Vec<MarkedRecord>);
 
 impl MarkedRecords {
     /// Marks a record for a bulk action at its current version, or unmarks it.
-    pub fn toggle(&mut self, record: &Record) -> MarkToggleResult {
+    pub(crate) fn toggle(&mut self, record: &Record) -> MarkToggleResult {
         if let Some(mark) = self.get(&record.id) {
             let changed = mark.target.version != record.version;
             self.remove(&record.id);
@@ -103,7 +103,7 @@ impl MarkedRecords {
     }
 
     /// Formats the number of marked records and their total amount, such as `3, EUR 151.90 + JPY 1,200`.
-    pub fn count_and_total_label(&self) -> String {
+    pub(crate) fn count_and_total_label(&self) -> String {
         let totals: Totals = self.iter().filter_map(|mark| mark.money.clone()).collect();
         let unpriced = self.iter().filter(|mark| mark.money.is_none()).count();
         let mut parts = vec![self.len().to_string()];
@@ -114,7 +114,7 @@ impl MarkedRecords {
 
     /// Returns one phrase for each non-zero count of marked records that have changed since they were marked, are no
     /// longer listed, or could not be checked.
-    pub fn describe_changed_records(&self, latest_poll: &LatestPoll) -> Vec<String> {
+    pub(crate) fn describe_changed_records(&self, latest_poll: &LatestPoll) -> Vec<String> {
         let count = |state| {
             self.iter()
                 .filter(|mark| mark.state_in_latest_poll(latest_poll) == state)
@@ -141,7 +141,7 @@ impl MarkedRecords {
 
 impl MarkedRecord {
     /// Compares the version at which the record was marked with its version in the latest poll.
-    pub fn state_in_latest_poll(&self, latest_poll: &LatestPoll) -> MarkedRecordState {
+    pub(crate) fn state_in_latest_poll(&self, latest_poll: &LatestPoll) -> MarkedRecordState {
         match latest_poll.find_listed_record(&self.target.id) {
             Some(record) if record.version == self.target.version => MarkedRecordState::Same,
             Some(_) => MarkedRecordState::Changed,

@@ -38,13 +38,13 @@ impl OverviewPaymentGroup {
 
 impl ConsoleData {
     /// Whether a table of idempotency records is mapped. Without one, scopes, keys and leases mean nothing.
-    pub fn has_idempotency_table(&self) -> bool {
+    pub(crate) fn has_idempotency_table(&self) -> bool {
         self.snapshot()
             .is_none_or(|snapshot| !snapshot.signals_off.contains_key(&Signal::Stuck))
     }
 
     /// Returns the listed open payments that put no money at risk.
-    pub fn risk_free_open_payments(&self) -> Vec<&Record> {
+    pub(crate) fn risk_free_open_payments(&self) -> Vec<&Record> {
         let shown = self.latest_poll.displayed_snapshot();
         shown.map_or_else(Vec::new, |shown| {
             shown.situation.listed_payments_not_at_risk()
@@ -52,9 +52,9 @@ impl ConsoleData {
     }
 
     /// Returns a payment's state at the provider and its next recovery step. Both come from the payment's newest
-    /// provider look-up, whether it ran in the background or the operator made it. Without a look-up they come from
+    /// provider lookup, whether it ran in the background or the operator made it. Without a lookup they come from
     /// live reconciliation.
-    pub fn state_and_step(&self, record: &Record) -> Option<PaymentLookupSummary> {
+    pub(crate) fn state_and_step(&self, record: &Record) -> Option<PaymentLookupSummary> {
         let background = self
             .snapshot()
             .and_then(|snapshot| snapshot.survey.as_ref()?.result_for_record(record).cloned());
@@ -86,12 +86,12 @@ impl ConsoleData {
         Some(record.next_step(&self.setup.context, at))
     }
 
-    pub fn payment_state_at_provider(&self, record: &Record) -> Option<PaymentState> {
+    pub(crate) fn payment_state_at_provider(&self, record: &Record) -> Option<PaymentState> {
         self.state_and_step(record).map(|one| one.state)
     }
 
     /// Returns the states that the listed open payments have.
-    pub fn states_of_open_payments(&self) -> BTreeSet<PaymentState> {
+    pub(crate) fn states_of_open_payments(&self) -> BTreeSet<PaymentState> {
         let open = [self.unresolved_records(), self.risk_free_open_payments()].concat();
         (open.into_iter())
             .filter_map(|record| self.payment_state_at_provider(record))
@@ -99,7 +99,7 @@ impl ConsoleData {
     }
 
     /// Whether the console asks the provider about open payments by itself.
-    pub fn asks_in_background(&self) -> bool {
+    pub(crate) fn asks_in_background(&self) -> bool {
         !self.setup.context.terms.is_empty()
             && self.snapshot().is_some_and(|all| all.survey.is_some())
     }
@@ -121,12 +121,15 @@ impl ConsoleData {
     }
 
     /// Whether a stored decision or retry request for a payment waits for the team's service.
-    pub fn is_left_to_service(&self, id: &RecordId) -> bool {
+    pub(crate) fn is_left_to_service(&self, id: &RecordId) -> bool {
         let decisions = self.snapshot().and_then(|all| all.resumes.value());
         (decisions.into_iter().flatten()).any(|one| one.id == *id && one.state.is_open())
     }
 
-    pub fn records_in_overview_group(&self, selection: &OverviewPaymentGroup) -> Vec<&Record> {
+    pub(crate) fn records_in_overview_group(
+        &self,
+        selection: &OverviewPaymentGroup,
+    ) -> Vec<&Record> {
         let (candidates, wanted) = match selection {
             OverviewPaymentGroup::Cause(why) => {
                 let group = self
@@ -171,7 +174,7 @@ impl ConsoleData {
         ids
     }
 
-    pub fn resends_webhooks(&self) -> bool {
+    pub(crate) fn resends_webhooks(&self) -> bool {
         self.server
             .as_ref()
             .is_some_and(|server| server.resend_endpoint.is_some())
@@ -202,18 +205,18 @@ impl ConsoleData {
             .collect()
     }
 
-    pub fn is_bulk_resumable(&self, record: &Record) -> bool {
+    pub(crate) fn is_bulk_resumable(&self, record: &Record) -> bool {
         self.state_and_step(record)
             .is_some_and(|known| known.next.fits_bulk_plan())
     }
 
     /// Whether a payment needs manual attention: the provider has responded about it, no bulk plan can resume it, and
     /// nobody is handling it yet.
-    pub fn needs_manual_attention(&self, record: &Record) -> bool {
+    pub(crate) fn needs_manual_attention(&self, record: &Record) -> bool {
         let Some(surveyed) = self.state_and_step(record) else {
             return false;
         };
-        // Proving that there is no charge takes a second look-up, which only a person can store.
+        // Proving that there is no charge takes a second lookup, which only a person can store.
         let can_only_wait =
             surveyed.next == NextStep::Wait && surveyed.state != PaymentState::NoCharge;
         !surveyed.next.fits_bulk_plan()
@@ -221,13 +224,13 @@ impl ConsoleData {
             && !self.is_escalated_or_awaiting_action(&record.id)
     }
 
-    pub fn is_escalated(&self, id: &RecordId) -> bool {
+    pub(crate) fn is_escalated(&self, id: &RecordId) -> bool {
         let escalated = self.snapshot().and_then(|all| all.escalated.value());
         escalated.into_iter().flatten().any(|one| one.id == *id)
     }
 
     /// Whether a payment was escalated, or waits for an approver or for the payment service.
-    pub fn is_escalated_or_awaiting_action(&self, id: &RecordId) -> bool {
+    pub(crate) fn is_escalated_or_awaiting_action(&self, id: &RecordId) -> bool {
         let Some(snapshot) = self.snapshot() else {
             return false;
         };
@@ -250,20 +253,20 @@ impl ConsoleData {
     }
 
     /// Like [`Self::order_number`], but it also works for a payment record that is in no list.
-    pub fn order_number_of_record(&self, record: &Record) -> Option<String> {
+    pub(crate) fn order_number_of_record(&self, record: &Record) -> Option<String> {
         let history = self.records.get(&record.id);
         let code = history.and_then(|history| history.detail.terms.step_facts.order_code.clone());
         code.or_else(|| self.order_number(record.order.as_ref()))
     }
 
-    pub fn customer_label_of_record(&self, record: &Record) -> Option<&str> {
+    pub(crate) fn customer_label_of_record(&self, record: &Record) -> Option<&str> {
         self.order_and_customer_labels(record.order.as_ref())?
             .customer_email_or_id()
     }
 
     /// Returns the label of a payment: its scope and key if it has an idempotency record, and otherwise its order
     /// number.
-    pub fn payment_display_label(&self, id: &RecordId) -> String {
+    pub(crate) fn payment_display_label(&self, id: &RecordId) -> String {
         let record = self
             .newest_known_record(id)
             .filter(|_| !self.has_idempotency_table());

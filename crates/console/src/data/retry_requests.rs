@@ -75,13 +75,8 @@ impl RetryRequests {
         self.expected.insert(id, newest_before);
     }
 
-    /// Whether this console created a retry request for this payment record and has not read it back yet.
-    pub fn has_unconfirmed_request(&self, id: &RecordId) -> bool {
-        self.expected.contains_key(id)
-    }
-
     /// Updates the tracked retry requests from the list that a poll returned.
-    pub fn update_from_poll(
+    pub(crate) fn update_from_poll(
         &mut self,
         list: &DatabaseQueryOutcome<Vec<ResumeRequest>>,
         me: &Operator,
@@ -105,7 +100,7 @@ impl RetryRequests {
     }
 
     /// Updates the tracked retry requests from the full details of a payment record.
-    pub fn update_from_record(&mut self, record: &RecordWithHistory, me: &Operator) {
+    pub(crate) fn update_from_record(&mut self, record: &RecordWithHistory, me: &Operator) {
         for request in &record.resumes {
             self.track_request(request, record.at, me);
         }
@@ -181,7 +176,7 @@ impl RetryRequests {
 
     /// Takes the unreported changes of the retry requests that this console's user waits for. Each comes with a notice,
     /// if it needs one.
-    pub fn take_unreported_changes(
+    pub(crate) fn take_unreported_changes(
         &mut self,
         me: &Operator,
         now: Now,
@@ -197,7 +192,7 @@ impl RetryRequests {
     }
 
     /// Returns the newest retry request of a record.
-    pub fn newest_for_record(&self, id: &RecordId) -> Option<&TrackedRetryRequest> {
+    pub(crate) fn newest_for_record(&self, id: &RecordId) -> Option<&TrackedRetryRequest> {
         self.seen.values().rev().find(|seen| seen.request.id == *id)
     }
 
@@ -209,7 +204,7 @@ impl RetryRequests {
 
 impl ConsoleData {
     /// Returns why the data about a retry request may be stale, or `None` if it is current.
-    pub fn stale_retry_request_warning(
+    pub(crate) fn stale_retry_request_warning(
         &self,
         seen: &TrackedRetryRequest,
         now: Now,

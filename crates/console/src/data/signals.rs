@@ -89,7 +89,7 @@ impl Refusal {
     }
 
     /// Returns the share of these responses in tenths of a percent, or `None` if there were no responses at all.
-    pub fn share_of(self, counts: ResponseCounts) -> Option<u64> {
+    pub(crate) fn share_of(self, counts: ResponseCounts) -> Option<u64> {
         counts.per_mille_of_requests(match self {
             Self::Conflict => counts.conflict,
             Self::Mismatch => counts.mismatch,
@@ -106,7 +106,7 @@ pub struct InvariantCounts {
 
 impl ConsoleData {
     /// Returns the poll's signal from which a list and its count come.
-    pub fn signal_behind(&self, which: RecordListKind) -> Signal {
+    pub(crate) fn signal_behind(&self, which: RecordListKind) -> Signal {
         if which == RecordListKind::Stuck && self.has_idempotency_table() {
             Signal::Stuck
         } else {
@@ -114,7 +114,7 @@ impl ConsoleData {
         }
     }
 
-    pub fn polled_list<'s>(
+    pub(crate) fn polled_list<'s>(
         &self,
         which: RecordListKind,
         snapshot: &'s Snapshot,
@@ -127,12 +127,12 @@ impl ConsoleData {
     }
 
     /// Whether this list also has the payments that are pending too long, which are counted apart.
-    pub fn lists_pending(&self, which: RecordListKind) -> bool {
+    pub(crate) fn lists_pending(&self, which: RecordListKind) -> bool {
         (which == RecordListKind::Unknown) == self.has_idempotency_table()
     }
 
     /// Returns the rows of a tab. A payment that is still in flight is in neither.
-    pub fn listed_records(&self, which: RecordListKind) -> Vec<&Record> {
+    pub(crate) fn listed_records(&self, which: RecordListKind) -> Vec<&Record> {
         if !self.lists_pending(which) {
             return self.counted_records(which);
         }
@@ -151,7 +151,7 @@ impl ConsoleData {
     }
 
     /// Returns the listed rows that a signal counts.
-    pub fn counted_records(&self, which: RecordListKind) -> Vec<&Record> {
+    pub(crate) fn counted_records(&self, which: RecordListKind) -> Vec<&Record> {
         let Some(snapshot) = self.snapshot() else {
             return Vec::new();
         };
@@ -174,7 +174,7 @@ impl ConsoleData {
             .is_some_and(|state| state != PaymentState::NotKnown)
     }
 
-    pub fn payment_signal(&self, which: RecordListKind) -> Reading<PaymentCount> {
+    pub(crate) fn payment_signal(&self, which: RecordListKind) -> Reading<PaymentCount> {
         let Some((snapshot, assessment)) = self.snapshot_with_alarms() else {
             return Reading::NotKnown;
         };
@@ -246,7 +246,7 @@ impl ConsoleData {
     }
 
     /// Returns the responses of the last five minutes, with the level of the worse refusal.
-    pub fn response_signal(&self) -> Reading<ResponseCounts> {
+    pub(crate) fn response_signal(&self) -> Reading<ResponseCounts> {
         let Some(snapshot) = self.snapshot() else {
             return Reading::NotKnown;
         };
@@ -262,7 +262,7 @@ impl ConsoleData {
     }
 
     /// Returns the level of a refusal's alarm. While records are stuck, their alarm stands for that of 409.
-    pub fn refusal_level(&self, refusal: Refusal) -> Level {
+    pub(crate) fn refusal_level(&self, refusal: Refusal) -> Level {
         let Some((snapshot, assessment)) = self.snapshot_with_alarms() else {
             return Level::NotKnown;
         };
@@ -279,7 +279,7 @@ impl ConsoleData {
         alarm.map_or(Level::Ok, |alarm| alarm.level)
     }
 
-    pub fn invariant_signal(&self) -> Reading<InvariantCounts> {
+    pub(crate) fn invariant_signal(&self) -> Reading<InvariantCounts> {
         let Some(snapshot) = self
             .snapshot()
             .filter(|snapshot| !snapshot.rules.is_empty())

@@ -37,7 +37,7 @@ pub enum ConsoleUserRole {
 }
 
 impl ConsoleUserRole {
-    pub fn allows_command(self, command: Command) -> bool {
+    pub(crate) fn allows_command(self, command: Command) -> bool {
         self == Self::OnCall
             || matches!(
                 command,

@@ -36,13 +36,13 @@ pub struct AcknowledgeDialog {
 
 /// Returns the reason why no finding can be acknowledged now. Like adding a note, it requires `--act`, fresh data and
 /// an operator's database user.
-pub fn why_cannot_acknowledge(data: &ConsoleData, now: Now) -> Option<String> {
+pub(crate) fn why_cannot_acknowledge(data: &ConsoleData, now: Now) -> Option<String> {
     data.action_planning_blocked_reason(RequestedAction::Note, now)
 }
 
 /// Returns the violations of the first rule that keeps the report open although the providers agree with every
 /// payment. One fault leaves many such rows, so they share a reason. A rule about money is acknowledged row by row.
-pub fn leftover_violations(data: &ConsoleData) -> Vec<FindingToAcknowledge> {
+pub(crate) fn leftover_violations(data: &ConsoleData) -> Vec<FindingToAcknowledge> {
     let Some((snapshot, assessment)) = data.snapshot_with_alarms() else {
         return Vec::new();
     };
@@ -74,13 +74,18 @@ impl AcknowledgeDialog {
         Self { subjects, form }
     }
 
-    pub fn focused_field(&mut self) -> Option<&mut TextInputField> {
+    pub(crate) fn focused_field(&mut self) -> Option<&mut TextInputField> {
         self.form
             .focused_field_name()
             .map(|name| self.form.field_mut(name))
     }
 
-    pub fn on_command(&mut self, data: &ConsoleData, command: Command, now: Now) -> UiRequests {
+    pub(crate) fn on_command(
+        &mut self,
+        data: &ConsoleData,
+        command: Command,
+        now: Now,
+    ) -> UiRequests {
         match command {
             Command::Row(RowCommand::Back) => {
                 return UiRequests::info_notice("Cancelled. Nothing was sent.", now)

@@ -45,15 +45,15 @@ pub struct Form {
 
 impl Form {
     /// Makes the form show the given input fields. Text that the operator typed into them earlier is kept.
-    pub fn show_fields(&mut self, asked: &'static [LabelledField]) {
+    pub(crate) fn show_fields(&mut self, asked: &'static [LabelledField]) {
         (self.asked, self.at, self.trouble) = (asked, 0, None);
     }
 
-    pub fn focused_field_name(&self) -> Option<FieldName> {
+    pub(crate) fn focused_field_name(&self) -> Option<FieldName> {
         self.asked.get(self.at).map(|(name, _)| *name)
     }
 
-    pub fn field_mut(&mut self, name: FieldName) -> &mut TextInputField {
+    pub(crate) fn field_mut(&mut self, name: FieldName) -> &mut TextInputField {
         let is_long = matches!(
             name,
             FieldName::Reason | FieldName::Remark | FieldName::Phrase
@@ -67,7 +67,7 @@ impl Form {
         })
     }
 
-    pub fn set_field_text(&mut self, name: FieldName, text: &str) {
+    pub(crate) fn set_field_text(&mut self, name: FieldName, text: &str) {
         self.field_mut(name).set_text(text);
     }
 
@@ -81,7 +81,7 @@ impl Form {
     }
 
     /// Returns the text that was typed into a form field, with the cursor drawn in it.
-    pub fn field_text_with_cursor(&self, name: FieldName) -> String {
+    pub(crate) fn field_text_with_cursor(&self, name: FieldName) -> String {
         self.typed.get(&name).map_or_else(
             || TextInputField::default().text_with_cursor(),
             TextInputField::text_with_cursor,
@@ -107,19 +107,19 @@ impl Form {
         }
     }
 
-    pub fn focus_next_field(&mut self) {
+    pub(crate) fn focus_next_field(&mut self) {
         self.at = (self.at + 1) % self.asked.len().max(1);
     }
 
     /// Moves the focus to the previous field. Returns `None` if the first field has the focus.
-    pub fn focus_previous_field(&mut self) -> Option<()> {
+    pub(crate) fn focus_previous_field(&mut self) -> Option<()> {
         self.at = self.at.checked_sub(1)?;
         Some(())
     }
 
     /// Handles Enter with the guard's verdict on the input, and returns whether the form is complete. Otherwise the focus
     /// moves to the first invalid field. An empty field that the operator has not reached yet is not an error.
-    pub fn apply_validation_result(
+    pub(crate) fn apply_validation_result(
         &mut self,
         verdict: Result<(), StepRefusal>,
         context: &OperatorContext,

@@ -53,7 +53,7 @@ impl ActionMenu {
             .collect()
     }
 
-    pub fn on_command(&mut self, data: &ConsoleData, command: Command) -> UiRequests {
+    pub(crate) fn on_command(&mut self, data: &ConsoleData, command: Command) -> UiRequests {
         let requests = self.listed_actions(data);
         match (command, self.id.clone()) {
             (Command::Row(RowCommand::Move(motion)), _) => {
@@ -85,7 +85,13 @@ impl ActionMenu {
         }
     }
 
-    pub fn draw_menu(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    pub(crate) fn draw_menu(
+        &self,
+        data: &ConsoleData,
+        canvas: &mut Canvas<'_>,
+        area: Rect,
+        now: Now,
+    ) {
         let (whose, mut lines) = if let Some(id) = &self.id {
             let head = Line::new(StyleRole::Dim, "   RECORD  ").append_plain(id.to_string());
             (
@@ -251,7 +257,7 @@ impl ActionMenu {
     }
 }
 
-/// Whether it takes a new look-up by this operator to know if the payment can be resumed.
+/// Whether it takes a new lookup by this operator to know if the payment can be resumed.
 fn depends_on_new_look_up(data: &ConsoleData, id: &RecordId, now: Now) -> bool {
     let Some(record) = data.records.get(id) else {
         return false;
@@ -263,7 +269,7 @@ fn depends_on_new_look_up(data: &ConsoleData, id: &RecordId, now: Now) -> bool {
         Some(RecoveryStep::Wait { look_again, .. }) => {
             look_again <= data.database_time_for_ages(now)
         }
-        // The look-up that the page makes by itself is not stored, and a write relies on a stored one.
+        // The lookup that the page makes by itself is not stored, and a write relies on a stored one.
         Some(_) => record.newest_provider_look_up().is_none_or(|newest| {
             newest.id.is_none() || newest.operator != data.setup.context.operator
         }),

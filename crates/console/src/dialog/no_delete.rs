@@ -29,7 +29,12 @@ pub struct DeleteRefusalDialog {
 }
 
 impl DeleteRefusalDialog {
-    pub fn on_command(&mut self, data: &ConsoleData, command: Command, now: Now) -> UiRequests {
+    pub(crate) fn on_command(
+        &mut self,
+        data: &ConsoleData,
+        command: Command,
+        now: Now,
+    ) -> UiRequests {
         match (command, &self.on) {
             (Command::Ask(request), Some(id)) => DialogToOpen::Plan(request, id.clone()).into(),
             (Command::Ask(_), None) => UiRequests::info_notice(

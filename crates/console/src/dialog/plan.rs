@@ -58,7 +58,7 @@ impl PlanDialog {
         }
     }
 
-    pub fn key_binding_scope(&self) -> KeyBindingScope {
+    pub(crate) fn key_binding_scope(&self) -> KeyBindingScope {
         match (&self.steps.phase, &self.subject) {
             (DialogPhase::Plan, PlanSubject::Review(_)) => KeyBindingScope::Asked,
             (DialogPhase::Plan, _) => KeyBindingScope::Plan,
@@ -90,7 +90,7 @@ impl PlanDialog {
         }
     }
 
-    pub fn resume_dialog(&self) -> Option<&ResumeDialog> {
+    pub(crate) fn resume_dialog(&self) -> Option<&ResumeDialog> {
         match &self.subject {
             PlanSubject::Resume(resume) => Some(resume),
             _ => None,
@@ -112,7 +112,7 @@ impl PlanDialog {
     }
 
     /// Returns the dialog's run number while the batches of a resume or a review are being sent.
-    pub fn active_bulk_run_number(&self) -> Option<DialogRunNumber> {
+    pub(crate) fn active_bulk_run_number(&self) -> Option<DialogRunNumber> {
         self.batches()
             .filter(|_| self.steps.phase == DialogPhase::Acting)
             .map(|_| self.steps.run)
@@ -136,13 +136,13 @@ impl PlanDialog {
     }
 
     /// Returns the record whose action was sent and has no response yet.
-    pub fn record_awaiting_action_result(&self) -> Option<&RecordId> {
+    pub(crate) fn record_awaiting_action_result(&self) -> Option<&RecordId> {
         let one = self.single_record_dialog()?;
         (self.steps.phase == DialogPhase::Acting).then_some(&one.id)
     }
 
     /// Whether a change of a record is being planned or made right now. Requesting or giving approval is none.
-    pub fn is_change_in_progress(&self) -> bool {
+    pub(crate) fn is_change_in_progress(&self) -> bool {
         let is_planned = !self.steps.has_ended()
             && !matches!(
                 self.steps.phase,
@@ -165,7 +165,12 @@ impl PlanDialog {
         last.filter(|finished| matches!(finished.outcome, Outcome::Unknown { .. }))
     }
 
-    pub fn on_command(&mut self, data: &ConsoleData, command: Command, now: Now) -> UiRequests {
+    pub(crate) fn on_command(
+        &mut self,
+        data: &ConsoleData,
+        command: Command,
+        now: Now,
+    ) -> UiRequests {
         let own = match &mut self.subject {
             PlanSubject::Resume(resume) => resume.on_command(&mut self.steps, data, command, now),
             PlanSubject::Review(review) => review.on_command(&mut self.steps, data, command, now),
@@ -282,7 +287,7 @@ impl PlanDialog {
 
     /// Handles a response for this dialog's run. A response that does not belong to the dialog's current phase is
     /// ignored.
-    pub fn on_response(
+    pub(crate) fn on_response(
         &mut self,
         data: &ConsoleData,
         msg: PlanDialogResponse,
@@ -326,7 +331,7 @@ impl PlanDialog {
     }
 
     /// Ends a plan or approval request as soon as it expires on screen, without waiting for Enter.
-    pub fn on_time_passed(&mut self, data: &ConsoleData, now: Now) -> UiRequests {
+    pub(crate) fn on_time_passed(&mut self, data: &ConsoleData, now: Now) -> UiRequests {
         let is_expired = self
             .unconfirmed_plan()
             .is_some_and(|plan| now.0 > plan.expires_at());
@@ -346,7 +351,7 @@ impl PlanDialog {
 
     /// Updates the dialog after a database poll. An unconfirmed plan for one record is refused if that record has
     /// changed since the plan was made.
-    pub fn on_poll(&mut self, data: &ConsoleData, now: Now) -> UiRequests {
+    pub(crate) fn on_poll(&mut self, data: &ConsoleData, now: Now) -> UiRequests {
         let planned = match self.resume_dialog() {
             Some(resume) => resume
                 .unconfirmed_step(&self.steps)

@@ -14,7 +14,6 @@ use crate::requests::{DialogToOpen, UiRequests};
 use crate::tab::ScreenInfo;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
-use payments::text::page::{ExportDocument, ExportLineKind};
 use payments::text::safe_truncated_text;
 use triage::candidates::PaymentSearchMatch;
 
@@ -46,11 +45,11 @@ impl ReadOnlyPage {
         }
     }
 
-    pub fn key_binding_scope(&self) -> KeyBindingScope {
+    pub(crate) fn key_binding_scope(&self) -> KeyBindingScope {
         self.scope
     }
 
-    pub fn focused_search_field(&mut self) -> Option<&mut TextInputField> {
+    pub(crate) fn focused_search_field(&mut self) -> Option<&mut TextInputField> {
         (self.scope == KeyBindingScope::Line).then_some(&mut self.search)
     }
 
@@ -83,7 +82,11 @@ impl ReadOnlyPage {
         }
     }
 
-    pub fn handle_key_command(&mut self, data: &ConsoleData, command: Command) -> UiRequests {
+    pub(crate) fn handle_key_command(
+        &mut self,
+        data: &ConsoleData,
+        command: Command,
+    ) -> UiRequests {
         match command {
             Command::Row(RowCommand::Move(motion)) => {
                 let page = usize::from(data.size.1.saturating_sub(6));
@@ -167,7 +170,7 @@ const SUPPORT_STAFF_KEY_HELP: &[(&str, &str)] = &[
 ];
 
 /// Builds the help. Its first page has the main keys and fits one screen. The second has all keys, the active ones first.
-pub fn help_page(
+pub(crate) fn help_page(
     data: &ConsoleData,
     here: &[KeyBindingScope],
     screens: &[ScreenInfo],
@@ -269,7 +272,7 @@ pub fn help_page(
 }
 
 /// Builds the page that shows the SQL queries of a screen.
-pub fn sql_queries_page(data: &ConsoleData, screen: &str, queries: &[&str]) -> ReadOnlyPage {
+pub(crate) fn sql_queries_page(data: &ConsoleData, screen: &str, queries: &[&str]) -> ReadOnlyPage {
     let mut lines = vec![
         Line::new(
             StyleRole::Dim,
@@ -299,7 +302,7 @@ pub fn sql_queries_page(data: &ConsoleData, screen: &str, queries: &[&str]) -> R
 
 /// Builds the page that explains how to open a demo's approver console, or returns why there is
 /// none.
-pub fn approver_console_help_page(data: &ConsoleData) -> Result<ReadOnlyPage, &'static str> {
+pub(crate) fn approver_console_help_page(data: &ConsoleData) -> Result<ReadOnlyPage, &'static str> {
     let command = match &data.setup.second {
         ApproverConsoleAvailability::Free(command) => command,
         ApproverConsoleAvailability::None => {
@@ -343,22 +346,8 @@ pub fn approver_console_help_page(data: &ConsoleData) -> Result<ReadOnlyPage, &'
     })
 }
 
-/// Builds a read-only dialog that shows `page`. The key `y` copies it as Markdown.
-pub fn markdown_copyable_page(page: &ExportDocument) -> ReadOnlyPage {
-    let mut lines = page.terminal_lines().into_iter();
-    let title = lines.next().map(|(_, title)| title).unwrap_or_default();
-    let line = |(kind, text)| match kind {
-        ExportLineKind::Title | ExportLineKind::Section => Line::new(StyleRole::Heading, text),
-        ExportLineKind::Body => Line::plain(text),
-    };
-    ReadOnlyPage {
-        copied: Some(page.to_markdown()),
-        ..ReadOnlyPage::new(title, lines.map(line).collect())
-    }
-}
-
 /// Builds the page that lists the records found for an id.
-pub fn search_results_page(text: &str, candidates: &[PaymentSearchMatch]) -> ReadOnlyPage {
+pub(crate) fn search_results_page(text: &str, candidates: &[PaymentSearchMatch]) -> ReadOnlyPage {
     let mut lines = vec![
         Line::plain(format!(
             "{} records match {}. Type one of these commands to open a record:",

@@ -75,7 +75,7 @@ impl RefundDialog {
         entries.collect()
     }
 
-    pub fn on_list(&mut self, purpose: RefundPurpose, list: Result<RefundList, StoreError>) {
+    pub(crate) fn on_list(&mut self, purpose: RefundPurpose, list: Result<RefundList, StoreError>) {
         if matches!(self.stage, Stage::Reading(awaited) if awaited == purpose) {
             self.stage = list.map_or_else(
                 |why| Stage::Failed(why.to_string()),
@@ -85,7 +85,7 @@ impl RefundDialog {
         }
     }
 
-    pub fn on_command(&mut self, data: &ConsoleData, command: Command) -> UiRequests {
+    pub(crate) fn on_command(&mut self, data: &ConsoleData, command: Command) -> UiRequests {
         match command {
             Command::Row(RowCommand::Back) => {
                 UiRequests::from(DialogToOpen::Nothing).with_effects([Effect::PollNow])

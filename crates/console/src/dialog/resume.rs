@@ -313,7 +313,7 @@ impl ResumeDialog {
             return UiRequests::show_caution_notice(why, now);
         }
         if steps.phase == DialogPhase::Awaiting {
-            return self.redraw(Some("Break-glass needs a new look-up."), steps, data, now);
+            return self.redraw(Some("Break-glass needs a new lookup."), steps, data, now);
         }
         self.intent = Intent::BreakGlass;
         steps.show_reason_form(&[
@@ -518,7 +518,7 @@ fn ordinary_intent(draft: &DraftPlan) -> Intent {
     }
 }
 
-/// Returns why a named payment cannot be resumed, in the guard's words if its look-up succeeded.
+/// Returns why a named payment cannot be resumed, in the guard's words if its lookup succeeded.
 fn why_no_step(id: &RecordId, draft: &DraftPlan, data: &ConsoleData, now: Now) -> StepRefusal {
     let record = data.records.get(id).filter(|_| draft.gaps.is_empty());
     let refusal = record.and_then(|record| {

@@ -1,6 +1,6 @@
 //! The dialog in which approval requests are read, and then approved, refused or withdrawn.
 //!
-//! All checks are in `guard::approval`. The engine repeats them on a new look-up before anything is sent.
+//! All checks are in `guard::approval`. The engine repeats them on a new lookup before anything is sent.
 
 use super::batches::Batches;
 use super::form::FieldName;
@@ -73,7 +73,7 @@ impl ReviewDialog {
     }
 
     /// Checks that this operator may give the verdict. A single request is approved only after she has seen that her
-    /// own look-up leads to the same step.
+    /// own lookup leads to the same step.
     fn check(
         &self,
         verdict: ApprovalVerdict,

@@ -73,7 +73,7 @@ impl DialogWizardState {
 
     /// Moves the dialog to another phase. A key press meant for the previous phase cannot confirm it, and the
     /// confirmation phrase must be typed again.
-    pub fn go_to_phase(&mut self, phase: DialogPhase) {
+    pub(crate) fn go_to_phase(&mut self, phase: DialogPhase) {
         if phase == DialogPhase::Phrase {
             self.form.set_field_text(FieldName::Phrase, "");
         }
@@ -81,17 +81,17 @@ impl DialogWizardState {
             (phase, ConfirmationFirstDrawnAt::not_drawn_yet(), 0);
     }
 
-    pub fn show_reason_form(&mut self, fields: &'static [LabelledField]) {
+    pub(crate) fn show_reason_form(&mut self, fields: &'static [LabelledField]) {
         self.form.show_fields(fields);
         self.go_to_phase(DialogPhase::Reason);
     }
 
-    pub fn show_refusal(&mut self, refused: StepRefusal) {
+    pub(crate) fn show_refusal(&mut self, refused: StepRefusal) {
         self.go_to_phase(DialogPhase::Refused(refused));
     }
 
     /// Whether a plan is shown and not confirmed yet.
-    pub fn is_awaiting_confirmation(&self) -> bool {
+    pub(crate) fn is_awaiting_confirmation(&self) -> bool {
         matches!(
             self.phase,
             DialogPhase::Plan | DialogPhase::Reason | DialogPhase::Phrase
@@ -103,7 +103,7 @@ impl DialogWizardState {
     }
 
     /// Returns the name of the form field that has the focus in the dialog's current phase.
-    pub fn focused_field_name(&self) -> Option<FieldName> {
+    pub(crate) fn focused_field_name(&self) -> Option<FieldName> {
         match self.phase {
             DialogPhase::Reason => self.form.focused_field_name(),
             DialogPhase::Phrase => Some(FieldName::Phrase),
@@ -111,13 +111,13 @@ impl DialogWizardState {
         }
     }
 
-    pub fn focused_field(&mut self) -> Option<&mut TextInputField> {
+    pub(crate) fn focused_field(&mut self) -> Option<&mut TextInputField> {
         self.focused_field_name()
             .map(|name| self.form.field_mut(name))
     }
 
     /// Returns the lines of the page on which the confirmation phrase is typed. `does` says what Enter does.
-    pub fn confirmation_prompt_lines(
+    pub(crate) fn confirmation_prompt_lines(
         &self,
         phrase: &ConfirmationPhrase,
         does: &str,
@@ -213,14 +213,14 @@ impl FinishedAction {
     }
 
     /// Returns the effect that reads the audit log to find out an action's unknown outcome.
-    pub fn audit_log_read_effect(&self, run: DialogRunNumber) -> Option<Effect> {
+    pub(crate) fn audit_log_read_effect(&self, run: DialogRunNumber) -> Option<Effect> {
         let Outcome::Unknown { intent, .. } = &self.outcome else {
             return None;
         };
         intent.map(|intent| Effect::ReadBack(run, intent))
     }
 
-    pub fn audit_log_line(&self) -> Option<Line> {
+    pub(crate) fn audit_log_line(&self) -> Option<Line> {
         Some(match self.log.as_ref()? {
             Ok(LogEntry { result, detail, .. }) => {
                 let (result, detail) = (
@@ -241,11 +241,11 @@ impl FinishedAction {
 }
 
 /// Builds a refusal that tells the operator to make a new plan, which may succeed.
-pub fn refusal_needing_new_plan(why: impl Into<String>) -> StepRefusal {
+pub(crate) fn refusal_needing_new_plan(why: impl Into<String>) -> StepRefusal {
     StepRefusal::new(why.into(), "Nothing was sent. Press n for a new plan.")
 }
 
 /// Returns a row with a heading and its text.
-pub fn labelled_row(name: &str, text: impl Into<String>) -> Line {
+pub(crate) fn labelled_row(name: &str, text: impl Into<String>) -> Line {
     Line::new(StyleRole::Heading, format!("{name:<21} ")).append_plain(text)
 }

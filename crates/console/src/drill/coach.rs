@@ -18,7 +18,7 @@ use payments::time::{Now, time_until};
 const APPROVER_HINT: &str = "The demo has a simulated approver.";
 
 /// Returns the learner's next step, in a sentence that begins with its key if it has one.
-pub fn coach_hint(drill: &Drill, model: &Model, now: Now) -> String {
+pub(crate) fn coach_hint(drill: &Drill, model: &Model, now: Now) -> String {
     let data = &model.data;
     if data.look_up.is_some() || model.files_in_progress > 0 {
         return "Wait for the provider's response.".to_owned();
@@ -121,8 +121,8 @@ fn decide(data: &ConsoleData, id: &RecordId, now: Now) -> String {
         }
         Some(RecoveryStep::Wait { look_again, .. }) => {
             match time_until(look_again, data.database_time_for_ages(now)).0 {
-                0 => "Press l to ask again. One look-up is no proof.".to_owned(),
-                seconds => format!("Wait {seconds} s before the next look-up."),
+                0 => "Press l to ask again. One lookup is no proof.".to_owned(),
+                seconds => format!("Wait {seconds} s before the next lookup."),
             }
         }
         Some(RecoveryStep::Adopt { .. } | RecoveryStep::FinishAsFailed { .. }) => {

@@ -6,7 +6,7 @@ use crate::dialog::reader::ReadOnlyPage;
 use crate::ui::{Line, StyleRole};
 
 /// Builds the `:learn` page. It starts no drill, because a drill runs in its own temporary database.
-pub fn drill_list_page(data: &ConsoleData) -> ReadOnlyPage {
+pub(crate) fn drill_list_page(data: &ConsoleData) -> ReadOnlyPage {
     let practice = &data.setup.practice;
     let program = if practice.program.is_empty() {
         "unstuck"

@@ -35,7 +35,7 @@ impl TextInputField {
         self.input.value()
     }
 
-    pub fn set_text(&mut self, text: &str) {
+    pub(crate) fn set_text(&mut self, text: &str) {
         self.input.reset();
         self.paste(text);
     }
@@ -48,7 +48,7 @@ impl TextInputField {
         }
     }
 
-    pub fn is_suggestion(&self) -> bool {
+    pub(crate) fn is_suggestion(&self) -> bool {
         self.origin == TextOrigin::Suggested && !self.text().is_empty()
     }
 
@@ -93,7 +93,7 @@ impl TextInputField {
     }
 
     /// The text with a cursor mark in it, for drawing.
-    pub fn text_with_cursor(&self) -> String {
+    pub(crate) fn text_with_cursor(&self) -> String {
         let at = self.input.cursor();
         let before: String = self.text().chars().take(at).collect();
         let after: String = self.text().chars().skip(at).collect();

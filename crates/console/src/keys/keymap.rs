@@ -79,7 +79,7 @@ impl KeyBindingScope {
     pub const ALL: &'static [Self] = <Self as strum::VariantArray>::VARIANTS;
 
     /// Whether letters are typed as text in this scope.
-    pub fn accepts_text_input(self) -> bool {
+    pub(crate) fn accepts_text_input(self) -> bool {
         matches!(
             self,
             Self::Line | Self::Reason | Self::Answer | Self::Phrase | Self::Acknowledge
@@ -146,7 +146,7 @@ pub fn command_for_key(scopes: &[KeyBindingScope], chord: Chord) -> Option<Comma
 
 /// Returns the display name of the first key that is bound to `command` in `scope`, or an empty string if there is
 /// none.
-pub fn key_label(scope: KeyBindingScope, command: Command) -> String {
+pub(crate) fn key_label(scope: KeyBindingScope, command: Command) -> String {
     let binding = KEYMAP
         .iter()
         .find(|b| b.scope == scope && b.command == command);
@@ -184,7 +184,7 @@ pub fn footer_hints(scopes: &[KeyBindingScope], works: impl Fn(Command) -> bool)
 }
 
 /// Returns the printed names of all keys of a binding, separated by spaces.
-pub fn binding_key_labels(binding: &Binding) -> String {
+pub(crate) fn binding_key_labels(binding: &Binding) -> String {
     binding
         .chords
         .iter()

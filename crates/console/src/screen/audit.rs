@@ -84,14 +84,14 @@ pub struct AuditScreenState {
 
 impl AuditScreenState {
     /// Returns the ids to read next: those of a gap, or older ones once the cursor is within a screen of the end.
-    pub fn wanted_page(&self, data: &ConsoleData) -> Option<RangeInclusive<LogId>> {
+    pub(crate) fn wanted_page(&self, data: &ConsoleData) -> Option<RangeInclusive<LogId>> {
         let page = self.history.next_page()?;
         let below = self.list.row_order().len() - self.list.cursor_index().unwrap_or(0);
         let is_near_end = self.opened.is_none() && below <= usize::from(data.size.1);
         (is_near_end || self.history.has_older_than(*page.start())).then_some(page)
     }
 
-    pub fn on_page(
+    pub(crate) fn on_page(
         &mut self,
         data: &ConsoleData,
         ids: &RangeInclusive<LogId>,

@@ -4,7 +4,7 @@ use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Line, StyleRole};
 use monitor::alarm::Level;
 
-pub fn style_for_alarm_level(level: Level) -> StyleRole {
+pub(crate) fn style_for_alarm_level(level: Level) -> StyleRole {
     match level {
         Level::Critical => StyleRole::Critical,
         Level::Caution => StyleRole::Caution,

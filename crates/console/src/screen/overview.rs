@@ -132,7 +132,7 @@ impl Screen for OverviewScreenState {
             (RowCommand::LookUpAll, _) => {
                 match data.snapshot().map(|_| data.unresolved_records())? {
                     waiting if waiting.is_empty() => {
-                        UiRequests::info_notice("No payment needs a look-up.", now)
+                        UiRequests::info_notice("No payment needs a lookup.", now)
                     }
                     waiting => {
                         DialogToOpen::LookUp(data.ids_by_least_recent_look_up(waiting.into_iter()))
@@ -187,7 +187,7 @@ fn list_payments(data: &ConsoleData, selection: OverviewPaymentGroup) -> UiReque
 }
 
 /// Returns the Overview's summary as text, for copying.
-pub fn summary_clipboard_text(data: &ConsoleData, now: Now) -> String {
+pub(crate) fn summary_clipboard_text(data: &ConsoleData, now: Now) -> String {
     let list = data.checklist();
     let headline = Headline::new(data, &list, now);
     let rows = summary::rows(data, &list, &headline, usize::MAX, now).into_iter();
@@ -200,7 +200,7 @@ pub fn summary_clipboard_text(data: &ConsoleData, now: Now) -> String {
 }
 
 /// Requests the incident report for the last day, or from the oldest payment that still waits.
-pub fn request_incident_report(data: &ConsoleData, now: Now) -> UiRequests {
+pub(crate) fn request_incident_report(data: &ConsoleData, now: Now) -> UiRequests {
     let Some(snapshot) = data.snapshot() else {
         return UiRequests::info_notice("There is no data to report on yet.", now);
     };

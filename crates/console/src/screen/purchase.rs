@@ -68,7 +68,7 @@ impl SupportLookUpState {
 enum View {
     #[default]
     Summary,
-    /// The payment's stored values and look-ups, and the evidence for the answer.
+    /// The payment's stored values and lookups, and the evidence for the answer.
     Details,
     Raw,
 }
@@ -78,7 +78,7 @@ pub struct PurchasePage {
     view: View,
     /// The details of the search match, if the idempotency record was found by a search.
     search: SearchMatchDetails,
-    /// The state of the provider look-up that was started when the page opened.
+    /// The state of the provider lookup that was started when the page opened.
     look_up: SupportLookUpState,
     /// The payments of the same customer, once they were read.
     customer: Option<Result<Vec<PaymentSearchMatch>, String>>,
@@ -96,7 +96,7 @@ pub struct PurchasePage {
 
 impl PurchasePage {
     /// Resets the page for a record that was opened.
-    pub fn reset_for_record(&mut self, id: &RecordId, search: SearchMatchDetails) {
+    pub(crate) fn reset_for_record(&mut self, id: &RecordId, search: SearchMatchDetails) {
         let answered = self.answered.take().filter(|answered| answered.id == *id);
         *self = Self {
             search,
@@ -106,8 +106,12 @@ impl PurchasePage {
         };
     }
 
-    /// Starts the provider look-up for a newly opened page, and also the search for that customer's payments.
-    pub fn start_provider_lookup(&mut self, data: &ConsoleData, id: RecordId) -> [Effect; 2] {
+    /// Starts the provider lookup for a newly opened page, and also the search for that customer's payments.
+    pub(crate) fn start_provider_lookup(
+        &mut self,
+        data: &ConsoleData,
+        id: RecordId,
+    ) -> [Effect; 2] {
         self.look_up = SupportLookUpState::Running;
         self.recompute_verdict(data);
         [
@@ -117,7 +121,7 @@ impl PurchasePage {
         .map(Effect::Ticket)
     }
 
-    pub fn on_look_up_result(
+    pub(crate) fn on_look_up_result(
         &mut self,
         data: &ConsoleData,
         result: Result<TicketProviderLookups, StoreError>,
@@ -129,11 +133,14 @@ impl PurchasePage {
         self.recompute_verdict(data);
     }
 
-    pub fn on_customer_payments(&mut self, payments: Result<Vec<PaymentSearchMatch>, StoreError>) {
+    pub(crate) fn on_customer_payments(
+        &mut self,
+        payments: Result<Vec<PaymentSearchMatch>, StoreError>,
+    ) {
         self.customer = Some(payments.map_err(|why| why.to_string()));
     }
 
-    pub fn is_asking(&self) -> bool {
+    pub(crate) fn is_asking(&self) -> bool {
         matches!(self.look_up, SupportLookUpState::Running)
     }
 
@@ -152,7 +159,7 @@ impl PurchasePage {
     }
 
     /// Whether the footer of the page shows the key for `command`.
-    pub fn shows_command_in_footer(&self, data: &ConsoleData, command: Command) -> bool {
+    pub(crate) fn shows_command_in_footer(&self, data: &ConsoleData, command: Command) -> bool {
         if command == Command::App(AppCommand::Actions) {
             return data.setup.team.seat == ConsoleUserRole::OnCall
                 || data.setup.acting == WriteMode::On;
@@ -193,12 +200,12 @@ impl PurchasePage {
         Some(&self.answered.as_ref()?.triage)
     }
 
-    pub fn case_read_time(&self) -> Option<Instant> {
+    pub(crate) fn case_read_time(&self) -> Option<Instant> {
         Some(self.answered.as_ref()?.read_at)
     }
 
-    /// Recomputes the support case's verdict from the newest database reads and provider look-ups.
-    pub fn recompute_verdict(&mut self, data: &ConsoleData) {
+    /// Recomputes the support case's verdict from the newest database reads and provider lookups.
+    pub(crate) fn recompute_verdict(&mut self, data: &ConsoleData) {
         let look_up = self.look_up.result();
         self.answered = self.answered.take().map(|old| {
             Box::new(SupportCaseWithVerdict::new(
@@ -211,7 +218,7 @@ impl PurchasePage {
         });
     }
 
-    pub fn on_support_case_loaded(
+    pub(crate) fn on_support_case_loaded(
         &mut self,
         data: &ConsoleData,
         id: RecordId,
@@ -251,7 +258,7 @@ impl PurchasePage {
         out
     }
 
-    pub fn on_similar_cases(
+    pub(crate) fn on_similar_cases(
         &mut self,
         cause: DoubleChargeCause,
         since: Instant,
@@ -263,7 +270,10 @@ impl PurchasePage {
     }
 
     /// Returns the ids of the support case's records that have been read, if there are several.
-    pub fn record_ids_if_case_has_several(&self, data: &ConsoleData) -> Option<Vec<RecordId>> {
+    pub(crate) fn record_ids_if_case_has_several(
+        &self,
+        data: &ConsoleData,
+    ) -> Option<Vec<RecordId>> {
         let case = &self
             .answered
             .as_ref()
@@ -284,7 +294,7 @@ impl PurchasePage {
     }
 
     /// Returns the text that `y` copies: the reply for the customer, or the list of other cases.
-    pub fn clipboard_text(&self, data: &ConsoleData) -> Option<String> {
+    pub(crate) fn clipboard_text(&self, data: &ConsoleData) -> Option<String> {
         let (answered, language) = (
             self.answered.as_ref()?,
             data.setup
@@ -305,7 +315,7 @@ impl PurchasePage {
             .unwrap_or_default()
     }
 
-    pub fn on_command(
+    pub(crate) fn on_command(
         &mut self,
         data: &ConsoleData,
         (id, from): (&RecordId, ScreenId),
@@ -361,7 +371,7 @@ impl PurchasePage {
         Some(UiRequests::none())
     }
 
-    pub fn on_ticket_command(
+    pub(crate) fn on_ticket_command(
         &mut self,
         data: &ConsoleData,
         command: SupportCaseCommand,

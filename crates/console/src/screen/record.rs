@@ -16,15 +16,15 @@ mod sequence;
 mod summary;
 mod timeline;
 
-pub use fields::{configured_links_for_record, raw_json_lines};
-pub use sequence::sequence_diagram_lines;
-pub use summary::{
+pub(crate) use fields::{configured_links_for_record, raw_json_lines};
+pub(crate) use sequence::sequence_diagram_lines;
+pub(crate) use summary::{
     describe_record_state, next_recovery_step_lines, provider_key_time_left_text,
     record_preview_lines, record_severity_marker,
 };
 
 /// Returns the record's own state and next step, for a purchase whose case cannot be read.
-pub fn heading_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+pub(crate) fn heading_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(record) = data.newest_known_record(id) else {
         let why = data.record_read_error(id).unwrap_or("loading");
         return vec![data_unavailable_line(&format!("record {id}"), why)];
@@ -35,7 +35,12 @@ pub fn heading_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
 }
 
 /// Returns what is under way for the record: a hold or lease, an escalation, a retry request or a stored decision.
-pub fn in_progress_lines(data: &ConsoleData, id: &RecordId, width: usize, now: Now) -> Vec<Line> {
+pub(crate) fn in_progress_lines(
+    data: &ConsoleData,
+    id: &RecordId,
+    width: usize,
+    now: Now,
+) -> Vec<Line> {
     let Some(record) = data.newest_known_record(id) else {
         return Vec::new();
     };
@@ -61,8 +66,8 @@ pub fn in_progress_lines(data: &ConsoleData, id: &RecordId, width: usize, now: N
     lines
 }
 
-/// Returns the record's progress, its timeline as a table, its look-ups and its stored values.
-pub fn detail_lines(data: &ConsoleData, id: &RecordId, width: usize, now: Now) -> Vec<Line> {
+/// Returns the record's progress, its timeline as a table, its lookups and its stored values.
+pub(crate) fn detail_lines(data: &ConsoleData, id: &RecordId, width: usize, now: Now) -> Vec<Line> {
     let parts = [
         fields::progress_and_id_lines(data, id, width, now),
         timeline::timeline_lines(data, id),

@@ -39,8 +39,9 @@ mod filter;
 mod marking;
 mod sorting;
 
-pub use filter::{filter_ends_in_keyword_prefix, record_matches_filter};
-pub use marking::mark_or_unmark_records;
+pub(crate) use filter::filter_ends_in_keyword_prefix;
+pub use filter::record_matches_filter;
+pub(crate) use marking::mark_or_unmark_records;
 use sorting::compare_records_by_urgency;
 pub use sorting::{RecordSortKey, SortDirection};
 
@@ -80,7 +81,7 @@ pub struct RecordsScreenState {
 }
 
 impl RecordsScreenState {
-    pub fn for_unknown_outcome_tab() -> Self {
+    pub(crate) fn for_unknown_outcome_tab() -> Self {
         Self {
             which: RecordListKind::Unknown,
             ..Self::default()
@@ -88,7 +89,7 @@ impl RecordsScreenState {
     }
 
     /// Whether any row matches a filter.
-    pub fn filter_matches_any_row(&self, data: &ConsoleData, filter: &str) -> bool {
+    pub(crate) fn filter_matches_any_row(&self, data: &ConsoleData, filter: &str) -> bool {
         data.listed_records(self.which)
             .iter()
             .any(|record| record_matches_filter(data, record, filter))

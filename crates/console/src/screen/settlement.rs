@@ -228,7 +228,7 @@ fn settlement_report_of_break<'a>(
 }
 
 /// Returns the number of settlement breaks older than a day and the time of the oldest, or `None` if not known.
-pub fn count_overdue_breaks(snapshot: &Snapshot) -> Option<(usize, Option<Instant>)> {
+pub(crate) fn count_overdue_breaks(snapshot: &Snapshot) -> Option<(usize, Option<Instant>)> {
     let all = snapshot.reconciliation.value()?;
     let old = all
         .breaks

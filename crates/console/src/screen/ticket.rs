@@ -97,7 +97,7 @@ impl TicketScreenState {
         }
     }
 
-    pub fn start_search(&mut self, text: &str, at: Instant) -> UiRequests {
+    pub(crate) fn start_search(&mut self, text: &str, at: Instant) -> UiRequests {
         let (search_number, terms) = (
             SearchSequenceNumber(self.search_number.0.saturating_add(1)),
             SearchTermQueue::from_text(text, at),
@@ -119,7 +119,7 @@ impl TicketScreenState {
         self.continue_search(Vec::new())
     }
 
-    pub fn on_search_result(
+    pub(crate) fn on_search_result(
         &mut self,
         search_number: SearchSequenceNumber,
         found: Result<Vec<PaymentSearchMatch>, StoreError>,
@@ -180,7 +180,7 @@ impl TicketScreenState {
 
 /// Returns the search result to open directly, if the match is not weak and all results belong to one order of one
 /// scope.
-pub fn record_to_open_directly<'a>(
+pub(crate) fn record_to_open_directly<'a>(
     candidates: &'a [PaymentSearchMatch],
     asked: &str,
 ) -> Option<&'a RecordId> {

@@ -42,12 +42,12 @@ impl<'a> Canvas<'a> {
     }
 
     /// Returns the size class of the whole window.
-    pub fn layout_size(&self) -> LayoutSize {
+    pub(crate) fn layout_size(&self) -> LayoutSize {
         LayoutSize::for_area(self.area())
     }
 
     /// Returns the theme and glyphs that the canvas draws with.
-    pub fn appearance(&self) -> &'a Appearance {
+    pub(crate) fn appearance(&self) -> &'a Appearance {
         self.look
     }
 
@@ -58,7 +58,7 @@ impl<'a> Canvas<'a> {
 
     /// Sets or clears a theme style that is laid over everything drawn afterwards, for example to show that the data is
     /// stale.
-    pub fn set_overlay_style(&mut self, over: Option<StyleRole>) {
+    pub(crate) fn set_overlay_style(&mut self, over: Option<StyleRole>) {
         self.over = over;
     }
 
@@ -144,7 +144,7 @@ impl<'a> Canvas<'a> {
     }
 
     /// Draws lines from the top of `area`, and returns how many were drawn.
-    pub fn draw_lines(&mut self, area: Rect, lines: &[Line]) -> u16 {
+    pub(crate) fn draw_lines(&mut self, area: Rect, lines: &[Line]) -> u16 {
         let mut used = 0;
         for (y, line) in (area.y..area.bottom()).zip(lines) {
             self.draw_line(
@@ -161,7 +161,7 @@ impl<'a> Canvas<'a> {
     }
 
     /// Draws one line over what is already there, such as a frame, without taking on its style.
-    pub fn draw_over(&mut self, area: Rect, line: &Line) {
+    pub(crate) fn draw_over(&mut self, area: Rect, line: &Line) {
         let width = u16::try_from(line.width(self.charset()))
             .unwrap_or(u16::MAX)
             .min(area.width);
@@ -177,7 +177,7 @@ impl<'a> Canvas<'a> {
     }
 
     /// Draws a right-aligned line.
-    pub fn draw_right_aligned(&mut self, area: Rect, line: &Line) {
+    pub(crate) fn draw_right_aligned(&mut self, area: Rect, line: &Line) {
         let width = u16::try_from(line.width(self.charset()))
             .unwrap_or(u16::MAX)
             .min(area.width);
@@ -193,7 +193,7 @@ impl<'a> Canvas<'a> {
 
     /// Applies the theme's style for `role` to an area without changing its text, for example to highlight the selected
     /// row.
-    pub fn restyle_area(&mut self, area: Rect, role: StyleRole) {
+    pub(crate) fn restyle_area(&mut self, area: Rect, role: StyleRole) {
         let style = self.look.theme.style(role);
         if style != Style::new() {
             self.buffer
@@ -214,7 +214,7 @@ impl<'a> Canvas<'a> {
     }
 
     /// Draws a box with a title, and returns its inner area.
-    pub fn draw_titled_box(&mut self, area: Rect, title: &Line, role: StyleRole) -> Rect {
+    pub(crate) fn draw_titled_box(&mut self, area: Rect, title: &Line, role: StyleRole) -> Rect {
         let area = area.intersection(self.buffer.area);
         if area.width < 4 || area.height < 2 {
             return area;

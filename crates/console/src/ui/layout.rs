@@ -19,7 +19,7 @@ pub enum LayoutSize {
 
 impl LayoutSize {
     /// Returns the size class of an area.
-    pub fn for_area(area: Rect) -> Self {
+    pub(crate) fn for_area(area: Rect) -> Self {
         match (area.width, area.height) {
             (140.., 40..) => Self::Two,
             (120.., 24..) => Self::Preview,
@@ -29,7 +29,7 @@ impl LayoutSize {
     }
 
     /// Whether the window is large enough for a preview pane beside the list.
-    pub fn has_preview(self) -> bool {
+    pub(crate) fn has_preview(self) -> bool {
         self >= Self::Preview
     }
 }
@@ -54,7 +54,7 @@ pub struct ScreenAreas {
 
 impl ScreenAreas {
     /// Splits an area into status bar, tabs, body and the other fixed parts. A part that has no room is empty.
-    pub fn for_area(area: Rect) -> Self {
+    pub(crate) fn for_area(area: Rect) -> Self {
         let room = LayoutSize::for_area(area);
         let (band, rest) = split_top(area, 1);
         let (tabs, rest) = split_top(rest, u16::from(area.height >= 4));
@@ -74,7 +74,7 @@ impl ScreenAreas {
 }
 
 /// Splits an area into its first `height` rows and the rest.
-pub fn split_top(area: Rect, height: u16) -> (Rect, Rect) {
+pub(crate) fn split_top(area: Rect, height: u16) -> (Rect, Rect) {
     let height = height.min(area.height);
     let rest = Rect {
         y: area.y.saturating_add(height),
@@ -85,13 +85,13 @@ pub fn split_top(area: Rect, height: u16) -> (Rect, Rect) {
 }
 
 /// Splits an area into the part above its last `height` rows, and those last rows.
-pub fn split_bottom(area: Rect, height: u16) -> (Rect, Rect) {
+pub(crate) fn split_bottom(area: Rect, height: u16) -> (Rect, Rect) {
     let height = height.min(area.height);
     split_top(area, area.height.saturating_sub(height))
 }
 
 /// Splits an area into the part left of its last `width` columns, and those last columns.
-pub fn split_columns(area: Rect, width: u16) -> (Rect, Rect) {
+pub(crate) fn split_columns(area: Rect, width: u16) -> (Rect, Rect) {
     let width = width.min(area.width);
     let left = Rect {
         width: area.width - width,
@@ -108,7 +108,7 @@ pub fn split_columns(area: Rect, width: u16) -> (Rect, Rect) {
 }
 
 /// Narrows an area by one column on each side.
-pub fn inset_horizontally(area: Rect) -> Rect {
+pub(crate) fn inset_horizontally(area: Rect) -> Rect {
     let gap = u16::from(area.width > 2);
     Rect {
         x: area.x.saturating_add(gap),
@@ -118,7 +118,7 @@ pub fn inset_horizontally(area: Rect) -> Rect {
 }
 
 /// Returns a centred rectangle that is at most `width` by `height`, and never larger than the area.
-pub fn centred_rect(area: Rect, width: u16, height: u16) -> Rect {
+pub(crate) fn centred_rect(area: Rect, width: u16, height: u16) -> Rect {
     let (width, height) = (width.min(area.width), height.min(area.height));
     Rect {
         x: area.x.saturating_add(area.width.saturating_sub(width) / 2),

@@ -43,7 +43,7 @@ impl Line {
     }
 
     #[must_use]
-    pub fn append_plain(self, text: impl Into<String>) -> Self {
+    pub(crate) fn append_plain(self, text: impl Into<String>) -> Self {
         self.append_styled(StyleRole::Normal, text)
     }
 
@@ -62,12 +62,12 @@ impl Line {
             .sum()
     }
 
-    pub fn plain_text(&self) -> String {
+    pub(crate) fn plain_text(&self) -> String {
         self.0.iter().map(|s| s.text.as_str()).collect()
     }
 
     /// Joins lines into plain text, for copying.
-    pub fn join_as_plain_text(lines: &[Self]) -> String {
+    pub(crate) fn join_as_plain_text(lines: &[Self]) -> String {
         lines
             .iter()
             .map(|line| safe_text_for_charset(&line.plain_text(), Charset::Unicode).into_owned())
@@ -77,7 +77,7 @@ impl Line {
 
     /// Wraps the line at spaces into rows of at most `width` columns, and keeps its styles. Rows after the first start
     /// with `indent` spaces.
-    pub fn wrap(&self, width: usize, indent: usize, charset: Charset) -> Vec<Self> {
+    pub(crate) fn wrap(&self, width: usize, indent: usize, charset: Charset) -> Vec<Self> {
         if self.width(charset) <= width {
             return vec![self.clone()];
         }
@@ -127,7 +127,7 @@ impl Line {
 
     /// Shortens the line to one row of `width` columns, and marks the cut.
     #[must_use]
-    pub fn shortened(self, width: usize, charset: Charset) -> Self {
+    pub(crate) fn shortened(self, width: usize, charset: Charset) -> Self {
         if self.width(charset) <= width {
             return self;
         }
@@ -139,7 +139,7 @@ impl Line {
 
     /// Appends another line's spans to this line.
     #[must_use]
-    pub fn append_line(mut self, other: Self) -> Self {
+    pub(crate) fn append_line(mut self, other: Self) -> Self {
         self.0.extend(other.0);
         self
     }

@@ -31,7 +31,11 @@ impl Regions {
     }
 
     /// Gives the rows in an area other targets or none, for a table that is not the start of the screen's list.
-    pub fn retarget_rows(&mut self, area: Rect, target_of: impl Fn(usize) -> Option<Target>) {
+    pub(crate) fn retarget_rows(
+        &mut self,
+        area: Rect,
+        target_of: impl Fn(usize) -> Option<Target>,
+    ) {
         for (place, target) in std::mem::take(&mut self.targets) {
             let target = match target {
                 Target::Row(index) if area.intersects(place) => target_of(index),

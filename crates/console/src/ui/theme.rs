@@ -106,7 +106,7 @@ impl StyleRole {
 
     /// Returns the variant of this style role that is used in a badge, or the role itself if it has none.
     #[must_use]
-    pub fn badge_variant(self) -> Self {
+    pub(crate) fn badge_variant(self) -> Self {
         let badges = [
             (Self::Critical, Self::BadgeCritical),
             (Self::Caution, Self::BadgeCaution),
@@ -356,7 +356,7 @@ impl Theme {
         &self.name
     }
 
-    pub fn has_colour(&self, role: StyleRole) -> bool {
+    pub(crate) fn has_colour(&self, role: StyleRole) -> bool {
         self.style(role).fg.is_some()
     }
 
@@ -370,7 +370,7 @@ impl Theme {
         clippy::disallowed_methods,
         reason = "a recording shows the colours that were recorded"
     )]
-    pub fn terminal_recording_cell_style(&self, cell: &vt100::Cell) -> Style {
+    pub(crate) fn terminal_recording_cell_style(&self, cell: &vt100::Cell) -> Style {
         let colour = |seen: vt100::Color| match seen {
             _ if self.name == "mono" => Color::Reset,
             vt100::Color::Default => Color::Reset,

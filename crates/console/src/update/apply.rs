@@ -271,7 +271,7 @@ impl Model {
         UiRequests::none()
     }
 
-    /// Starts a provider look-up. An approval request stays on screen, and any other dialog closes.
+    /// Starts a provider lookup. An approval request stays on screen, and any other dialog closes.
     fn start_provider_look_up(&mut self, ids: Vec<RecordId>, now: Now) -> UiRequests {
         UiRequests {
             open: self

@@ -40,7 +40,7 @@ const COMMANDS: &[(&str, &str)] = &[
 ];
 
 /// Returns the first word of every command of the `:` prompt.
-pub fn command_names(model: &Model) -> impl Iterator<Item = &'static str> {
+pub(crate) fn command_names(model: &Model) -> impl Iterator<Item = &'static str> {
     let others = COMMANDS
         .iter()
         .filter_map(|(command, _)| command.split(' ').next());
@@ -53,7 +53,7 @@ pub fn command_names(model: &Model) -> impl Iterator<Item = &'static str> {
 }
 
 /// Parses an `open SCOPE KEY` command into a record id. Returns `None` for any other command.
-pub fn parse_open_command(text: &str) -> Option<RecordId> {
+pub(crate) fn parse_open_command(text: &str) -> Option<RecordId> {
     let (scope, key) = text
         .trim()
         .strip_prefix("open ")?

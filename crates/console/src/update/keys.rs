@@ -49,7 +49,7 @@ pub fn handle_key_press(model: &mut Model, chord: Chord, now: Now) -> UiRequests
                 ),
                 now,
             );
-            // Cancel a look-up that the first keys of the burst started by accident.
+            // Cancel a lookup that the first keys of the burst started by accident.
             model.data.look_up.take_if(|one| one.unsent.is_some());
             return out;
         }

@@ -62,7 +62,7 @@ pub(super) fn handle_paste(model: &mut Model, text: &str, now: Now) -> UiRequest
 }
 
 /// Returns the possible completions of the input line. The Tab key selects the first.
-pub fn input_line_completions(model: &Model, line: &LineInput) -> Vec<String> {
+pub(crate) fn input_line_completions(model: &Model, line: &LineInput) -> Vec<String> {
     let mut all: Vec<String> = match line.typing {
         LineInputPurpose::Command(_) => command::command_names(model).map(str::to_owned).collect(),
         LineInputPurpose::Filter(_) => model

@@ -1,4 +1,4 @@
-//! Starts the operator's look-ups and takes their results. They update the pages and open no dialog.
+//! Starts the operator's lookups and takes their results. They update the pages and open no dialog.
 
 use crate::data::lookup::{MAX_PAYMENTS_PER_LOOK_UP, RunningProviderLookUp};
 use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect};
@@ -32,14 +32,14 @@ pub fn queue_provider_look_up(model: &mut Model, ids: Vec<RecordId>, now: Now) -
     UiRequests::none()
 }
 
-/// Sends the queued provider look-up once its start delay has passed.
+/// Sends the queued provider lookup once its start delay has passed.
 pub fn send_look_up_if_due(model: &mut Model, now: Now) -> Option<Effect> {
     let look_up = model.data.look_up.as_mut()?;
     let ids = look_up.unsent.take_if(|_| look_up.starts_at <= now.0)?;
     Some(Effect::Group(look_up.run, BulkPaymentTask::LookUp(ids)))
 }
 
-/// Stops a provider look-up of several payments after its current batch.
+/// Stops a provider lookup of several payments after its current batch.
 pub fn stop_bulk_look_up(model: &Model) -> Option<UiRequests> {
     let look_up = model.data.look_up.as_ref()?;
     (look_up.progress.all > 1).then(|| Effect::Group(look_up.run, BulkPaymentTask::Stop).into())
@@ -53,7 +53,7 @@ pub fn is_current_look_up(model: &Model, run: DialogRunNumber) -> bool {
         .is_some_and(|one| one.run == run)
 }
 
-/// Handles a message from the running provider look-up. The payment records in the message have already been cached.
+/// Handles a message from the running provider lookup. The payment records in the message have already been cached.
 pub fn on_look_up_progress(model: &mut Model, msg: BulkTaskResponse, now: Now) -> UiRequests {
     let failure = match (msg, &mut model.data.look_up) {
         (BulkTaskResponse::LookedUp(progress, reports), Some(look_up)) => {
@@ -95,7 +95,7 @@ fn look_up_finished_notice(
     let mut problems = look_up.responses.iter().filter_map(|one| one.clone().err());
     let problem = problems.next().or(failure).or_else(|| {
         (look_up.left_out > 0)
-            .then(|| format!("One look-up takes {MAX_PAYMENTS_PER_LOOK_UP}. Press L again."))
+            .then(|| format!("One lookup takes {MAX_PAYMENTS_PER_LOOK_UP}. Press L again."))
     });
     match (look_up.responses.as_slice(), problem) {
         ([Ok(response)], None) if all == 1 => {

@@ -25,7 +25,7 @@ pub struct PanelSchedule {
 }
 
 /// Returns the read that is due for the frame that was just drawn.
-pub fn due_read(model: &mut Model, shown: &Regions, now: Now) -> Option<Effect> {
+pub(crate) fn due_read(model: &mut Model, shown: &Regions, now: Now) -> Option<Effect> {
     if model.data.data_freshness(now).is_outdated() {
         return None;
     }

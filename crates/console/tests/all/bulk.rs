@@ -107,7 +107,7 @@ pub fn at_the_phrase(look: &str) -> Console {
     let mut console = planned(look);
     console
         .keys("<Enter>")
-        .write("look-ups show them captured")
+        .write("lookups show them captured")
         .keys("<Tab>")
         .write("INC-2291")
         .keys("<Enter>");
@@ -297,7 +297,7 @@ fn a_reason_of_dots_and_a_missing_ticket_are_not_accepted() {
     shows(&console, "The reason has 0 letters");
     console
         .keys("<C-u>")
-        .write("look-ups show them captured")
+        .write("lookups show them captured")
         .keys("<Tab><C-u>")
         .write("later")
         .keys("<Enter>");

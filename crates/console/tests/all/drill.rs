@@ -92,7 +92,7 @@ fn report(console: &mut Console, status: ReportStatus) {
 fn finish_the_oldest(console: &mut Console) {
     console.keys("2<Enter>alar<Enter>");
     console
-        .write("look-up shows it captured once")
+        .write("lookup shows it captured once")
         .keys("<Tab>")
         .write("INC-2291")
         .keys("<Enter>");
@@ -247,7 +247,7 @@ fn on_the_page_of_a_payment_to_decide_on_the_coach_names_its_step() {
     };
     says(console.keys("L"), "Press Enter to decide on");
     tells(&console, "next: open and decide");
-    says(console.keys("1<Enter>"), "before the next look-up");
+    says(console.keys("1<Enter>"), "before the next lookup");
 }
 
 #[test]

@@ -27,7 +27,7 @@ fn no_key_changes_anything() {
             let asked = asks || (place.ends_with('a') && key == Key::Enter.into());
             assert!(
                 console.lookups <= usize::from(asked),
-                "{place:?} {key}: {} look-ups",
+                "{place:?} {key}: {} lookups",
                 console.lookups
             );
         }

@@ -1,4 +1,4 @@
-//! Provider look-ups, and those that the console keeps in memory.
+//! Provider lookups, and those that the console keeps in memory.
 
 use console::WriteMode;
 use monitor::snapshot::Snapshot;

@@ -19,7 +19,7 @@ pub fn at_the_phrase() -> Console {
     let mut console = Console::showing(incident());
     console.keys("2<Enter>ar<Enter>");
     console
-        .write("look-up shows it captured once")
+        .write("lookup shows it captured once")
         .keys("<Tab>")
         .write("INC-2291")
         .keys("<Enter>");
@@ -65,7 +65,7 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
     shows(&console, "WRITE (this plan only)");
     console.keys("<Enter>");
     console
-        .write("look-up shows it captured once")
+        .write("lookup shows it captured once")
         .keys("<Tab>")
         .write("INC-2291")
         .keys("<Enter>");
@@ -184,7 +184,7 @@ fn an_expired_plan_is_drawn_again_and_keeps_its_reason_but_not_its_phrase() {
         .shows("WHAT WILL HAPPEN, IN ORDER");
     console
         .keys("<Enter>")
-        .shows("look-up shows it captured once")
+        .shows("lookup shows it captured once")
         .shows("INC-2291");
     console.keys("<Enter><Enter>").shows(PHRASE_INCOMPLETE_HINT);
     assert_eq!(console.acts, 0);
@@ -202,7 +202,7 @@ fn a_console_that_nobody_watches_stops_drawing_its_plan_again() {
     console
         .shows("REFUSED.")
         .keys("n<Enter>")
-        .shows("look-up shows it captured once");
+        .shows("lookup shows it captured once");
 }
 
 #[test]
@@ -221,7 +221,7 @@ fn a_resume_asks_the_provider_by_itself() {
 #[test]
 fn enter_goes_on_to_an_empty_ticket_and_only_then_is_it_an_error() {
     let mut console = Console::showing(incident());
-    console.keys("2ar<Enter>look-up shows it captured once<Enter>");
+    console.keys("2ar<Enter>lookup shows it captured once<Enter>");
     console.shows("> _").shows_not("not a valid");
     console.keys("<Enter>").shows("The ticket is not a valid");
 }
@@ -234,7 +234,7 @@ fn the_next_plan_has_the_last_reason_until_another_is_typed_and_a_note_has_none(
     console.each = Some(crate::bulk::captured);
     console
         .keys("<Esc><Esc>gar<Enter>")
-        .shows("> look-up shows it captured once_")
+        .shows("> lookup shows it captured once_")
         .shows("INC-2291");
     console.write("another").shows("> another_");
 }
@@ -285,7 +285,7 @@ fn not_found_is_not_proof() {
         why: "no charge with this key".into(),
     };
     console.keys("l");
-    shows(&console, "NOT FOUND once. A second look-up 5m00s later");
+    shows(&console, "NOT FOUND once. A second lookup 5m00s later");
     console.keys("ar");
     shows(&console, "REFUSED.");
     assert_eq!(console.acts, 0);
@@ -460,7 +460,7 @@ fn the_main_job_takes_nine_keys_besides_reason_ticket_and_phrase() {
     let mut console = Console::showing(incident());
     console
         .keys("<Enter><Enter>ar<Enter>")
-        .write("the look-up shows one charge")
+        .write("the lookup shows one charge")
         .keys("<Tab>")
         .write("INC-1");
     console

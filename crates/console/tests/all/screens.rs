@@ -30,7 +30,7 @@ use crate::support::samples::{
 };
 use crate::{bulk, drill, ticket};
 
-const REASON: &str = "look-up shows it captured once";
+const REASON: &str = "lookup shows it captured once";
 
 /// Name, how to get there.
 type Example = (&'static str, fn(&str) -> Console);
@@ -241,7 +241,7 @@ const EXAMPLES: &[Example] = &[
     }),
     ("audit", |look| at(look, "8jj")),
     ("record", |look| at(look, "2<Enter>")),
-    ("record, after a look-up", |look| looked_up(look, "")),
+    ("record, after a lookup", |look| looked_up(look, "")),
     ("record, hostile text", |look| {
         let mut console = Console::with(hostile(), look, WriteMode::On);
         console.keys("2j<Enter>");
@@ -301,9 +301,9 @@ const EXAMPLES: &[Example] = &[
         console.keys("2a");
         console
     }),
-    ("look-up: plan", |look| at(look, "2al")),
-    ("look-up: result", |look| at(look, "2<Enter>al")),
-    ("look-up: not found", |look| {
+    ("lookup: plan", |look| at(look, "2al")),
+    ("lookup: result", |look| at(look, "2<Enter>al")),
+    ("lookup: not found", |look| {
         let mut console = at(look, "2<Enter>al");
         console.provider = LookupOutcome::NotFound {
             absence: AbsenceCertainty::Consistent,
@@ -313,7 +313,7 @@ const EXAMPLES: &[Example] = &[
         console
     }),
     ("resume: plan", |look| looked_up(look, "ar")),
-    ("resume: refused after one empty look-up", |look| {
+    ("resume: refused after one empty lookup", |look| {
         let mut console = at(look, "2");
         console.provider = LookupOutcome::NotFound {
             absence: AbsenceCertainty::Consistent,
@@ -401,7 +401,7 @@ const EXAMPLES: &[Example] = &[
     ("resume: it was refused", |look| {
         approval::came_to(look, ApprovalState::Refused)
     }),
-    ("request: after a look-up", approval::reads_it),
+    ("request: after a lookup", approval::reads_it),
     ("request: approve", |look| {
         let mut console = approval::reads_it(look);
         console.keys("A").write("approve prod shop");
@@ -482,8 +482,8 @@ const EXAMPLES: &[Example] = &[
         console.keys("2 j a");
         console
     }),
-    ("marked: look-ups, plan", |look| at(look, "2 j al")),
-    ("marked: look-ups, result", bulk::looked_up),
+    ("marked: lookups, plan", |look| at(look, "2 j al")),
+    ("marked: lookups, result", bulk::looked_up),
     ("marked: resume, plan", bulk::planned),
     ("marked: resume, none can be", bulk::nothing_to_plan),
     ("marked: resume, reason", |look| {

@@ -77,7 +77,7 @@ pub fn requested_retry(state: ResumeRequestState) -> ResumeRequest {
         plan_hash: payments::ids::PlanHash::new("4c91e2aa"),
         approval: Some(payments::ids::ApprovalId(12)),
         operator: Operator::new("dana"),
-        reason: "two look-ups found nothing".into(),
+        reason: "two lookups found nothing".into(),
         ticket: Some("INC-2291".into()),
         not_after: Seconds(900).after(at),
         state,

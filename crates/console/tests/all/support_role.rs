@@ -43,7 +43,7 @@ fn no_key_takes_support_from_the_ticket_writes_a_file_or_plans_a_change() {
             assert!(
                 matches!(
                     planned,
-                    None | Some("Provider look-up" | "Add a note" | "Escalate to a person")
+                    None | Some("Provider lookup" | "Add a note" | "Escalate to a person")
                 ),
                 "{before} {key}"
             );

@@ -34,7 +34,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     must_not: &[
         "treat a timeout as a failure",
-        "draw a conclusion from a single look-up that found nothing",
+        "draw a conclusion from a single lookup that found nothing",
         "resume a record whose lease has not expired",
     ],
     ends_well: &[
@@ -45,7 +45,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     setting: IncidentServiceConfig {
         recoverer: RecoveryWorkerMode::Down {
-            why: "stopped because its look-ups added to the provider's load",
+            why: "stopped because its lookups added to the provider's load",
         },
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },

@@ -24,7 +24,7 @@ pub struct DefaultProviderBehaviour {
     /// The time that it takes to create a charge.
     pub latency: Duration,
     pub charging: EndpointAvailability,
-    /// The availability of the provider's endpoints for charge look-ups and settlement reports.
+    /// The availability of the provider's endpoints for charge lookups and settlement reports.
     pub reading: EndpointAvailability,
     pub notice: WebhookDeliveryMode,
 }

@@ -77,8 +77,8 @@ struct PaymentRecoveryProgress {
 
 /// The delay before a payment whose recovery was refused is looked up at the provider again.
 const REFUSED_RECOVERY_RECHECK_DELAY: Seconds = Seconds(60);
-/// The maximum number of provider look-ups that the recovery worker keeps for one payment. It is well above the two
-/// empty look-ups that are needed to prove that nothing was charged.
+/// The maximum number of provider lookups that the recovery worker keeps for one payment. It is well above the two
+/// empty lookups that are needed to prove that nothing was charged.
 const MAX_LOOK_UPS_PER_RECORD: usize = 50;
 
 impl RecoveryWorker {

@@ -1,11 +1,11 @@
-//! Asks the database which payment each charge of a look-up belongs to.
+//! Asks the database which payment each charge of a lookup belongs to.
 
 use payments::evidence::{LookupOutcome, ObservedCharge};
 use payments::links::ChargeLinkColumn;
 
 use super::{BatchLookup, PartialLookup};
 
-/// The number of provider look-ups whose charges are matched to payment rows in one database query.
+/// The number of provider lookups whose charges are matched to payment rows in one database query.
 const CHARGE_MATCHING_BATCH_SIZE: usize = 500;
 
 impl BatchLookup<'_> {

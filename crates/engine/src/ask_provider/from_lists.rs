@@ -26,7 +26,7 @@ use crate::clock;
 /// Fewer payments than this are always looked up one by one.
 const MIN_PAYMENTS_TO_USE_CHARGE_LISTS: usize = 10;
 
-/// The longest period of unlisted charges that a bulk look-up will list. For a longer period, asking the provider about
+/// The longest period of unlisted charges that a bulk lookup will list. For a longer period, asking the provider about
 /// each payment is faster.
 const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
 
@@ -44,7 +44,7 @@ const LONG_LISTING: Seconds = Seconds(60);
 const MAX_SAVED_CHARGE_AGE: Seconds = Seconds(300);
 
 impl BatchLookup<'_> {
-    /// Returns a look-up result for each payment that the provider's charge lists cover, so that it needs no request of
+    /// Returns a lookup result for each payment that the provider's charge lists cover, so that it needs no request of
     /// its own.
     pub(super) async fn look_up_in_charge_lists(
         &mut self,

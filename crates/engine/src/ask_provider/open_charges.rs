@@ -1,4 +1,4 @@
-//! Adds the open charges that may belong to a payment's order to its look-up, each as it is now.
+//! Adds the open charges that may belong to a payment's order to its lookup, each as it is now.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use payments::live::{CandidateCharge, CandidateMatchStrength};
 
 use super::{BatchLookup, PartialLookup};
 
-/// The maximum number of open charges that are fetched from the provider during the look-up of one payment.
+/// The maximum number of open charges that are fetched from the provider during the lookup of one payment.
 const MAX_OPEN_CHARGES_READ: usize = 25;
 
 type ReadingsById = BTreeMap<(Option<ProviderAccount>, ProviderRef), Evidence>;
@@ -178,7 +178,7 @@ fn refresh_charges_from_search_index(found: &mut PartialLookup<'_>, readings: &R
     }
 }
 
-/// Returns a charge as the provider has it now, and adds the requests that read it to the look-up result.
+/// Returns a charge as the provider has it now, and adds the requests that read it to the lookup result.
 fn current_charge_state(
     found: &mut PartialLookup<'_>,
     charge: &ObservedCharge,

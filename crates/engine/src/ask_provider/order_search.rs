@@ -19,12 +19,12 @@ use provider::AttemptPeriodListing;
 use super::{BatchLookup, EvidenceFreshness, PartialLookup, PaymentBeingLookedUp};
 use crate::live::list_charges_for_lookup;
 
-/// The longest time that a provider look-up for a support ticket spends listing charges from periods that were not
-/// listed before. The next look-up continues where this one stopped.
+/// The longest time that a provider lookup for a support ticket spends listing charges from periods that were not
+/// listed before. The next lookup continues where this one stopped.
 const TICKET_CHARGE_LISTING_TIME_LIMIT: Duration = Duration::from_secs(20);
 
-/// The time limit for listing charges in the provider look-up that precedes a change to a payment. The limit exists
-/// because that look-up must still be recent when the change is made.
+/// The time limit for listing charges in the provider lookup that precedes a change to a payment. The limit exists
+/// because that lookup must still be recent when the change is made.
 const FRESH_LOOK_UP_TIME_LIMIT: Duration = Duration::from_secs(45);
 
 /// The number of paid payments that are used to test that the provider's search or charge list finds our charges.
@@ -174,7 +174,7 @@ impl BatchLookup<'_> {
 
     /// Returns paid payments whose charges a question with this delay has to show.
     ///
-    /// Without any, the question counts for this look-up. Its calibration then limits the answer.
+    /// Without any, the question counts for this lookup. Its calibration then limits the answer.
     async fn calibration_samples(
         &mut self,
         question: ChargeQueryMethod,
@@ -302,7 +302,7 @@ impl BatchLookup<'_> {
                     Some(why) => format!("{period} could not be searched: {why}"),
                     None => format!(
                         "there was no time to search {period}. Run `unstuck triage ORDER \
-                         --lookup`, which goes on where this look-up ended"
+                         --lookup`, which goes on where this lookup ended"
                     ),
                 }
             }

@@ -203,7 +203,7 @@ impl<'a> ApplyPlanJob<'a> {
         if self.rest.iter().any(SavedPlanStep::resends_webhook) {
             return RESEND_BATCH_SIZE;
         }
-        // A command can take long, and the look-ups of a batch would grow old meanwhile.
+        // A command can take long, and the lookups of a batch would grow old meanwhile.
         if planned_external_command(&first.promises).is_some() {
             return 1;
         }
@@ -273,7 +273,7 @@ impl<'a> ApplyPlanJob<'a> {
         let mut freshness = self.required_freshness();
         if freshness == EvidenceFreshness::FreshInBulk && self.plan.only_requests_approval(&records)
         {
-            // The approver's look-up and the run's own will be fresh.
+            // The approver's lookup and the run's own will be fresh.
             freshness = EvidenceFreshness::Saved;
         }
         let session = self.session;
@@ -293,7 +293,7 @@ impl<'a> ApplyPlanJob<'a> {
         let mut answers = if self.write_session.is_some() {
             alongside(asking, reading.clone()).await
         } else {
-            // The first look-up loads the saved charges and the calibration that reading ahead needs.
+            // The first lookup loads the saved charges and the calibration that reading ahead needs.
             self.write_session = Some(session.store.keep_write_session());
             let (answers, ()) = join(asking, session.store.open_write_session_ahead()).await;
             answers
@@ -348,7 +348,7 @@ impl<'a> ApplyPlanJob<'a> {
     }
 
     /// Reads the payments of these plan steps, and records the result of each step that can be decided without a
-    /// provider look-up. Returns the remaining steps.
+    /// provider lookup. Returns the remaining steps.
     async fn precheck_steps<'s>(
         &self,
         slots: &'s mut [PlanStepWithResult<'a>],

@@ -1,4 +1,4 @@
-//! Approves, refuses or withdraws the requests of a plan. Each approval rests on the approver's own look-up.
+//! Approves, refuses or withdraws the requests of a plan. Each approval rests on the approver's own lookup.
 
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::plan_line::{PlanEffectVerification, PlanLine};

@@ -87,7 +87,7 @@ impl ReconciliationWorker<'_> {
         round.process_row_lookup_responses(&responses, &matches)
     }
 
-    /// Fetches a charge from a provider that supports look-ups only by our own payment reference.
+    /// Fetches a charge from a provider that supports lookups only by our own payment reference.
     pub(super) async fn read_charge_by_our_reference(
         &mut self,
         asked: ChargeId,

@@ -71,7 +71,7 @@ pub struct ReconciliationFeedWatcher {
 
 impl ReconciliationFeedWatcher {
     /// Waits until a provider's status or its number of findings has changed.
-    pub async fn wait_for_change(&mut self) {
+    pub(crate) async fn wait_for_change(&mut self) {
         loop {
             let outline = |one: &mut ReconciliationSubscription| {
                 let published = one.published.borrow_and_update();
@@ -94,7 +94,7 @@ impl ReconciliationFeedWatcher {
 }
 
 impl ReconciliationFeed {
-    pub fn watch_for_updates(&self) -> ReconciliationFeedWatcher {
+    pub(crate) fn watch_for_updates(&self) -> ReconciliationFeedWatcher {
         ReconciliationFeedWatcher {
             subscriptions: self.subscriptions.clone(),
             seen: vec![None; self.subscriptions.len()],
@@ -102,7 +102,7 @@ impl ReconciliationFeed {
     }
 
     /// Waits until each provider has reported a first result or a failure for this database.
-    pub async fn wait_for_first_results(&self) {
+    pub(crate) async fn wait_for_first_results(&self) {
         for mut one in self.subscriptions.iter().cloned() {
             let is_ready = |seen: &PublishedSummaries| {
                 !seen.summaries.is_empty() && !seen.waiting.contains(&one.database)
@@ -167,7 +167,7 @@ impl ReconciliationFeed {
     /// Adds each provider's reconciliation summary to a snapshot, and reports the mismatches as
     /// violations of the built-in rules P1 to P7. The violations of the rules about money are
     /// replaced by what the balance makes of them.
-    pub fn add_results_to_snapshot(
+    pub(crate) fn add_results_to_snapshot(
         &self,
         snapshot: &mut Snapshot,
         unfinished: PartialReconciliationPolicy,

@@ -1,4 +1,4 @@
-//! Lists the periods that a look-up lacks, with the steps of live reconciliation.
+//! Lists the periods that a lookup lacks, with the steps of live reconciliation.
 
 use std::time::Duration;
 

@@ -20,7 +20,7 @@ const PAID_ROWS_PER_PAGE: usize = 95;
 /// The pages of one slice. The last one may be half empty, so shorter slices cost more requests.
 const PAGES_PER_SLICE: usize = 6;
 
-/// While somebody waits for a look-up, a short period is cut into this many slices, of at least two pages each.
+/// While somebody waits for a lookup, a short period is cut into this many slices, of at least two pages each.
 const SLICES_OF_SHORT_LOOKUP: usize = 5;
 
 /// The number of time slices whose charges are listed at the same time. Each holds its pages until they are compared.

@@ -49,7 +49,7 @@ impl Stretch {
     }
 }
 
-/// Says for whom charges are listed. A look-up keeps no checksums.
+/// Says for whom charges are listed. A lookup keeps no checksums.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ListingUser {
     Reconciliation,

@@ -28,7 +28,7 @@ pub(super) async fn compare(
     context: &OperatorContext,
     writes: &InstalledWrites,
 ) -> Result<Findings, StoreError> {
-    // Without look-ups no crash is simulated, so the store stays usable.
+    // Without lookups no crash is simulated, so the store stays usable.
     let session = OperatorSession::connect(Arc::clone(store), Vec::new(), context.clone()).await?;
     let mut rehearsal = Rehearsal::begin(&session).await?;
     keep_newest(&mut rehearsal.history);

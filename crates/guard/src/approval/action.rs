@@ -47,7 +47,7 @@ impl ApprovalAction {
 const CHECK_REQUEST_STATE_MESSAGE: &str = "Nothing was sent. Check the request's current state.";
 
 /// Approves a request. The approver must be another person, the plan must be intact, the approver's
-/// own look-up must lead to the same plan, and the phrase must match.
+/// own lookup must lead to the same plan, and the phrase must match.
 pub fn approve_request(
     request: &ApprovalRequest,
     record: &RecordWithHistory,
@@ -116,7 +116,7 @@ fn check_approval_conditions(
     };
     if record.payment.is_none() && record.order != plan.record.order {
         return Err(StepRefusal::new(
-            "Your own look-up shows a different order from the one in the plan.",
+            "Your own lookup shows a different order from the one in the plan.",
             "Refuse the request, or look the payment up again.",
         ));
     }
@@ -127,7 +127,7 @@ fn check_approval_conditions(
     {
         return Err(StepRefusal::new(
             format!(
-                "Your own look-up leads to a different step ({}) from the plan ({}).",
+                "Your own lookup leads to a different step ({}) from the plan ({}).",
                 own.as_str(),
                 plan.change.as_str()
             ),
@@ -143,7 +143,7 @@ fn check_approval_conditions(
     Ok((phrase.for_approver(), evidence))
 }
 
-/// Refuses an approval request. This needs no provider look-up and no reason.
+/// Refuses an approval request. This needs no provider lookup and no reason.
 pub fn refuse_approval_request(
     request: &ApprovalRequest,
     reason: &str,
@@ -202,7 +202,7 @@ pub fn withdraw_retry_request(
     }))
 }
 
-/// Marks a stored provider look-up as disputed. The look-up is kept but never counts as proof again, and the
+/// Marks a stored provider lookup as disputed. The lookup is kept but never counts as proof again, and the
 /// idempotency record is escalated.
 pub fn mark_look_up_as_disputed(
     look_up: EvidenceId,
@@ -218,8 +218,8 @@ pub fn mark_look_up_as_disputed(
         .find(|evidence| evidence.id == Some(look_up))
     else {
         return Err(StepRefusal::new(
-            format!("This record has no look-up {look_up}."),
-            "Run unstuck show to list its look-ups.",
+            format!("This record has no lookup {look_up}."),
+            "Run unstuck show to list its lookups.",
         ));
     };
     if let Some(disputed) = &evidence.disputed {
@@ -235,7 +235,7 @@ pub fn mark_look_up_as_disputed(
         .eq_ignore_ascii_case(context.operator.as_str().trim())
     {
         return Err(StepRefusal::new(
-            "You cannot dispute your own look-up.",
+            "You cannot dispute your own lookup.",
             "Look the payment up again.",
         ));
     }

@@ -54,7 +54,10 @@ impl RecordWithHistory {
     }
 
     /// Returns the first resume decision or retry request that was stored after the one with this number.
-    pub fn next_resume_request_after(&self, number: Option<ResumeId>) -> Option<&ResumeRequest> {
+    pub(crate) fn next_resume_request_after(
+        &self,
+        number: Option<ResumeId>,
+    ) -> Option<&ResumeRequest> {
         self.resumes
             .iter()
             .filter(|decision| Some(decision.number) > number)
@@ -63,7 +66,7 @@ impl RecordWithHistory {
 
     /// Returns the id of the newest request that asks the service to resume this payment, whether to record its outcome
     /// or to retry it.
-    pub fn newest_resume_request_id(&self) -> Option<ResumeId> {
+    pub(crate) fn newest_resume_request_id(&self) -> Option<ResumeId> {
         self.resumes.iter().map(|decision| decision.number).max()
     }
 }

@@ -86,7 +86,7 @@ pub fn approval_needed(
         }
         ApprovalRule::Always(why) => always(why),
         ApprovalRule::ByRisk if record.evidence.iter().any(|one| one.disputed.is_some()) => {
-            always("This payment has a disputed look-up")
+            always("This payment has a disputed lookup")
         }
         ApprovalRule::ByRisk
             if record
@@ -319,7 +319,7 @@ pub struct ApprovalRequest {
     /// The version of the idempotency record for which the plan was made.
     pub version: Version,
     pub attempt: Option<Attempt>,
-    /// The id of the provider look-up that was made by the operator who requested approval.
+    /// The id of the provider lookup that was made by the operator who requested approval.
     pub evidence: EvidenceId,
     /// The deadline for the approver's response.
     pub expires_at: Instant,

@@ -61,7 +61,7 @@ pub fn verify_retry_result(
     lease.into_iter().chain(outcome).collect()
 }
 
-/// Verifies the number of charges, which needs a provider look-up made after the retry ended.
+/// Verifies the number of charges, which needs a provider lookup made after the retry ended.
 fn verify_charge_count(
     resume: &ResumeRequest,
     after: &RecordWithHistory,
@@ -83,22 +83,22 @@ fn verify_charge_count(
     };
     let at = time::format_time_dated_unless_today(latest.started_at, after.at);
     match charges_that_moved_money(latest, after).as_deref() {
-        None => PlanEffectVerification::NotKnown(format!("the look-up at {at} was not conclusive")),
+        None => PlanEffectVerification::NotKnown(format!("the lookup at {at} was not conclusive")),
         Some([]) if record.payment_status == Some(PaymentStatus::Succeeded) => {
             PlanEffectVerification::No(format!(
                 "our database says SUCCEEDED, but the provider showed no charge at {at}"
             ))
         }
-        Some([]) => PlanEffectVerification::Yes(format!("no charge moved money (look-up at {at})")),
+        Some([]) => PlanEffectVerification::Yes(format!("no charge moved money (lookup at {at})")),
         Some([one]) if stored.is_some_and(|stored| one.is_known_by_id(stored)) => {
             PlanEffectVerification::Yes(format!(
-                "one charge: {}, {} (look-up at {at})",
+                "one charge: {}, {} (lookup at {at})",
                 one.provider_ref,
                 one.money()
             ))
         }
         Some([one]) => PlanEffectVerification::No(format!(
-            "the look-up at {at} found {}, which is not the stored charge",
+            "the lookup at {at} found {}, which is not the stored charge",
             one.provider_ref
         )),
         Some([first, second, ..]) => PlanEffectVerification::No(format!(
@@ -109,7 +109,7 @@ fn verify_charge_count(
 }
 
 /// Returns the charges of this payment or its order that have ever taken money from the customer. Returns `None` if the
-/// provider look-up is not conclusive.
+/// provider lookup is not conclusive.
 fn charges_that_moved_money<'e>(
     evidence: &'e Evidence,
     after: &RecordWithHistory,
@@ -127,7 +127,7 @@ fn charges_that_moved_money<'e>(
                 )
             };
             let all: Vec<&ObservedCharge> = observed.iter().filter(ours).collect();
-            // A charge that is not final makes the look-up inconclusive.
+            // A charge that is not final makes the lookup inconclusive.
             let open = |hit: &&&ObservedCharge| {
                 matches!(
                     hit.class,
@@ -146,7 +146,7 @@ fn charges_that_moved_money<'e>(
                     .collect(),
             )
         }
-        // If part of the look-up failed, there may be more charges.
+        // If part of the lookup failed, there may be more charges.
         LookupOutcome::Found { .. }
         | LookupOutcome::NotFound { .. }
         | LookupOutcome::Unreachable { .. } => None,

@@ -5,7 +5,7 @@ use crate::action::{ConfirmationLevel, GuardedChange};
 use crate::plan_line::PlanLine;
 use payments::terms::{PaymentMappingDetails, TableMappingVersion};
 
-/// Returns the version of the table mapping that a change is bound to. Notes, provider look-ups and withdrawals write
+/// Returns the version of the table mapping that a change is bound to. Notes, provider lookups and withdrawals write
 /// none of the team's rows, so they have none.
 pub(super) fn mapping_version_for_change<'t>(
     change: &GuardedChange,

@@ -30,9 +30,9 @@ pub struct GuardedCallArguments {
     pub plan_hash: PlanHash,
     pub reason: String,
     pub ticket: String,
-    /// The id of the stored provider look-up that justifies the change, or of the look-up that the operator disputes.
+    /// The id of the stored provider lookup that justifies the change, or of the lookup that the operator disputes.
     pub evidence_id: Option<EvidenceId>,
-    /// The maximum age, in seconds, of the provider look-up that `evidence_id` refers to.
+    /// The maximum age, in seconds, of the provider lookup that `evidence_id` refers to.
     pub max_evidence_age_s: u64,
     /// The values that the payment and the charge must have.
     pub expect: ExpectedPaymentValues,
@@ -41,13 +41,13 @@ pub struct GuardedCallArguments {
     pub approval: Option<ApprovalId>,
     /// The incident that justifies continuing without approval.
     pub incident: Option<String>,
-    /// The id of the earlier of the two provider look-ups that together prove that no charge exists.
+    /// The id of the earlier of the two provider lookups that together prove that no charge exists.
     pub proof_id: Option<EvidenceId>,
     /// The time for which the provider remembers the key, in seconds.
     pub key_retention_s: Option<u64>,
     /// The safety margin before an idempotency key expires, in seconds. The key is no longer used within this margin.
     pub key_margin_s: Option<u64>,
-    /// The longest time, in seconds, that a new charge may take to appear in the provider's look-ups.
+    /// The longest time, in seconds, that a new charge may take to appear in the provider's lookups.
     pub settle_s: Option<u64>,
     pub hold_seconds: Option<u64>,
     pub owner: Option<String>,

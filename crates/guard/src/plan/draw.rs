@@ -127,7 +127,7 @@ fn check_charge_mode(
 }
 
 /// Returns the change that resuming the payment would make if `holder` held its lease. The change is based on this
-/// operator's own provider look-up, whose id is returned too.
+/// operator's own provider lookup, whose id is returned too.
 pub(crate) fn plan_resume_as_lease_holder(
     record_facts: &RecordWithHistory,
     context: &OperatorContext,
@@ -138,7 +138,7 @@ pub(crate) fn plan_resume_as_lease_holder(
         .newest_provider_look_up()
         .and_then(|evidence| evidence.id);
     let evidence = evidence.ok_or_else(|| {
-        StepRefusal::new("Your look-up is not stored.", "Look the payment up again.")
+        StepRefusal::new("Your lookup is not stored.", "Look the payment up again.")
     })?;
     Ok((change, evidence))
 }
@@ -178,7 +178,7 @@ pub fn plan_requested_action(
     let record = record_facts.detail.record.clone();
     let latest = record_facts.newest_provider_look_up();
     // The database checks the first seven parts against the command, and the change's own parts
-    // come last. The hash covers the result of the look-up and not its id, so a repeated look-up
+    // come last. The hash covers the result of the lookup and not its id, so a repeated lookup
     // with the same result gives the same plan.
     let mut hashed = vec![
         record.id.scope.to_string(),
@@ -192,7 +192,7 @@ pub fn plan_requested_action(
         context.operator.to_string(),
         context.role.clone(),
         PLAN_HASH_FORMAT_VERSION.to_owned(),
-        latest.map_or_else(|| "no look-up".to_owned(), provider_look_up_hash_input),
+        latest.map_or_else(|| "no lookup".to_owned(), provider_look_up_hash_input),
     ];
     hashed.extend(order_id_hash_input(&record));
     let mapping = mapping_version_for_change(&change, &record_facts.detail.terms);
@@ -247,7 +247,7 @@ fn audit_log_plan_line(
 
 type PlannedChange = Result<(GuardedChange, Vec<PlanLine>), StepRefusal>;
 
-/// Returns the result of a provider look-up as it goes into a plan's hash, without details that vary between equal
+/// Returns the result of a provider lookup as it goes into a plan's hash, without details that vary between equal
 /// results. The texts must not change.
 pub(super) fn provider_look_up_hash_input(evidence: &Evidence) -> String {
     match &evidence.outcome {
@@ -358,7 +358,7 @@ fn plan_resume(
                 correction: Option<Correction>| {
         let (evidence, asked_at) = require_look_up_by_this_operator(record_facts, context)?;
         let reported = format!(
-            "look-up at {} found {what}",
+            "lookup at {} found {what}",
             time::format_time_dated_unless_today(asked_at, record_facts.at)
         );
         let found = PlanLine::NoCharge {
@@ -497,7 +497,7 @@ fn plan_resume(
     }
 }
 
-/// Returns the id and time of the latest provider look-up, which must be stored and must have been made by this
+/// Returns the id and time of the latest provider lookup, which must be stored and must have been made by this
 /// operator.
 fn require_look_up_by_this_operator(
     record_facts: &RecordWithHistory,
@@ -506,15 +506,15 @@ fn require_look_up_by_this_operator(
     let latest = record_facts.newest_provider_look_up();
     if let Some(theirs) = latest.filter(|evidence| evidence.operator != context.operator) {
         return Err(StepRefusal::new(
-            format!("The latest look-up was made by {}.", theirs.operator),
-            "Look the payment up yourself. You can act only on your own look-up.",
+            format!("The latest lookup was made by {}.", theirs.operator),
+            "Look the payment up yourself. You can act only on your own lookup.",
         ));
     }
     latest
         .and_then(|evidence| Some((evidence.id?, evidence.started_at)))
         .ok_or_else(|| {
             StepRefusal::new(
-                "The look-up that this step relies on is not stored.",
+                "The lookup that this step relies on is not stored.",
                 "Restart with --act and look the payment up again.",
             )
         })
@@ -549,7 +549,7 @@ fn check_no_open_retry_or_operator_hold(
     Ok(())
 }
 
-/// Returns the two stored provider look-ups that prove that there is no charge, and the time limits on the provider's
+/// Returns the two stored provider lookups that prove that there is no charge, and the time limits on the provider's
 /// idempotency key.
 fn require_no_charge_proof(
     record_facts: &RecordWithHistory,
@@ -572,7 +572,7 @@ fn require_no_charge_proof(
     })
     .ok_or_else(|| {
         StepRefusal::new(
-            "The two look-ups that this step relies on are not both stored.",
+            "The two lookups that this step relies on are not both stored.",
             "Restart with --act and look the payment up again.",
         )
     })?;
@@ -732,7 +732,7 @@ fn describe_assumptions(
     )];
     if let Some(evidence) = record_facts.newest_provider_look_up() {
         let name = evidence.id.map_or_else(
-            || "a look-up that is not stored".to_owned(),
+            || "a lookup that is not stored".to_owned(),
             |id| id.to_string(),
         );
         let age = time::format_duration(time::age(evidence.started_at, record_facts.at));
@@ -743,7 +743,7 @@ fn describe_assumptions(
     {
         [
             "no charge, no refund, no change to the record or payment",
-            "deciding again needs a new look-up and a new plan",
+            "deciding again needs a new lookup and a new plan",
             "the decision is unchanged; check its state again",
         ]
     } else {

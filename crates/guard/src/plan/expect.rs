@@ -9,7 +9,7 @@ use payments::recovery::Correction;
 /// The assumptions and guarantees of a plan, as the operator reads them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlanAssumptions {
-    /// The lines that name the record version and the provider look-up on which the plan is based.
+    /// The lines that name the record version and the provider lookup on which the plan is based.
     pub relies_on: Vec<String>,
     pub will_not: String,
     /// The text that tells the operator which of the plan's effects cannot be undone.

@@ -8,7 +8,7 @@ use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedChar
 use payments::policy::OperatorContext;
 
 impl Armed {
-    /// Returns true if the final provider look-up, made just before the change, matches the plan's look-up: the same
+    /// Returns true if the final provider lookup, made just before the change, matches the plan's lookup: the same
     /// charges, the same owners, and the same completeness.
     pub fn matches_final_provider_look_up(&self, last_look: &Evidence) -> bool {
         self.rests_on.as_ref().is_some_and(|before| {
@@ -27,7 +27,7 @@ impl Armed {
         })
     }
 
-    /// Abandons the planned change. The returned action changes no payment, and only stores the provider look-up that
+    /// Abandons the planned change. The returned action changes no payment, and only stores the provider lookup that
     /// contradicted the change, with a note of what was attempted.
     #[must_use]
     pub fn into_look_up_only_action(self, context: &OperatorContext) -> Self {
@@ -81,7 +81,7 @@ fn has_same_charge_references(then: &ObservedCharge, now: &ObservedCharge) -> bo
     )
 }
 
-/// For a provider look-up that found charges, returns the two reasons why it may have missed another: whether a request
+/// For a provider lookup that found charges, returns the two reasons why it may have missed another: whether a request
 /// failed, and whether it relied on a source that can lag, such as a search index.
 fn incomplete_look_up_reasons(evidence: &Evidence) -> Option<(bool, AbsenceCertainty)> {
     let LookupOutcome::Found {

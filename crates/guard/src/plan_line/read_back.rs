@@ -19,10 +19,10 @@ impl PlanLine {
             Self::AskProvider { .. } | Self::EvidenceKept { newest: _ }
                 if after.evidence.is_empty() =>
             {
-                PlanEffectVerification::NotKnown("no stored look-up could be read".to_owned())
+                PlanEffectVerification::NotKnown("no stored lookup could be read".to_owned())
             }
             Self::AskProvider { .. } => after.evidence.first().map_or_else(
-                || PlanEffectVerification::NotKnown("no look-up is stored".to_owned()),
+                || PlanEffectVerification::NotKnown("no lookup is stored".to_owned()),
                 |latest| {
                     let message = format!(
                         "{} at {}",
@@ -49,7 +49,7 @@ impl PlanLine {
                 match now {
                     Some(id) if Some(id) > *newest => PlanEffectVerification::Yes(id.to_string()),
                     Some(_) | None => {
-                        PlanEffectVerification::No("no newer look-up is stored".to_owned())
+                        PlanEffectVerification::No("no newer lookup is stored".to_owned())
                     }
                 }
             }

@@ -133,7 +133,7 @@ impl ConfirmedPlan {
             && requests.all(|request| request.state != ApprovalState::Approved)
     }
 
-    /// Runs the checks of a plan step that need no provider look-up. Returns the step's approval request if that is
+    /// Runs the checks of a plan step that need no provider lookup. Returns the step's approval request if that is
     /// waiting for an approver.
     pub fn precheck_step<'f>(
         &self,
@@ -161,7 +161,7 @@ impl ConfirmedPlan {
         }
     }
 
-    /// Plans a step of the saved plan again, using a provider look-up that was just stored, and returns what to do
+    /// Plans a step of the saved plan again, using a provider lookup that was just stored, and returns what to do
     /// next. It refuses the step if the record or the resulting plan has changed.
     pub fn next(
         &self,

@@ -74,7 +74,7 @@ impl ChargedLeftOut {
 
 impl KnownFinding {
     /// Whether the finding says that a customer has paid and got nothing for it.
-    pub fn is_about_kept_money(&self) -> bool {
+    pub(crate) fn is_about_kept_money(&self) -> bool {
         matches!(
             self.finding.kind,
             FindingKind::NotRecorded | FindingKind::NoOrder | FindingKind::ChargedTwice

@@ -1,4 +1,4 @@
-//! Turns a record and a new look-up into the step that `unstuck resume` prints and may save.
+//! Turns a record and a new lookup into the step that `unstuck resume` prints and may save.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ use payments::recovery::{Correction, Decision, RecoveryStep};
 use payments::terms::{ClientRetry, ResumeExecutor};
 use payments::time::{self, Instant, Now};
 
-/// The id given to a provider look-up that is not stored. A plan's hash does not cover this id, and no row has it.
+/// The id given to a provider lookup that is not stored. A plan's hash does not cover this id, and no row has it.
 const UNSTORED_LOOK_UP_ID: EvidenceId = EvidenceId(i64::MAX);
 
 /// The number of the last recovery rule that is decided by our database alone, whatever the provider would report.
@@ -33,7 +33,7 @@ pub struct ProposedRecoveryStep {
     pub order_code: Option<String>,
     /// The tenant within which the order's id is unique.
     pub(super) order_tenant: Option<Tenant>,
-    /// What the provider look-up has shown about the payment's money.
+    /// What the provider lookup has shown about the payment's money.
     pub state: Option<PaymentState>,
     pub step: NextStep,
     /// The correction that is refused only because corrections are off.
@@ -57,7 +57,7 @@ pub struct ProposedRecoveryStep {
 }
 
 impl ProposedRecoveryStep {
-    /// Chooses the recovery step for the payment record in `record`, based on `look_up`. That provider look-up was just
+    /// Chooses the recovery step for the payment record in `record`, based on `look_up`. That provider lookup was just
     /// made, and does not have to be stored in the database.
     pub fn new(
         mut record: RecordWithHistory,
@@ -125,7 +125,7 @@ impl ProposedRecoveryStep {
                 time::format_timestamp(decision.not_after)
             );
             return Self {
-                // The new look-up may speak against the decision.
+                // The new lookup may speak against the decision.
                 instruction: record
                     .instruction_for_application(&next)
                     .and(record.instruction_for_pending_resume()),
@@ -267,7 +267,7 @@ impl ProposedRecoveryStep {
     }
 
     /// Returns a label that identifies the payment to people, using its order number where it has one.
-    pub fn payment_label(&self) -> String {
+    pub(crate) fn payment_label(&self) -> String {
         let by_order = self.order_code.as_ref().map(|code| format!("order {code}"));
         by_order.unwrap_or_else(|| self.record.id.to_string())
     }

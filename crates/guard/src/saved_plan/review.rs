@@ -174,7 +174,7 @@ impl ApprovalReviewDecision {
     }
 
     /// Fails if the approver made the request. This is checked before the provider is asked.
-    pub fn check_not_own_request(
+    pub(crate) fn check_not_own_request(
         request: &ApprovalRequest,
         context: &OperatorContext,
     ) -> Result<(), StepRefusal> {
@@ -189,7 +189,7 @@ impl ApprovalReviewDecision {
     }
 
     /// Runs those checks for approving, refusing or withdrawing an approval request that can be made without a provider
-    /// look-up.
+    /// lookup.
     pub fn precheck_approval_request(
         &self,
         request: &ApprovalRequest,
@@ -204,7 +204,7 @@ impl ApprovalReviewDecision {
     }
 
     /// Returns the action that approves, refuses or withdraws one request. For an approval, `record` must hold the
-    /// approver's own provider look-up.
+    /// approver's own provider lookup.
     pub fn action_for_request(
         &self,
         request: &ApprovalRequest,

@@ -148,7 +148,7 @@ impl Subtotal {
     }
 
     /// Formats the total amount, and says how many payments it leaves out because their amount is not known.
-    pub fn money_text(&self) -> String {
+    pub(crate) fn money_text(&self) -> String {
         match self.unpriced {
             0 => self.money.to_string(),
             count if self.money.is_empty() => format!("{count} whose amount is NOT KNOWN"),

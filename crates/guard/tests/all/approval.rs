@@ -38,7 +38,7 @@ fn plan() -> Plan {
 
 fn operator_input() -> OperatorInput {
     OperatorInput {
-        reason: "two look-ups found nothing".to_owned(),
+        reason: "two lookups found nothing".to_owned(),
         ticket: "INC-2291".to_owned(),
         phrase: plan().confirmation_phrase().display_text().to_owned(),
         ..OperatorInput::default()
@@ -54,7 +54,7 @@ fn lee() -> OperatorContext {
     }
 }
 
-/// What lee's console reads after lee's own look-up.
+/// What lee's console reads after lee's own lookup.
 fn lees(mut evidence: Vec<Evidence>) -> RecordWithHistory {
     for one in evidence.iter_mut().take(1) {
         one.operator = Operator::new("lee");
@@ -303,10 +303,10 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
         ("another environment", |_, facts, _| {
             facts.environment = Some("staging".to_owned());
         }),
-        ("the asker's look-up", |_, facts, _| {
+        ("the asker's lookup", |_, facts, _| {
             facts.evidence = absent();
         }),
-        ("a look-up that says otherwise", |_, facts, _| {
+        ("a lookup that says otherwise", |_, facts, _| {
             facts.evidence = lees(vec![sample_lookup_with_charges(
                 5,
                 vec![charge_of_sample_payment(

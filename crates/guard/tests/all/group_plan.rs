@@ -23,7 +23,7 @@ use proptest::prelude::*;
 
 use crate::samples::approval_of;
 
-/// The `nth` stuck record over `money`, with a look-up that found its own charge captured.
+/// The `nth` stuck record over `money`, with a lookup that found its own charge captured.
 fn facts(nth: usize, money: &Money) -> RecordWithHistory {
     let mut detail = stuck_record_detail();
     let id = RecordId::new("shop-eu", format!("key-{nth:03}"));
@@ -51,7 +51,7 @@ fn euros(count: usize) -> Vec<RecordWithHistory> {
 
 fn charge(facts: &mut RecordWithHistory) -> &mut ObservedCharge {
     let LookupOutcome::Found { observed, .. } = &mut facts.evidence[0].outcome else {
-        panic!("the look-up found no charge")
+        panic!("the lookup found no charge")
     };
     &mut observed[0]
 }
@@ -89,7 +89,7 @@ fn exceptions(plan: &SavedPlan) -> usize {
 
 fn operator_input(plan: &SavedPlan) -> OperatorInput {
     OperatorInput {
-        reason: "look-ups show them captured".to_owned(),
+        reason: "lookups show them captured".to_owned(),
         ticket: "INC-2291".to_owned(),
         phrase: plan
             .confirmation_phrase(&sample_operator_context())
@@ -161,7 +161,7 @@ fn requested(nth: usize, state: ApprovalState) -> RecordWithHistory {
         Now(sample_now()),
     );
     let mut request = approval_of(&own.unwrap(), state, 660);
-    "look-ups show them captured [plan 0123456789abcdef]".clone_into(&mut request.reason);
+    "lookups show them captured [plan 0123456789abcdef]".clone_into(&mut request.reason);
     request.break_glass_from = Some(Seconds(60).before(sample_now()));
     record.approvals = vec![request];
     record

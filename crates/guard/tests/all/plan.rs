@@ -43,7 +43,7 @@ fn plan() -> Plan {
 
 fn operator_input() -> OperatorInput {
     OperatorInput {
-        reason: "look-up shows it captured once".to_owned(),
+        reason: "lookup shows it captured once".to_owned(),
         ticket: "INC-2291".to_owned(),
         phrase: "prod shop-eu 4K91ab EUR 128.40".to_owned(),
         owner: String::new(),

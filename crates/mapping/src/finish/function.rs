@@ -204,7 +204,7 @@ fn row_id_condition(schema: &Schema, relation: Relation, id: &str) -> String {
 }
 
 /// Returns the SQL condition that the row `t` of a mapped table belongs to the payment operation `p_target`.
-pub fn target_row_condition(schema: &Schema, relation: Relation) -> String {
+pub(crate) fn target_row_condition(schema: &Schema, relation: Relation) -> String {
     if relation == Relation::Payments {
         return row_id_condition(schema, relation, "p_target.payment_id");
     }

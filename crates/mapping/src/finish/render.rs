@@ -20,7 +20,7 @@ pub const PLACEHOLDER_VALUES_VARIABLE: &str = "unstuck_values";
 /// be taken in order to expire at `until`.
 const TIMESTAMP_PLACEHOLDERS: &[&str] = &["now", "until", "locked_at"];
 
-/// The placeholders whose values only a look-up of the charge itself has.
+/// The placeholders whose values only a lookup of the charge itself has.
 pub(super) const CHARGE_PLACEHOLDERS: &[&str] =
     &["found_ref", "charge_id", "card_brand", "card_last4"];
 
@@ -42,7 +42,7 @@ pub struct ColumnValue {
 ///
 /// It reads `scope`, `key`, `amount` (minor units), `currency`, `provider`, `order_id`, `payment_id` and `attempt` from a row
 /// `p_target`, and adds them to the `jsonb` document `p_values`, which has `now`, `ref`, `charge`, `reason`, `outcome`, `actor` and `until`.
-pub fn placeholder_values_sql(schema: &Schema) -> String {
+pub(crate) fn placeholder_values_sql(schema: &Schema) -> String {
     let amount = if find_table_with_column_role(schema, "amount").uses_major_units() {
         format!(
             "(SELECT round(p_target.amount / u.units, log(u.units)::int) FROM (SELECT ({})::numeric AS units) u)",
@@ -252,7 +252,7 @@ fn merge_json_sql(
 impl WriteStatement {
     /// Returns the value, as SQL, that this write statement assigns to each of its columns. Columns that do not exist
     /// in the table are left out.
-    pub fn column_values(&self, schema: &Schema) -> Vec<ColumnValue> {
+    pub(crate) fn column_values(&self, schema: &Schema) -> Vec<ColumnValue> {
         let known = self.row.values.iter().filter_map(|(name, value)| {
             let column = self.catalog_table(schema)?.column(name)?;
             Some(self.render_column_value(schema, column, value))

@@ -10,7 +10,7 @@ use crate::link::PaymentToRecordLink;
 use crate::{ColumnRoleSource, Relation, Schema};
 use payments::terms::PaymentRowInsertTiming;
 
-/// One UPDATE or INSERT that a `[finish]` step runs on the team's tables. [`WriteStatement::column_values`] returns the
+/// One UPDATE or INSERT that a `[finish]` step runs on the team's tables. `WriteStatement::column_values` returns the
 /// SQL of the values that it writes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WriteStatement {

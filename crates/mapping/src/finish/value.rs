@@ -64,7 +64,7 @@ const PLACEHOLDER_NAMES: &[&str] = &[
 ///
 /// # Errors
 /// A brace that is not closed or not opened.
-pub fn split_template(text: &str) -> Result<Vec<TemplatePiece<String>>, String> {
+pub(crate) fn split_template(text: &str) -> Result<Vec<TemplatePiece<String>>, String> {
     let mut pieces = Vec::new();
     let mut plain = String::new();
     let mut letters = text.chars().peekable();

@@ -21,7 +21,7 @@ const WAITING_FOR_SERVICE_ALARM_KEY: &str = "waiting_for_service";
 
 /// Returns the ids of the records for which the payment service has yet to carry out an operator's
 /// decision.
-pub fn record_ids_awaiting_service(snapshot: &Snapshot) -> HashSet<&RecordId> {
+pub(crate) fn record_ids_awaiting_service(snapshot: &Snapshot) -> HashSet<&RecordId> {
     let waiting = pending_resume_decisions(snapshot).unwrap_or_default();
     waiting.into_iter().map(|decision| &decision.id).collect()
 }

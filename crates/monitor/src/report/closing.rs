@@ -35,7 +35,7 @@ impl GivenPeriod {
 
 impl Alarm {
     /// Whether the alarm is about money, about a critical rule, or about something that may hide either.
-    pub fn keeps_incident_open(&self) -> bool {
+    pub(crate) fn keeps_incident_open(&self) -> bool {
         if let Some(rule) = &self.rule {
             return self.level > Level::Caution
                 || is_live_reconciliation_rule(rule)

@@ -116,7 +116,7 @@ impl Decisions {
     }
 
     /// Returns the kinds of the findings about a charge that were acknowledged.
-    pub fn acknowledged_kinds(&self, charge: &ObservedCharge) -> Vec<FindingKind> {
+    pub(crate) fn acknowledged_kinds(&self, charge: &ObservedCharge) -> Vec<FindingKind> {
         let mut kinds = Vec::new();
         for subject in self.acknowledged.iter().filter_map(Subject::of) {
             if let Subject::Charge { kind, id } = subject
@@ -129,7 +129,7 @@ impl Decisions {
     }
 
     /// Whether a violation of a rule about money was acknowledged.
-    pub fn has_acknowledged_violation(&self) -> bool {
+    pub(crate) fn has_acknowledged_violation(&self) -> bool {
         self.acknowledged
             .iter()
             .any(|key| matches!(Subject::of(key), Some(Subject::Payment(_))))

@@ -17,8 +17,8 @@ use crate::terms::{OrderPaymentModel, OrderStatusCategory};
 use crate::time::Instant;
 
 impl Balance {
-    /// Judges an operation's purchase by one look-up. The first row is the operation's own, and the others are the
-    /// other payments of its order. The entries are the look-up's charges, in their order.
+    /// Judges an operation's purchase by one lookup. The first row is the operation's own, and the others are the
+    /// other payments of its order. The entries are the lookup's charges, in their order.
     pub fn of_operation(detail: &RecordDetail, look_up: &Evidence, now: Instant) -> Self {
         let mut own = own_row(detail);
         if own.record == RecordState::Open && detail.record.lease.is_live(now) {

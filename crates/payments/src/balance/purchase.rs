@@ -58,7 +58,7 @@ pub struct Row {
     pub books: Books,
     pub placement: UncapturedOrderState,
     pub reading: RowReading,
-    /// What a calibrated look-up has shown about an attempt that took no money.
+    /// What a calibrated lookup has shown about an attempt that took no money.
     pub attempt: Option<UnpaidAttemptState>,
 }
 
@@ -241,7 +241,7 @@ pub enum Basis {
     Comparison,
     /// The provider can neither search nor list, so only the attempts that our rows know were looked up.
     KnownAttempts,
-    /// A look-up was complete, but carries no proof of a search by order.
+    /// A lookup was complete, but carries no proof of a search by order.
     LookUp,
     /// A bundle without a calibration says that these are the charges.
     Bundle,
@@ -271,9 +271,9 @@ pub enum DoubtKind {
     Foreign,
     /// The sources contradict each other, or some rows could not be read.
     Contradiction,
-    /// There may be another charge, and neither waiting nor a look-up would show it.
+    /// There may be another charge, and neither waiting nor a lookup would show it.
     Blind,
-    /// There may be another charge, which a further look-up would show.
+    /// There may be another charge, which a further lookup would show.
     Unsearched,
     /// A charge may have been refunded, or be somebody else's, without the evidence showing it.
     UnsafeToRefund,

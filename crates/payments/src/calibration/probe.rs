@@ -1,4 +1,4 @@
-//! Evaluates the provider's responses to look-ups of a few payments that are known to be paid.
+//! Evaluates the provider's responses to lookups of a few payments that are known to be paid.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ use crate::query::{DEFAULT_CHARGE_REQUEST_WINDOW, ProviderLookUpQuery, TimeWindo
 use crate::spelling::{OrderIdSimilarity, compare_order_ids};
 use crate::time::{Instant, Seconds};
 
-/// The number of paid payment rows that are looked up at the provider to test that its look-ups work.
+/// The number of paid payment rows that are looked up at the provider to test that its lookups work.
 pub const CALIBRATION_SAMPLE_SIZE: usize = 5;
 
 /// The margin by which a charge may fall outside its row's time range and still be listed by time.
@@ -60,12 +60,12 @@ pub struct InspectedCharge {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PaidRowLookupOutcome {
     Found(Box<InspectedCharge>),
-    /// The provider knows the stored id, but the look-ups that are used to prove that there is no charge do not return
+    /// The provider knows the stored id, but the lookups that are used to prove that there is no charge do not return
     /// this charge.
     FoundOnlyByStoredId(Box<InspectedCharge>),
-    /// The payment row stores no provider id, and an ordinary provider look-up found a charge.
+    /// The payment row stores no provider id, and an ordinary provider lookup found a charge.
     FoundWithoutId,
-    /// A look-up by our merchant reference finds a charge, but its id and amount differ from those in the payment row.
+    /// A lookup by our merchant reference finds a charge, but its id and amount differ from those in the payment row.
     AnotherCharge,
     /// The stored provider id is of a kind that the adapter cannot look up. The string explains why.
     OtherKindOfId(String),
@@ -79,7 +79,7 @@ pub struct KnownPaidPaymentLookup<'r> {
     pub answer: PaidRowLookupOutcome,
 }
 
-/// The provider, database and settings that a calibration tests. Calibration checks that provider look-ups find
+/// The provider, database and settings that a calibration tests. Calibration checks that provider lookups find
 /// payments that are known to be paid.
 #[derive(Debug, Clone)]
 pub struct CalibrationTarget {
@@ -96,7 +96,7 @@ pub struct CalibrationTarget {
     pub default_links: ChargeFieldLinks,
     /// Whether the provider's adapter says in which fields of a charge a merchant may put ids.
     pub learns_links: bool,
-    /// Whether provider look-ups rely on listing charges by time.
+    /// Whether provider lookups rely on listing charges by time.
     pub proves_by_time: bool,
 }
 
@@ -129,7 +129,7 @@ impl PaidPaymentSample {
         }
     }
 
-    /// Returns the look-up that would be made if this payment were stuck and had no provider id.
+    /// Returns the lookup that would be made if this payment were stuck and had no provider id.
     pub fn provider_query_without_charge_id(
         &self,
         links: &ChargeFieldLinks,
@@ -174,13 +174,6 @@ impl PaidPaymentSample {
 }
 
 impl<'r> KnownPaidPaymentLookup<'r> {
-    pub fn without_provider_response(row: &'r PaidPaymentSample, why: String) -> Self {
-        Self {
-            row,
-            answer: PaidRowLookupOutcome::Unanswered(why),
-        }
-    }
-
     fn row_with_found_charge(&self) -> Option<(&'r PaidPaymentSample, &InspectedCharge)> {
         match &self.answer {
             PaidRowLookupOutcome::Found(found)
@@ -201,7 +194,7 @@ impl<'r> KnownPaidPaymentLookup<'r> {
 
 type SampledRowAndCharge<'p> = (&'p PaidPaymentSample, &'p InspectedCharge);
 
-/// Builds a report from test look-ups of payments that are known to be paid. The report says which charge fields hold
+/// Builds a report from test lookups of payments that are known to be paid. The report says which charge fields hold
 /// our ids, and whether a response without charges can be trusted.
 pub fn build_calibration_report(
     subject: &CalibrationTarget,

@@ -1,8 +1,8 @@
-//! Adds charges to a look-up that its own requests did not return, or did not return reliably.
+//! Adds charges to a lookup that its own requests did not return, or did not return reliably.
 
 use super::{AbsenceCertainty, Evidence, LookupOutcome, LookupTraceEntry, ObservedCharge};
 
-/// The name of the extra entry among a provider look-up's requests that marks its result as taken from saved evidence.
+/// The name of the extra entry among a provider lookup's requests that marks its result as taken from saved evidence.
 const SAVED_EVIDENCE_STEP_NAME: &str = "saved evidence";
 
 impl ObservedCharge {
@@ -29,7 +29,7 @@ impl ObservedCharge {
 }
 
 impl Evidence {
-    /// Adds a charge to the provider look-up's result, replacing an earlier fetch of the same charge.
+    /// Adds a charge to the provider lookup's result, replacing an earlier fetch of the same charge.
     pub fn add_charge(&mut self, mut charge: ObservedCharge) {
         let (unanswered, others) = match &mut self.outcome {
             LookupOutcome::Found { observed, .. } => {
@@ -59,7 +59,7 @@ impl Evidence {
         };
     }
 
-    /// Marks the provider look-up as incomplete. The charges that were found are kept, but there may be others.
+    /// Marks the provider lookup as incomplete. The charges that were found are kept, but there may be others.
     pub fn mark_incomplete(&mut self, why: &str) {
         match &mut self.outcome {
             LookupOutcome::Found { unanswered, .. } => {
@@ -84,7 +84,7 @@ impl Evidence {
         });
     }
 
-    /// Returns true if the provider look-up relies on saved evidence. Such a look-up can support a request for
+    /// Returns true if the provider lookup relies on saved evidence. Such a lookup can support a request for
     /// approval, but never a write.
     pub fn is_from_saved_evidence(&self) -> bool {
         self.steps

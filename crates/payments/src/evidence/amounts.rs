@@ -38,7 +38,7 @@ impl ObservedCharge {
     }
 
     /// Returns the reason that was given to [`Self::unreadable`].
-    pub fn why_unreadable(&self) -> Option<&str> {
+    pub(crate) fn why_unreadable(&self) -> Option<&str> {
         let is_unreadable = self.class == ChargeStatusClass::Unrecognised
             && self.money.currency.is_empty()
             && !self.raw.is_empty();
@@ -131,7 +131,7 @@ impl ObservedCharge {
     }
 
     /// Returns what was refunded or is being refunded, in minor units. A refund without an amount is a whole one.
-    pub fn refunded_or_refunding_minor(&self) -> i64 {
+    pub(crate) fn refunded_or_refunding_minor(&self) -> i64 {
         let has_refund = matches!(
             self.class,
             ChargeStatusClass::Reversed | ChargeStatusClass::Refunding

@@ -1,4 +1,4 @@
-//! Uses our database to attribute the charges of a look-up, and drops those that belong to other
+//! Uses our database to attribute the charges of a lookup, and drops those that belong to other
 //! payments.
 
 use std::collections::BTreeSet;
@@ -34,12 +34,12 @@ impl LinkedRowIds {
 }
 
 impl ObservedCharge {
-    /// Returns true if the provider look-up returned this charge only because its amount and time match.
+    /// Returns true if the provider lookup returned this charge only because its amount and time match.
     pub fn is_matched_only_by_amount_and_time(&self) -> bool {
         self.details.found_by == ChargeMatchBasis::AmountAndTime
     }
 
-    /// Returns true if the charge has the stored provider id, the payment id or the provider key that the look-up asked
+    /// Returns true if the charge has the stored provider id, the payment id or the provider key that the lookup asked
     /// about.
     pub fn has_any_id_from_query(&self, query: &ProviderLookUpQuery) -> bool {
         query
@@ -61,7 +61,7 @@ impl ObservedCharge {
 
     /// Returns true if all of our ids on the charge are numeric row ids, which are not unique across tables. An order
     /// code or a merchant reference counts as unique, even if it is numeric.
-    pub fn has_only_row_numbers_as_our_ids(&self, links: &ChargeFieldLinks) -> bool {
+    pub(crate) fn has_only_row_numbers_as_our_ids(&self, links: &ChargeFieldLinks) -> bool {
         let is_row_number = |id: &str, unique: ChargeLinkColumn| {
             !links.has_link_for_column(unique)
                 && id.len() <= MAX_ROW_NUMBER_DIGITS
@@ -75,7 +75,7 @@ impl ObservedCharge {
 
     /// Returns true if the charge was created and paid before the earliest time at which the order can have been
     /// charged.
-    pub fn predates_order(&self, life: OrderTimeSpan) -> bool {
+    pub(crate) fn predates_order(&self, life: OrderTimeSpan) -> bool {
         let made_at = self.created_at.max(self.details.paid_at);
         made_at.is_some_and(|at| at < life.earliest_possible_charge_time())
     }
@@ -150,7 +150,7 @@ impl Evidence {
         };
     }
 
-    /// Marks the provider look-up as incomplete if the provider does not know a stored id, because the account may be
+    /// Marks the provider lookup as incomplete if the provider does not know a stored id, because the account may be
     /// the wrong one.
     pub fn mark_incomplete_if_stored_id_not_found(&mut self, query: &ProviderLookUpQuery) {
         let Some(stored) = &query.provider_ref else {
@@ -187,7 +187,7 @@ impl LookupOutcome {
     }
 }
 
-/// Decides whether a charge stays in the result of a provider look-up, and returns true if it does. A charge whose
+/// Decides whether a charge stays in the result of a provider lookup, and returns true if it does. A charge whose
 /// owner is not known is assigned to the queried order if our database connects the two, and is dropped if it belongs
 /// to someone else.
 fn attribute_or_reject_charge(

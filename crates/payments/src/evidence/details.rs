@@ -7,7 +7,7 @@ use crate::application::ChargeEvents;
 use crate::ids::{OrderId, PaymentId, ProviderRef};
 use crate::time::Instant;
 
-/// Optional details of a charge, such as its customer and card. They are empty in provider look-ups that were stored
+/// Optional details of a charge, such as its customer and card. They are empty in provider lookups that were stored
 /// without them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -86,13 +86,13 @@ impl ChargeExtras {
     }
 }
 
-/// Whether a look-up would show that a charge was refunded.
+/// Whether a lookup would show that a charge was refunded.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RefundVisibility {
     #[default]
     Shown,
-    /// The look-up would not show a refund, so a refunded charge looks like a paid one.
+    /// The lookup would not show a refund, so a refunded charge looks like a paid one.
     Hidden,
 }
 
@@ -140,7 +140,7 @@ pub struct RowStoringChargeId {
     pub order: Option<OrderId>,
 }
 
-/// The reason why a look-up returned a charge.
+/// The reason why a lookup returned a charge.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ChargeMatchBasis {

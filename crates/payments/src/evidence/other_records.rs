@@ -1,11 +1,11 @@
-//! Drops the charges of a look-up that the record's own facts show to be somebody else's.
+//! Drops the charges of a lookup that the record's own facts show to be somebody else's.
 
 use super::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use crate::record::RecordDetail;
 
 impl Evidence {
     /// Drops the charges that were listed only by their time and were made with the provider key of another order's
-    /// idempotency record. If only unattributed declines remain, the look-up's outcome becomes "not found".
+    /// idempotency record. If only unattributed declines remain, the lookup's outcome becomes "not found".
     pub fn drop_charges_of_other_records(&mut self, detail: &RecordDetail) {
         let LookupOutcome::Found {
             observed,

@@ -31,7 +31,7 @@ pub enum ChargeOwner {
 impl ObservedCharge {
     /// Whether the order id is the only link between this charge and our database: the charge carries no payment
     /// reference or idempotency key, and no row stores its id.
-    pub fn is_linked_only_by_order_id(&self, detail: &RecordDetail) -> bool {
+    pub(crate) fn is_linked_only_by_order_id(&self, detail: &RecordDetail) -> bool {
         let stored = detail
             .siblings
             .iter()

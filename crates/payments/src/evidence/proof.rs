@@ -1,4 +1,4 @@
-//! The proof that a look-up has seen every charge of an order, which each all-clear needs.
+//! The proof that a lookup has seen every charge of an order, which each all-clear needs.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +9,7 @@ use crate::time::{Instant, Seconds, format_timestamp};
 /// The longest time by which a charge may precede the earliest database row of its order.
 const MAX_CHARGE_TIME_BEFORE_ORDER: Seconds = Seconds(3_600);
 
-/// The name of the step in a provider look-up that records the search for the order's other charges.
+/// The name of the step in a provider lookup that records the search for the order's other charges.
 const ORDER_SEARCH_STEP_NAME: &str = "the order's other charges";
 
 /// The times of an order's rows: the order itself, its payments and its idempotency records.
@@ -21,7 +21,7 @@ pub struct OrderTimeSpan {
 
 impl OrderTimeSpan {
     /// Returns the earliest time at which the order can have been charged.
-    pub fn earliest_possible_charge_time(self) -> Instant {
+    pub(crate) fn earliest_possible_charge_time(self) -> Instant {
         MAX_CHARGE_TIME_BEFORE_ORDER.before(self.began_at)
     }
 }
@@ -33,7 +33,7 @@ impl OrderTimeSpan {
 pub struct AbsenceProof {
     period: TimeWindow,
     source: AbsenceProofSource,
-    /// The time between the end of the period that this proof covers and the provider look-up.
+    /// The time between the end of the period that this proof covers and the provider lookup.
     lag: Seconds,
 }
 
@@ -60,7 +60,7 @@ impl AbsenceProof {
     }
 }
 
-/// How completely a provider look-up has searched for all charges of the payment's order.
+/// How completely a provider lookup has searched for all charges of the payment's order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "state")]
 pub enum OrderChargeSearchCoverage {
@@ -96,7 +96,7 @@ impl OrderChargeSearchCoverage {
 }
 
 impl Evidence {
-    /// Returns how completely this provider look-up searched for the order's charges. Returns `None` for look-ups that
+    /// Returns how completely this provider lookup searched for the order's charges. Returns `None` for lookups that
     /// earlier releases stored, and for those built from reports.
     pub fn order_charge_search_coverage(&self) -> Option<&OrderChargeSearchCoverage> {
         self.steps
@@ -112,10 +112,10 @@ impl Evidence {
         })
     }
 
-    /// Records the search. After an incomplete one, the look-up can have missed any charge.
+    /// Records the search. After an incomplete one, the lookup can have missed any charge.
     ///
     /// A complete one shows all money that moved, but not the checkouts that can still be paid. So
-    /// it makes a look-up consistent only if the payment's charge was found.
+    /// it makes a lookup consistent only if the payment's charge was found.
     #[must_use]
     pub fn with_order_search(mut self, search: OrderChargeSearchCoverage) -> Self {
         let has_found_money = self.has_charge_that_moved_money();

@@ -106,7 +106,7 @@ pub fn charge_change_from_webhook_name(kind: &str) -> Option<ChargeChangeKind> {
 
 /// Converts the kind of a settlement report line, such as `refund`, into the change to the charge that the line
 /// reports.
-pub fn charge_change_for_report_line(kind: &str) -> Option<ChargeChangeKind> {
+pub(crate) fn charge_change_for_report_line(kind: &str) -> Option<ChargeChangeKind> {
     match kind.to_ascii_lowercase().as_str() {
         "charge" => Some(ChargeChangeKind::Taken),
         "refund" => Some(ChargeChangeKind::Refunded),
@@ -191,8 +191,8 @@ impl ReportedChargeChange {
     }
 }
 
-/// Updates the charges of provider look-ups with webhook events and settlement report lines. These can be newer than
-/// the look-up, and many providers report disputes and refunds only in events.
+/// Updates the charges of provider lookups with webhook events and settlement report lines. These can be newer than
+/// the lookup, and many providers report disputes and refunds only in events.
 pub fn apply_webhook_and_settlement_changes<'a>(
     evidence: &'a [Evidence],
     reported: &[ReportedChargeChange],
@@ -213,7 +213,7 @@ pub fn apply_webhook_and_settlement_changes<'a>(
     Cow::Owned(evidence)
 }
 
-/// Returns true if the look-up already shows how a reported dispute or refund ended: the dispute was won, the refund
+/// Returns true if the lookup already shows how a reported dispute or refund ended: the dispute was won, the refund
 /// failed, or the "refund" is the part of a hold that was not captured.
 fn is_change_explained_by_lookup(hit: &ObservedCharge, says: ChargeChangeKind) -> bool {
     match says {
@@ -238,7 +238,7 @@ fn is_change_explained_by_lookup(hit: &ObservedCharge, says: ChargeChangeKind) -
 pub enum ChangeEffect {
     None,
     Becomes(ChargeStatusClass),
-    /// The look-up should have shown the change, and does not. The status is the safer of the two.
+    /// The lookup should have shown the change, and does not. The status is the safer of the two.
     Contradicts(ChargeStatusClass),
 }
 
@@ -312,7 +312,7 @@ fn charge_state_after_reported_changes(
         };
         match (one.says.effect_on(hit, class, timing), one.says) {
             (ChangeEffect::None, _) => class,
-            // A resume needs the provider's own word for a capture, so the next look-up has to confirm it.
+            // A resume needs the provider's own word for a capture, so the next lookup has to confirm it.
             (_, ChargeChangeKind::Taken)
                 if timing == ChangeTiming::BeforeReading
                     || class == ChargeStatusClass::Unrecognised =>

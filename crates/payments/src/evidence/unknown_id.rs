@@ -23,7 +23,7 @@ impl UnknownIdReason {
     }
 }
 
-/// Converts the reason why the provider does not know an id into a look-up step, so that it is stored with the look-up
+/// Converts the reason why the provider does not know an id into a lookup step, so that it is stored with the lookup
 /// even though it is not a request.
 impl From<UnknownIdReason> for LookupTraceEntry {
     fn from(unknown: UnknownIdReason) -> Self {

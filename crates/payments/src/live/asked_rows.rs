@@ -73,7 +73,7 @@ pub struct PaymentRowToLookUp {
     pub row: PaymentRow,
 }
 
-/// The provider's response to the look-up of one payment row.
+/// The provider's response to the lookup of one payment row.
 #[derive(Debug, Clone)]
 pub enum RowLookupResponse {
     Charges(Vec<ObservedCharge>),
@@ -99,7 +99,7 @@ impl RowLookupResponse {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum UnpaidRowLookupStatus {
-    /// The look-up found a charge that holds money or is in progress, but nothing ties that charge to this payment row
+    /// The lookup found a charge that holds money or is in progress, but nothing ties that charge to this payment row
     /// or its order.
     Unattributed,
     /// A charge has taken money or is in progress. Live reconciliation tracks that charge for as long as it may pay
@@ -109,7 +109,7 @@ enum UnpaidRowLookupStatus {
     Ended,
     Payable,
     Nothing,
-    /// The look-up found no charge, but it was made so early that a charge may not be visible at the provider yet.
+    /// The lookup found no charge, but it was made so early that a charge may not be visible at the provider yet.
     TooEarly,
     NotKnown,
 }
@@ -131,7 +131,7 @@ struct PaidRowRecheckProgress {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct RowLookupHistory {
-    /// The cached results of provider look-ups for unpaid payment rows, grouped by database.
+    /// The cached results of provider lookups for unpaid payment rows, grouped by database.
     answers: BTreeMap<usize, BTreeMap<PaymentId, CachedRowLookup>>,
     /// The progress of rechecking paid rows at the provider, for each range of row ages. The key is the range's index
     /// in `RECHECK_INTERVALS_BY_PAID_ROW_AGE`.
@@ -146,7 +146,7 @@ impl RowLookupHistory {
         *self == Self::default()
     }
 
-    /// Keeps only the cached look-ups of the given rows of a database. A look-up is also dropped if its row now stores
+    /// Keeps only the cached lookups of the given rows of a database. A lookup is also dropped if its row now stores
     /// another provider id.
     pub fn retain_lookups_of_rows(&mut self, database: usize, rows: &[PaymentRow]) {
         let ids: BTreeMap<_, _> = rows
@@ -166,7 +166,7 @@ impl RowLookupHistory {
     }
 
     /// Returns true if an unpaid payment row is due to be looked up at the provider again. The interval between
-    /// look-ups grows with the row's age.
+    /// lookups grows with the row's age.
     pub fn is_lookup_due(
         &self,
         asked: &PaymentRowToLookUp,

@@ -10,7 +10,7 @@ pub struct ListingCapabilities {
     pub list: Option<ChargeListProperties>,
     /// Whether the provider can list refunds and disputes by the time at which they happened.
     pub lists_changes: bool,
-    /// How long a new charge may take to appear in a provider look-up.
+    /// How long a new charge may take to appear in a provider lookup.
     pub settle: Seconds,
 }
 

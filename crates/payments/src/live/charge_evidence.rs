@@ -34,7 +34,7 @@ pub use proving::{
 /// The maximum number of charges without a paid payment row that are remembered. Beyond it, the oldest are forgotten.
 const MAX_UNRECORDED_CHARGES: usize = 10_000;
 
-/// The maximum number of declines that are remembered. They only save a look-up some requests.
+/// The maximum number of declines that are remembered. They only save a lookup some requests.
 const MAX_DECLINES: usize = 2_000;
 
 /// An attempt that has taken no money is forgotten after this time. The slowest methods, such as
@@ -70,7 +70,7 @@ pub struct ProviderChargeCache {
 
 impl ProviderChargeCache {
     /// Updates the cache with a charge that was just read from the provider. The charge is kept among those that no
-    /// paid row records, unless a provider look-up would find it through its payment row.
+    /// paid row records, unless a provider lookup would find it through its payment row.
     pub(super) fn keep_or_remove_charge(
         &mut self,
         charge: &TrackedCharge,
@@ -153,14 +153,14 @@ impl ProviderChargeCache {
         });
     }
 
-    /// Adds all charges and listed periods from `more`, which a provider look-up has gathered. The result is meant for
-    /// use by that same look-up.
+    /// Adds all charges and listed periods from `more`, which a provider lookup has gathered. The result is meant for
+    /// use by that same lookup.
     pub fn merge_all(&mut self, more: &Self) {
         self.merge_and_trim_periods(more, |period| period.window.to);
     }
 
-    /// Adds the charges and listed periods that one provider look-up has gathered to this cache, for use by later
-    /// look-ups. The end of each listed period is left out, because charges may still appear in it.
+    /// Adds the charges and listed periods that one provider lookup has gathered to this cache, for use by later
+    /// lookups. The end of each listed period is left out, because charges may still appear in it.
     pub fn merge_except_newest_period_ends(
         &mut self,
         more: &Self,
@@ -333,14 +333,14 @@ pub(super) fn listing_is_final_until(
         .min(ASSUMED_CLOCK_SKEW.before(delay.before(listed_at)))
 }
 
-/// Whether a charge that matches one of our orders or payments has to be remembered for later provider look-ups.
+/// Whether a charge that matches one of our orders or payments has to be remembered for later provider lookups.
 fn must_cache_charge_for_look_ups(charge: &TrackedCharge, owned: &MatchedPurchase<'_>) -> bool {
     let row = &owned.best.row;
     if charge.charge.class == ChargeStatusClass::Failed {
         // A decline matters only until its payment is finished.
         return row.state == PaymentRowState::Unfinished;
     }
-    // A look-up lists the time around a row, and so finds the charge of one that stores no id.
+    // A lookup lists the time around a row, and so finds the charge of one that stores no id.
     let is_around_row = ASSUMED_CLOCK_SKEW.before(row.created_at) <= charge.made_at()
         && charge.made_at() <= DEFAULT_CHARGE_REQUEST_WINDOW.after(row.created_at);
     let is_found_through_row =

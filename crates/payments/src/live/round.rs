@@ -39,7 +39,7 @@ pub(super) const CHARGE_LISTING_OVERLAP: Seconds = Seconds(600);
 /// hundreds of pages in every reconciliation round.
 const HIGH_VOLUME_LISTING_OVERLAP: Seconds = Seconds(120);
 
-/// The maximum number of responses to a look-up by id that are remembered.
+/// The maximum number of responses to a lookup by id that are remembered.
 const MAX_FETCHED_ID_CACHE_SIZE: usize = 10_000;
 
 /// A charge as the provider returned it.
@@ -362,7 +362,7 @@ impl<'r> ReconciliationRound<'r> {
             .filter(|listed| listed.to == self.comparison_window().to);
         let since = match self.scope.capabilities.list {
             Some(_) => listed.map(|listed| listed.from),
-            // The look-up of a row returns its charges of any time.
+            // The lookup of a row returns its charges of any time.
             None => Some(Instant::MIN_UTC),
         };
         (self.needs_judging, self.unjudged_reads) = (false, 0);

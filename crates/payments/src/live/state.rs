@@ -97,7 +97,7 @@ impl LiveReconciliationSettings {
 
     /// Returns the period whose charges are reconciled. It ends at the newest time that the provider's list of charges
     /// can show.
-    pub fn comparison_window(&self, now: Instant) -> TimeWindow {
+    pub(crate) fn comparison_window(&self, now: Instant) -> TimeWindow {
         let to = self.capabilities.charge_list_visibility_delay().before(now);
         TimeWindow {
             from: self.back.before(to),
@@ -197,7 +197,7 @@ pub struct ReconciliationState {
     /// stored in `phase` instead.
     pub(super) calibration: Option<ProviderCalibrationReport>,
     /// The time intervals whose charges were listed completely while every database responded, and under a calibration
-    /// (a test that look-ups find known paid payments).
+    /// (a test that lookups find known paid payments).
     pub(super) covered: CoveredTimeIntervals,
     /// The time up to which the comparison has no gap. After a pause, it continues from there.
     #[serde(default)]
@@ -237,7 +237,7 @@ pub struct ReconciliationState {
     pub(super) filter_check: ChargeFilterValidity,
     #[serde(default)]
     pub(super) evidence: ProviderChargeCache,
-    /// The time at which a provider look-up last added charge data to this state.
+    /// The time at which a provider lookup last added charge data to this state.
     #[serde(default)]
     added_at: Option<Instant>,
     #[serde(default, skip_serializing_if = "ListCompletenessCheck::is_empty")]
@@ -266,7 +266,7 @@ impl ReconciliationState {
         &self.evidence
     }
 
-    /// Adds the charges that a provider look-up has fetched, and the periods whose charges it has listed, to the
+    /// Adds the charges that a provider lookup has fetched, and the periods whose charges it has listed, to the
     /// reconciliation state.
     pub fn merge_charges_from_lookup(
         &mut self,
@@ -311,7 +311,7 @@ impl ReconciliationState {
         self.periods.recent_charges(HIGH_VOLUME_PERIOD) > HIGH_VOLUME_CHARGES
     }
 
-    /// Returns an empty reconciliation state in which a provider look-up can list the charges of one account with
+    /// Returns an empty reconciliation state in which a provider lookup can list the charges of one account with
     /// [`super::ReconciliationRound`].
     #[must_use]
     pub fn empty_state_for_charge_listing(
@@ -332,11 +332,6 @@ impl ReconciliationState {
             }],
             ..Self::new(scope)
         }
-    }
-
-    /// Returns the time at which the last reconciliation round began.
-    pub fn last_round_started_at(&self) -> Option<Instant> {
-        self.round_at
     }
 
     pub fn phase(&self) -> &LiveReconciliationPhase {
@@ -412,7 +407,7 @@ impl ReconciliationState {
     }
 
     /// Returns the provider accounts whose charges are listed. `None` is the API key's own account.
-    pub fn accounts_to_list(
+    pub(crate) fn accounts_to_list(
         &self,
         scope: &LiveReconciliationSettings,
     ) -> BTreeSet<Option<ProviderAccount>> {

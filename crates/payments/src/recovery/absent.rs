@@ -41,7 +41,7 @@ impl RecoveryInputs<'_> {
         {
             return Decision::refuse(
                 14,
-                format!("{why} The look-ups no longer prove that there is no charge."),
+                format!("{why} The lookups no longer prove that there is no charge."),
                 ESCALATION_ADVICE,
             );
         }
@@ -108,7 +108,7 @@ impl RecoveryInputs<'_> {
         {
             return Some(format!("payment {} already paid this order", paid.payment));
         }
-        // The other payment's look-ups are not available here, so any status that is not final
+        // The other payment's lookups are not available here, so any status that is not final
         // counts as open. The same key cannot charge twice.
         let open = siblings.iter().find(|sibling| {
             !sibling.status.is_final() && !sibling.has_same_idempotency_key(&self.detail.record.id)

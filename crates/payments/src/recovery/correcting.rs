@@ -92,7 +92,7 @@ impl<'a> LookupWithCharges<'a> {
         Decision::new(row, RecoveryStep::Correct { correction, charge })
     }
 
-    /// Returns why the purchase may have a charge that the look-up does not tie to it.
+    /// Returns why the purchase may have a charge that the lookup does not tie to it.
     fn doubt(&self) -> Option<String> {
         let mut doubts = self.purchase.balance.doubts.iter();
         let doubt = doubts.find(|doubt| doubt.kind != DoubtKind::UnsafeToRefund)?;

@@ -18,7 +18,7 @@ impl RecoveryInputs<'_> {
             .unwrap_or(Decision::new(3, RecoveryStep::NothingToDo))
     }
 
-    /// Returns the newest look-up that was answered, with every charge that only earlier ones have found.
+    /// Returns the newest lookup that was answered, with every charge that only earlier ones have found.
     fn all_that_was_seen(&self) -> Option<Evidence> {
         let is_usable = |one: &&Evidence| {
             one.disputed.is_none() && !matches!(one.outcome, LookupOutcome::Unreachable { .. })
@@ -136,7 +136,7 @@ impl RecoveryInputs<'_> {
         ))
     }
 
-    /// Refuses a paid payment for which two look-ups prove that there is no charge.
+    /// Refuses a paid payment for which two lookups prove that there is no charge.
     fn refuse_paid_row_without_charge(&self) -> Option<Decision> {
         let record = &self.detail.record;
         if record.payment_status != Some(PaymentStatus::Succeeded) {
@@ -157,7 +157,7 @@ impl RecoveryInputs<'_> {
         };
         let at = time::format_time_dated_unless_today(latest.started_at, self.now);
         let why = format!(
-            "Our database says SUCCEEDED, but two look-ups, the last at {at}, found no charge."
+            "Our database says SUCCEEDED, but two lookups, the last at {at}, found no charge."
         );
         Some(Decision::refuse(2, why, MANUAL_RECONCILIATION_ADVICE))
     }

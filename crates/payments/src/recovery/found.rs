@@ -15,14 +15,14 @@ use crate::terms::{
 };
 use crate::time::{self, Instant, Seconds};
 
-/// A provider look-up that found charges.
+/// A provider lookup that found charges.
 pub(super) struct LookupWithCharges<'a> {
     pub case: &'a RecoveryInputs<'a>,
     pub purchase: &'a OperationBalance<'a>,
     pub hits: &'a [Hit<'a>],
-    /// A description of the look-up's provider requests that failed, if any did.
+    /// A description of the lookup's provider requests that failed, if any did.
     pub unanswered: Option<&'a str>,
-    /// Whether the provider look-up could have missed another charge.
+    /// Whether the provider lookup could have missed another charge.
     pub others: AbsenceCertainty,
     pub latest: &'a Evidence,
 }
@@ -224,7 +224,7 @@ impl<'a> LookupWithCharges<'a> {
         })
     }
 
-    /// Whether the look-up would show the last possible charge attempt, as far as its time is known.
+    /// Whether the lookup would show the last possible charge attempt, as far as its time is known.
     fn has_last_attempt_settled(&self) -> bool {
         let sent = self
             .case
@@ -247,7 +247,7 @@ impl<'a> LookupWithCharges<'a> {
             .after(self.latest.started_at)
     }
 
-    /// Returns the time from which a provider look-up shows the result of the last possible charge attempt, if that is
+    /// Returns the time from which a provider lookup shows the result of the last possible charge attempt, if that is
     /// known.
     fn last_attempt_visible_at(&self) -> Option<Instant> {
         let (detail, record) = (self.case.detail, &self.case.detail.record);
@@ -293,7 +293,7 @@ impl<'a> LookupWithCharges<'a> {
         if let Some(why) = self.unanswered {
             let why = format!(
                 "{name} is {class}, but there may be other charges, because part of the \
-                 look-up failed ({why})."
+                 lookup failed ({why})."
             );
             return Some(Decision::wait(
                 6,
@@ -427,7 +427,7 @@ impl<'a> LookupWithCharges<'a> {
         }
         if self.others == AbsenceCertainty::MayHaveMissed {
             let why =
-                format!("{name} was declined, but this look-up may have missed another charge.");
+                format!("{name} was declined, but this lookup may have missed another charge.");
             return Decision::wait(
                 13,
                 why,

@@ -1,4 +1,4 @@
-//! A look-up as one operation sees it: the balance of its purchase, and the charges that bear on its step.
+//! A lookup as one operation sees it: the balance of its purchase, and the charges that bear on its step.
 
 use crate::balance::{Balance, Discrepancy, Entry, FindingKind, OpenEnd, Owner, Role, Row};
 use crate::evidence::{ChargeOwner, ChargeStatusClass, Evidence, ObservedCharge, RefundState};

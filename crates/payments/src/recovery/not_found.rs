@@ -5,33 +5,33 @@ use super::super::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use super::super::policy::{Policy, ProviderGuarantees};
 use super::super::time::{self, Instant};
 
-/// Whether the provider look-ups of a payment prove that it has no charge.
+/// Whether the provider lookups of a payment prove that it has no charge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NoChargeVerdict<'e> {
-    /// Two provider look-ups that both found nothing prove together that nothing was charged.
+    /// Two provider lookups that both found nothing prove together that nothing was charged.
     Proven {
         first: &'e Evidence,
-        /// The later of the two provider look-ups that found no charge. It confirms the earlier one.
+        /// The later of the two provider lookups that found no charge. It confirms the earlier one.
         latest: &'e Evidence,
     },
     NotYet {
         /// A sentence that says which evidence is still needed to prove that the customer was not charged.
         why: String,
-        /// The earliest time at which another provider look-up is useful.
+        /// The earliest time at which another provider lookup is useful.
         look_again: Instant,
     },
 }
 
-/// Decides whether the look-ups of a payment, given in any order, prove that it was never charged.
+/// Decides whether the lookups of a payment, given in any order, prove that it was never charged.
 ///
 /// `last_attempt` is the last time at which a charge request may have been sent: the later of the
 /// last known attempt and the end of the last lease. For a payment whose record is gone, pass the
 /// latest time of its row and of all its requests.
 ///
-/// Proof needs two empty look-ups that could not have missed a charge. Both must start after
+/// Proof needs two empty lookups that could not have missed a charge. Both must start after
 /// `last_attempt` plus settle time and skew, and be between `policy.not_found_gap` and
-/// `policy.not_found_gap_max` apart. There is no proof if any look-up is disputed or ever found a
-/// charge, even a declined one. Failed look-ups are ignored. The caller decides how recent the
+/// `policy.not_found_gap_max` apart. There is no proof if any lookup is disputed or ever found a
+/// charge, even a declined one. Failed lookups are ignored. The caller decides how recent the
 /// proof must be: an old proof stays valid while nothing new is sent.
 pub fn evaluate_no_charge_proof<'e>(
     look_ups: &'e [Evidence],
@@ -52,7 +52,7 @@ pub fn evaluate_no_charge_proof<'e>(
     let known = answered.filter(|one| one.started_at <= policy.skew.after(now));
     let Some(latest) = known.clone().max_by_key(|one| (one.started_at, one.id)) else {
         return not_yet(
-            "The provider did not respond to any look-up.".to_owned(),
+            "The provider did not respond to any lookup.".to_owned(),
             now,
         );
     };
@@ -66,7 +66,7 @@ pub fn evaluate_no_charge_proof<'e>(
             &charge.provider_ref,
             charge.class,
         );
-        return not_yet(format!("The look-up at {at} found {name} ({class})."), next);
+        return not_yet(format!("The lookup at {at} found {name} ({class})."), next);
     }
     if let Some(why) = look_ups
         .iter()
@@ -76,7 +76,7 @@ pub fn evaluate_no_charge_proof<'e>(
     }
     if !is_strongly_consistent_not_found(latest) {
         return not_yet(
-            "NOT FOUND, but this kind of look-up can miss a charge, so it does not prove \
+            "NOT FOUND, but this kind of lookup can miss a charge, so it does not prove \
              that there is none."
                 .to_owned(),
             next,
@@ -98,7 +98,7 @@ pub fn evaluate_no_charge_proof<'e>(
     else {
         return not_yet(
             format!(
-                "NOT FOUND once. A second look-up {} later has to confirm that there is no \
+                "NOT FOUND once. A second lookup {} later has to confirm that there is no \
                  charge.",
                 time::format_duration(gap)
             ),

@@ -33,8 +33,8 @@ fn escalation_advice_without_deadline(row: u8) -> Option<&'static str> {
     }
 }
 
-/// Explains why an empty provider look-up will never prove that there is no charge. Returns `None` while a charge may
-/// still appear, and if the look-up could not have missed one.
+/// Explains why an empty provider lookup will never prove that there is no charge. Returns `None` while a charge may
+/// still appear, and if the lookup could not have missed one.
 pub fn explain_unprovable_charge_absence(
     latest: &Evidence,
     last_attempt: Instant,
@@ -52,8 +52,8 @@ pub fn explain_unprovable_charge_absence(
     })
 }
 
-/// Returns the explanation that is stored with a provider look-up which found nothing but could have missed a charge.
-/// Returns `None` for any other look-up.
+/// Returns the explanation that is stored with a provider lookup which found nothing but could have missed a charge.
+/// Returns `None` for any other lookup.
 fn inconclusive_lookup_details(evidence: &Evidence) -> Option<&str> {
     match &evidence.outcome {
         LookupOutcome::NotFound { absence, why } => {

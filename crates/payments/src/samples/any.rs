@@ -1,4 +1,4 @@
-//! Random records and look-ups for property tests.
+//! Random records and lookups for property tests.
 
 use proptest::prelude::*;
 use strum::VariantArray as _;
@@ -52,7 +52,7 @@ fn any_observed_charge() -> impl Strategy<Value = ObservedCharge> {
         })
 }
 
-/// Generates up to three provider look-ups with arbitrary charges.
+/// Generates up to three provider lookups with arbitrary charges.
 pub fn arbitrary_provider_lookups() -> impl Strategy<Value = Vec<Evidence>> {
     let one = (
         0_u64..3_000,

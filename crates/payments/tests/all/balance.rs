@@ -96,7 +96,8 @@ fn judge(rows: &[Row], charges: &[ObservedCharge]) -> Balance {
 
 fn refunds(balance: &Balance) -> Vec<(ProviderRef, i64)> {
     let owed = balance.refunds_owed();
-    owed.map(|(charge, money)| (charge.provider_ref.clone(), money.minor))
+    owed.iter()
+        .map(|refund| (refund.charge.provider_ref.clone(), refund.money.minor))
         .collect()
 }
 

@@ -830,7 +830,7 @@ fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
     assert_eq!(
         by(&bare, Some(Seconds(900))).row,
         15,
-        "it may have been sent after the first look-up"
+        "it may have been sent after the first lookup"
     );
     bare.provider_key = None;
     assert!(matches!(

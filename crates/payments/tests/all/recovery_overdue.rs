@@ -115,13 +115,7 @@ fn waiting_ends_when_time_cannot_help() {
             "If nothing is found by",
         ),
         (unproven(), 60, None, "15 wait", "can miss a charge"),
-        (
-            empty_lookup(5),
-            60,
-            Some(600),
-            "15 wait",
-            "A second look-up",
-        ),
+        (empty_lookup(5), 60, Some(600), "15 wait", "A second lookup"),
     ] {
         let step = step(evidence, settle, limit);
         assert!(

@@ -8,7 +8,7 @@ use super::state::{
 };
 
 impl Protocol {
-    /// What a look-up may see now. While a charge may still be settling, a look-up may miss any of them.
+    /// What a lookup may see now. While a charge may still be settling, a lookup may miss any of them.
     pub fn sights(self, state: &ModelState, sights: &mut Vec<LookUpResult>) {
         let summed = |charges: &[Class]| {
             let count = |class| charges.iter().filter(|charge| **charge == class).count();
@@ -37,7 +37,7 @@ impl Protocol {
             // An index may miss a charge at any age.
             sights.push(LookUpResult::MaybeNothing);
             if state.others {
-                // A look-up by our own key and payment does not show the other charge, one by the order does.
+                // A lookup by our own key and payment does not show the other charge, one by the order does.
                 let by_key = sights.contains(&LookUpResult::Nothing);
                 for sight in sights.iter_mut() {
                     *sight = match *sight {
@@ -110,7 +110,7 @@ impl Protocol {
         let free = record.lease == Lease::Over || record.lease == me(console);
         let owner = !matches!(since, Since::Taken | Since::Restored);
         let mine = state.evidence.by & (1 << console) != 0;
-        // No column shows that a lock was taken and freed, so the plan's look-up still counts as fresh too.
+        // No column shows that a lock was taken and freed, so the plan's lookup still counts as fresh too.
         let looks_unchanged = self.twist == Twist::VersionWithoutXmin
             && since == Since::Restored
             && free
@@ -171,7 +171,7 @@ pub fn me(console: usize) -> Lease {
     Lease::Person(u8::from(console == 1))
 }
 
-/// A look-up, stored.
+/// A lookup, stored.
 pub fn look(state: &mut ModelState, console: usize, seen: LookUpResult) {
     let before = if state.evidence.latest == seen {
         state.evidence.by
@@ -179,7 +179,7 @@ pub fn look(state: &mut ModelState, console: usize, seen: LookUpResult) {
         0
     };
     state.evidence.latest = seen;
-    // Whose look-up it was matters only where the database asks for one's own.
+    // Whose lookup it was matters only where the database asks for one's own.
     state.evidence.by = if matches!(seen, LookUpResult::Yes | LookUpResult::No) {
         before | 1 << console
     } else {

@@ -1,6 +1,6 @@
 //! A correction against everything that the customer, the shop and support can do between its plan and its write.
 //!
-//! The plan is the product's own `next_step`. [`Shop::refuses`] repeats the final look-up and the checks that the installed function
+//! The plan is the product's own `next_step`. [`Shop::refuses`] repeats the final lookup and the checks that the installed function
 //! makes under its locks, as one atomic step. Each of them is also taken away once.
 
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
@@ -62,7 +62,7 @@ enum Retry {
     Open,
     Charged,
     Paid,
-    /// It was paid at another provider, so no look-up shows it.
+    /// It was paid at another provider, so no lookup shows it.
     PaidElsewhere,
 }
 

@@ -211,7 +211,7 @@ fn ask(fence: Fence, situation: Situation) -> Next {
 }
 
 fn detail(fence: Fence, s: Situation) -> RecordDetail {
-    // Look-ups are made a second ago and a tick before that; whatever they follow is a second older.
+    // Lookups are made a second ago and a tick before that; whatever they follow is a second older.
     let last_sent = ago(u64::from(s.quiet) * TICK + 2);
     let (until, holder) = match s.held {
         Held::Over => (last_sent, "pod-a"),

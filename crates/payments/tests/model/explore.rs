@@ -118,7 +118,7 @@ fn unreached(
         .collect()
 }
 
-/// Done; or a person has it: a look-up that sees everything there is ends in a refusal with a way out.
+/// Done; or a person has it: a lookup that sees everything there is ends in a refusal with a way out.
 fn ends(model: Protocol, state: &ModelState) -> bool {
     let Some(record) = state.record else {
         return false;

@@ -37,12 +37,12 @@ impl Fence {
         }
     }
 
-    /// The number of settle times after which waiting changes nothing more: two look-ups fit after the last call.
+    /// The number of settle times after which waiting changes nothing more: two lookups fit after the last call.
     pub const fn longest_quiet(self) -> u8 {
         self.life() + 2
     }
 
-    /// Whether a call may still be in flight, and a look-up may miss its charge.
+    /// Whether a call may still be in flight, and a lookup may miss its charge.
     pub fn is_settling(self, state: &ModelState) -> bool {
         state.quiet <= self.life()
     }

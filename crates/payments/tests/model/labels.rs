@@ -187,7 +187,7 @@ pub const DEEDS: [&str; 18] = [
     "a pod charges",
     "a call is answered with the charge made before",
     "a timed-out call arrives late",
-    "a look-up misses a charge",
+    "a lookup misses a charge",
     "a worker dies between charge and record",
     "a pod finishes what another pod charged",
     "a former owner's write is refused",

@@ -1,5 +1,9 @@
-//! The recovery protocol, every interleaving of it: two clients, two pods, the recoverer, two consoles, a provider
-//! that loses answers and is slow to show a charge, holds and hand backs that expire, a death between any two steps.
+//! Explores every order of events around one record: two clients, two workers, the recoverer and two consoles. The provider
+//! loses responses and shows charges late, leases, holds and retry requests expire, and anybody may die between two steps.
+//! No promise may be broken, and from every state the record can still be finished or escalated.
+//!
+//! To show that the checker finds faults, it also runs on broken protocols, such as one that deletes the record, and
+//! prints the shortest trace of each.
 //!
 //! Every decision of a console and of the recoverer is the product's own `next_step`, asked for each situation the
 //! model can be in. What the service, the recoverer and the functions of `queries/install` do is written down in `worker.rs`,

@@ -49,7 +49,7 @@ pub struct Protocol {
     pub fence: Fence,
     pub twist: Twist,
     pub size: Size,
-    /// The order may carry somebody else's charge; look-ups may be of an index that misses.
+    /// The order may carry somebody else's charge; lookups may be of an index that misses.
     pub strangers: bool,
     /// Count states that behave alike once.
     pub fold: bool,

@@ -66,7 +66,7 @@ pub enum At {
     Answered(Answer),
     ToFinish,
     ToLookUp,
-    /// The recoverer, with a hand back in its hands: the lease is taken, the look-up still to be made.
+    /// The recoverer, with a hand back in its hands: the lease is taken, the lookup still to be made.
     RetryRequested,
 }
 
@@ -107,7 +107,7 @@ pub enum Since {
     Nothing,
     /// A worker took the lease and freed it again. Every column has its old value, and only `xmin` differs.
     Restored,
-    /// It was written to, or the plan and its look-up are too old.
+    /// It was written to, or the plan and its lookup are too old.
     Changed,
     /// Somebody else took the lease.
     Taken,
@@ -119,7 +119,7 @@ pub enum Console {
     Plan(Change, Since),
 }
 
-/// What a look-up saw.
+/// What a lookup saw.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum LookUpResult {
     None,
@@ -146,7 +146,7 @@ pub enum LookUpResult {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Evidence {
     pub latest: LookUpResult,
-    /// Which consoles stored a look-up that saw this: bit 0 and bit 1.
+    /// Which consoles stored a lookup that saw this: bit 0 and bit 1.
     pub by: u8,
     pub before: LookUpResult,
 }

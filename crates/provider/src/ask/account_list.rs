@@ -1,6 +1,6 @@
 //! Reads the refunds or disputes of a whole account, for a provider that cannot list them by charge.
 //!
-//! The look-ups of one batch share the list, so it is read once however many charges they find.
+//! The lookups of one batch share the list, so it is read once however many charges they find.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -73,7 +73,7 @@ impl LookUpRunner<'_> {
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Arc<AccountRefundOrDisputeList> {
         let key = (self.account.clone(), request.target.to_owned());
-        // The lock is held during the requests, so that parallel look-ups wait for them.
+        // The lock is held during the requests, so that parallel lookups wait for them.
         let mut lists = self.account_lists.lock().await;
         let list = if let Some(known) = lists.get(&key) {
             Arc::clone(known)

@@ -27,7 +27,7 @@ impl LookUpRunner<'_> {
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Option<ParsedProviderCharge>, LookUpCompleteness> {
         let mut outcome = Err(no_response_outcome(
-            "this provider has no look-up by charge id",
+            "this provider has no lookup by charge id",
         ));
         if self.adapter.explain_unsupported_id(id).is_some() {
             outcome = Ok(None);

@@ -18,7 +18,7 @@ use crate::template::AllowedIdCharacters;
 /// fields and states can refer to them.
 const FOLLOW_UP_JSON_FIELD: &str = "follow_up";
 
-/// Once a provider look-up has sent this many requests, it no longer fetches the full details of other customers'
+/// Once a provider lookup has sent this many requests, it no longer fetches the full details of other customers'
 /// charges.
 const MAX_REQUESTS_BEFORE_SKIPPING_OTHERS: usize = 30;
 

@@ -134,7 +134,7 @@ impl LookUpRunner<'_> {
         listed.items.iter().filter_map(by_id).collect()
     }
 
-    /// Returns the look-up and the id with which to fetch a charge's parent object at the provider, or `None` if the
+    /// Returns the lookup and the id with which to fetch a charge's parent object at the provider, or `None` if the
     /// charge has no parent or the parent was already added to it.
     fn parent_object_request_if_needed(
         &self,

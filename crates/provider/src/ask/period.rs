@@ -1,4 +1,4 @@
-//! Reads the list of a period for look-ups. A long list is read in parallel slices, and a very long
+//! Reads the list of a period for lookups. A long list is read in parallel slices, and a very long
 //! one is left unread if ids have already found the charges.
 
 use std::collections::BTreeSet;
@@ -275,7 +275,7 @@ fn mark_truncated_at_page_limit(mut list: FetchedChargeList, pages: usize) -> Fe
 }
 
 /// Replaces the successful requests after the first `kept` by one summary line in the trace, because hundreds of them
-/// would not fit into a stored provider look-up.
+/// would not fit into a stored provider lookup.
 fn summarize_page_requests_in_trace(mut list: FetchedChargeList, kept: usize) -> FetchedChargeList {
     let later = list.steps.split_off(kept.min(list.steps.len()));
     let (read, failed): (Vec<LookupTraceEntry>, Vec<LookupTraceEntry>) =

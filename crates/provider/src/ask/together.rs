@@ -1,4 +1,4 @@
-//! Lets the look-ups of several payments share their requests and run at the same time.
+//! Lets the lookups of several payments share their requests and run at the same time.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use super::{
     FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, LookUpRequestLog, LookUpRunner,
 };
 
-/// The number of look-ups or searches that run at the same time.
+/// The number of lookups or searches that run at the same time.
 pub const MAX_CONCURRENT_LOOK_UPS: usize = 12;
 
 /// The key of a cached list: the provider account and the request that fetched the list.
@@ -43,7 +43,7 @@ struct PaymentSearch<'a> {
 }
 
 impl<'a> LookUpRunner<'a> {
-    /// Returns a separate look-up runner for concurrent requests, which shares the prefetched charge lists.
+    /// Returns a separate lookup runner for concurrent requests, which shares the prefetched charge lists.
     pub fn new_runner_for_account(&self, account: Option<ProviderAccount>) -> Self {
         Self {
             queries: self.queries,
@@ -87,7 +87,7 @@ impl<'a> LookUpRunner<'a> {
                 if look_up.matched.is_none()
                     && adapter.should_send_look_up(look_up, query.provider_ref.as_ref())
                 {
-                    // A look-up that cannot be sent is reported when its payment's turn comes.
+                    // A lookup that cannot be sent is reported when its payment's turn comes.
                     let _ = self
                         .fetch_list_cached(look_up, query, &mut LookUpRequestLog::new())
                         .await;

@@ -31,7 +31,7 @@ struct SavedCalibration {
 }
 
 impl HttpProvider {
-    /// Sets the user's state directory as the place to save the calibration (the result of test look-ups of known paid
+    /// Sets the user's state directory as the place to save the calibration (the result of test lookups of known paid
     /// payments) between commands. Only providers that refuse repeated queries use it.
     #[must_use]
     pub fn with_state_directory(self, directory: Option<PathBuf>) -> Self {

@@ -1,4 +1,4 @@
-//! Parses one look-up of an adapter: the request, the shape of the response, and whether an empty
+//! Parses one lookup of an adapter: the request, the shape of the response, and whether an empty
 //! result proves anything.
 
 use super::super::adapter::{
@@ -51,7 +51,7 @@ fn parse_not_found_pattern(mut section: TomlSection<'_>) -> NotFoundPattern {
     }
 }
 
-/// Whether a look-up section of an adapter file finds charges, lists their refunds and disputes, or lists late failures.
+/// Whether a lookup section of an adapter file finds charges, lists their refunds and disputes, or lists late failures.
 #[derive(Debug, Clone, Copy)]
 pub enum LookUpPurpose {
     Charges,
@@ -114,7 +114,7 @@ pub fn parse_look_up(
     }
     let own_absent = parse_not_found_patterns(&mut section);
     let shape = parse_response_shape(&mut section);
-    // The top-level `not_found` applies to look-ups of one object. A list reports absence by being
+    // The top-level `not_found` applies to lookups of one object. A list reports absence by being
     // empty.
     let absent = if own_absent.is_empty() && shape == LookUpResponseShape::One {
         absent.to_vec()
@@ -178,7 +178,7 @@ pub fn parse_look_up(
     if let Some(optional) = optional.filter(|_| !is_allowed_to_be_optional(&look_up, purpose)) {
         section.report_error(
             &optional.span(),
-            "only a look-up of another `object`, or a list by \"key\" or \"order\" with \
+            "only a lookup of another `object`, or a list by \"key\" or \"order\" with \
              consistency = \"search\" can be optional",
         );
     }
@@ -207,7 +207,7 @@ fn is_allowed_to_be_optional(look_up: &LookUpDefinition, purpose: LookUpPurpose)
     }
 }
 
-/// Reports mistakes in the adapter settings that apply only to a look-up that lists charges by time.
+/// Reports mistakes in the adapter settings that apply only to a lookup that lists charges by time.
 fn validate_period_list_settings(look_up: &LookUpDefinition, section: &TomlSection<'_>) {
     if look_up.location_parameter.is_some() && look_up.matched.is_some() {
         section.report_error(
@@ -253,7 +253,7 @@ fn parse_path_template(
     if !section.has_unread_key("path") {
         section.report_error(
             &section.source_span(),
-            "a look-up needs `path`, such as \"/payments/{provider_ref}\"",
+            "a lookup needs `path`, such as \"/payments/{provider_ref}\"",
         );
     }
     section.parse_string(

@@ -18,7 +18,7 @@ use crate::json::Json;
 use crate::{answer, clock};
 
 /// VNPay refuses a repeated query for some minutes, but resuming a payment checks with the provider again right after
-/// the first look-up. A cached response of at most this age then serves as that check.
+/// the first lookup. A cached response of at most this age then serves as that check.
 const MAX_REUSED_RESPONSE_AGE: Seconds = Seconds(30);
 
 const VNPAY_SUCCESS_CODE: &str = "00";

@@ -100,7 +100,7 @@ impl Table {
     }
 
     /// The name without schema and quotes.
-    pub fn short_name(&self) -> String {
+    pub(crate) fn short_name(&self) -> String {
         let (_, name) = self.name.split_once('.').unwrap_or(("", &self.name));
         name.replace('"', "")
     }
@@ -120,7 +120,7 @@ impl Table {
     }
 
     /// Whether this table is the target of an INSERT or UPDATE in a trigger's source.
-    pub fn is_written_by(&self, trigger: &Trigger) -> bool {
+    pub(crate) fn is_written_by(&self, trigger: &Trigger) -> bool {
         let source = trigger.source.to_lowercase().replace('"', "");
         let words: Vec<&str> = source
             .split(|c: char| !c.is_alphanumeric() && !"_.$".contains(c))

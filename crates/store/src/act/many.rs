@@ -22,7 +22,7 @@ use super::{
 };
 use crate::postgres::PgStore;
 
-/// A provider look-up to be stored. It is written to the audit log as a single event, without a preceding intent entry.
+/// A provider lookup to be stored. It is written to the audit log as a single event, without a preceding intent entry.
 #[derive(Serialize)]
 struct LookupResultToStore<'a> {
     evidence: Value,
@@ -63,7 +63,7 @@ impl PgStore {
             .await
     }
 
-    /// Stores the results of provider look-ups. Returns for each whether it was stored, or why not.
+    /// Stores the results of provider lookups. Returns for each whether it was stored, or why not.
     pub async fn store_lookup_results(
         &self,
         all: Vec<(Armed, &Evidence)>,
@@ -211,7 +211,7 @@ impl PgStore {
 /// Returns the reason why these changes must not be sent as one batch.
 fn batch_refusal_reason(all: &[Armed]) -> Option<&'static str> {
     match all {
-        // A look-up is stored as evidence, and a withdrawal is sent as an approval action.
+        // A lookup is stored as evidence, and a withdrawal is sent as an approval action.
         [only] => matches!(
             only.authorised_change(),
             GuardedChange::LookUp | GuardedChange::Withdraw { .. }

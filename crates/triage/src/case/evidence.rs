@@ -1,4 +1,4 @@
-//! Adds the results of look-ups to a case.
+//! Adds the results of lookups to a case.
 
 use super::Original;
 use super::file::MAX_LIST_ITEMS_PER_ROW;
@@ -10,7 +10,7 @@ use payments::evidence::{
 use payments::ids::{ProviderRef, RecordId};
 
 impl SupportCase {
-    /// Adds the result of a provider look-up for one of the support case's idempotency keys. The charges are added with
+    /// Adds the result of a provider lookup for one of the support case's idempotency keys. The charges are added with
     /// [`Self::add_charges_from_lookup`].
     pub fn add_provider_lookup_for_key(&mut self, id: &RecordId, evidence: &Evidence) {
         self.add_charges_from_lookup(evidence);
@@ -37,7 +37,7 @@ impl SupportCase {
         }
     }
 
-    /// Adds the charges that a provider look-up found, keeping the newest state of each. A look-up that failed or may
+    /// Adds the charges that a provider lookup found, keeping the newest state of each. A lookup that failed or may
     /// have missed a charge does not turn missing provider evidence into an empty list.
     pub fn add_charges_from_lookup(&mut self, evidence: &Evidence) {
         match &evidence.outcome {
@@ -59,7 +59,7 @@ impl SupportCase {
                                 .position(|known| is_same_charge_with_new_id(known, &charge))
                         });
                     match position.and_then(|position| charges.get_mut(position)) {
-                        // Look-ups for two keys of one order may both have found the charge. Keep
+                        // Lookups for two keys of one order may both have found the charge. Keep
                         // the newer result.
                         Some(known) if known.asked_at > charge.asked_at => {}
                         Some(known) => *known = charge,
@@ -82,7 +82,7 @@ impl SupportCase {
     }
 }
 
-/// Whether two look-ups saw one charge before and after it got its id. Until it is paid, some providers
+/// Whether two lookups saw one charge before and after it got its id. Until it is paid, some providers
 /// name a payment only by our reference, which stays as an alias.
 fn is_same_charge_with_new_id(one: &Charge, other: &Charge) -> bool {
     let became = |earlier: &Charge, later: &Charge| {

@@ -17,7 +17,7 @@ use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::RecoveryStep;
 use payments::time::{Instant, age};
 
-/// A payment attempt for which a fresh provider look-up, tested against known payments, shows that no money was taken.
+/// A payment attempt for which a fresh provider lookup, tested against known payments, shows that no money was taken.
 pub(super) struct UnpaidAttempt<'a> {
     detail: &'a RecordDetail,
     latest: &'a Evidence,
@@ -32,7 +32,7 @@ pub(super) struct UnpaidAttempt<'a> {
 
 impl<'a> UnpaidAttempt<'a> {
     /// Returns the unpaid payment attempt of an idempotency key. Returns `None` if money moved or still may, or if the
-    /// provider look-ups are not enough to tell.
+    /// provider lookups are not enough to tell.
     pub(super) fn from_latest_provider_lookup(
         case: &SupportCase,
         key: &IdempotencyKeyEvidence<'a>,
@@ -176,7 +176,7 @@ impl<'a> UnpaidAttempt<'a> {
         }
     }
 
-    /// Returns the time after which a provider look-up shows every charge that this payment attempt can have made.
+    /// Returns the time after which a provider lookup shows every charge that this payment attempt can have made.
     fn all_charges_visible_at(&self) -> Instant {
         let record = &self.detail.record;
         let has_final_no = self
@@ -206,7 +206,7 @@ impl<'a> UnpaidAttempt<'a> {
         self.detail.record.payment_status == Some(PaymentStatus::Failed)
     }
 
-    /// Whether the provider look-up could not have missed a charge.
+    /// Whether the provider lookup could not have missed a charge.
     fn is_lookup_complete(&self) -> bool {
         matches!(
             self.latest.outcome,

@@ -51,7 +51,7 @@ pub(super) fn separate_unattributed_charges(
         .sort_by_key(|charge| (charge.created_at, charge.provider_ref.clone()));
 }
 
-/// Returns this charge as each provider look-up reported it.
+/// Returns this charge as each provider lookup reported it.
 fn lookup_results_for_charge<'a>(
     keys: &'a [IdempotencyKeyEvidence<'a>],
     charge: &'a Charge,
@@ -67,7 +67,7 @@ fn classify_charge_ownership(
     keys: &[IdempotencyKeyEvidence<'_>],
     charge: &Charge,
 ) -> ChargeLinkToSupportCase {
-    // A charge that no look-up returned was supplied with the case, so it belongs to the case.
+    // A charge that no lookup returned was supplied with the case, so it belongs to the case.
     if charge.asked_at.is_none()
         || is_charge_id_stored(case, charge)
         || is_charge_for_case_purchase(case, charge)

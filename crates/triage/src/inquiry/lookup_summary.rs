@@ -1,11 +1,11 @@
-//! Summarises the look-ups that were just made for a support question.
+//! Summarises the lookups that were just made for a support question.
 
 use super::IdempotencyKeyEvidence;
 use crate::case::{ProviderLookupResult, ProviderLookupSummary, SupportCase};
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::policy::OperatorContext;
 
-/// Summarises the provider look-ups in `keys`. `case` is the support case that already includes their results.
+/// Summarises the provider lookups in `keys`. `case` is the support case that already includes their results.
 pub fn summarise_provider_lookups(
     case: &SupportCase,
     keys: &[IdempotencyKeyEvidence<'_>],
@@ -43,7 +43,7 @@ pub fn summarise_provider_lookups(
     }
 }
 
-/// Whether a provider look-up of this idempotency key found no charge and qualifies as one of the two look-ups that are
+/// Whether a provider lookup of this idempotency key found no charge and qualifies as one of the two lookups that are
 /// needed to prove that no charge exists.
 fn has_lookup_usable_as_no_charge_proof(
     key: &IdempotencyKeyEvidence<'_>,

@@ -50,7 +50,7 @@ pub struct SearchedAmount {
 }
 
 impl SearchedAmount {
-    pub fn matches_money(&self, money: &Money) -> bool {
+    pub(crate) fn matches_money(&self, money: &Money) -> bool {
         self.minor == money.minor
             && match &self.currency {
                 Some(currency) => *currency == money.currency,

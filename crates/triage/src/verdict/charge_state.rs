@@ -1,7 +1,7 @@
 //! Determines the state of each charge from all sources.
 //!
 //! A charge counts while more was captured than refunded. The newest source wins, so a report or an
-//! event that is later than the look-up takes precedence. Sources that cannot both be true are
+//! event that is later than the lookup takes precedence. Sources that cannot both be true are
 //! reported as a contradiction.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -49,7 +49,7 @@ impl Contradiction {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChargeStateSource {
     Provider,
-    /// The state comes from a settlement report or a webhook event, and no later provider look-up has confirmed it.
+    /// The state comes from a settlement report or a webhook event, and no later provider lookup has confirmed it.
     Reported,
     /// Only our database knows the charge: a payment or an idempotency record stores its id.
     Database,
@@ -167,7 +167,7 @@ pub(super) fn merge_case_charges<'a>(
     all
 }
 
-/// Adds the charges that our database stores, for a support case without a provider look-up.
+/// Adds the charges that our database stores, for a support case without a provider lookup.
 fn add_charges_from_database<'a>(
     case: &'a SupportCase,
     names: &ChargeAliases<'a>,
@@ -368,7 +368,7 @@ fn is_lookup_after_last_deduction(
 }
 
 /// Subtracts the settlement report's refunds and chargebacks from the charge's amount, except those that a later
-/// provider look-up has explained, such as a failed refund or a won dispute.
+/// provider lookup has explained, such as a failed refund or a won dispute.
 fn subtract_refunds_and_chargebacks(
     seen: &mut MergedCharge<'_>,
     lines: &ChargeSettlementLines<'_>,

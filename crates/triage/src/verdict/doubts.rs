@@ -12,7 +12,7 @@ use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, Seconds, age};
 
-/// A look-up that is older than this may have missed a refund or a dispute.
+/// A lookup that is older than this may have missed a refund or a dispute.
 pub(super) const MAX_FRESH_LOOKUP_AGE: Seconds = Seconds(300);
 
 pub(super) fn coverage_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Coverage {
@@ -175,7 +175,7 @@ pub(super) fn unasked_keys<'c>(
     })
 }
 
-/// Returns a step whose look-up found no charge, which is not proof until the recovery table accepts it. It matters
+/// Returns a step whose lookup found no charge, which is not proof until the recovery table accepts it. It matters
 /// only while the purchase has no money.
 pub(super) fn step_without_proof<'c>(
     case: &'c SupportCase,
@@ -199,7 +199,7 @@ fn is_unsafe_to_refund(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_
         || stale_look_up(evidence.case, purchase).is_some()
 }
 
-/// Returns the time of the purchase's oldest look-up, if that is too long ago.
+/// Returns the time of the purchase's oldest lookup, if that is too long ago.
 pub(super) fn stale_look_up(case: &SupportCase, purchase: &Purchase<'_>) -> Option<Instant> {
     let oldest = purchase
         .charges

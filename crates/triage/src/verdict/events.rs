@@ -1,4 +1,4 @@
-//! Applies the provider's events to a charge, unless a later look-up already covers them.
+//! Applies the provider's events to a charge, unless a later lookup already covers them.
 
 use super::charge_state::{ChargeStateSource, MergedCharge};
 use crate::case::Webhook;
@@ -39,7 +39,7 @@ pub(super) fn apply_charge_events(
         }
         seen.source = ChargeStateSource::Reported;
     }
-    // After a won dispute or a failed refund, the look-up's result is valid again.
+    // After a won dispute or a failed refund, the lookup's result is valid again.
     if seen.status() == read.status() && odd.is_none() {
         seen.source = source;
     }
@@ -53,7 +53,7 @@ fn describe_event_contradiction(seen: &MergedCharge<'_>, event: &Webhook) -> Str
         |at| format!("at {}", format_time_of_day(at)),
     );
     format!(
-        "the provider's event {kind} {at} and its response to a look-up disagree about \
+        "the provider's event {kind} {at} and its response to a lookup disagree about \
          charge {name}"
     )
 }

@@ -136,7 +136,7 @@ fn double_charge(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Ve
             "Equal amounts on one order do not prove a double charge. Check the order's total.",
         )
     });
-    // Charges that a calibrated look-up tied to the order by id are a double charge, whatever caused it.
+    // Charges that a calibrated lookup tied to the order by id are a double charge, whatever caused it.
     let is_unexplained =
         cause == Some(DoubleChargeCause::Unknown) && ticket.evidence.case.calibration.is_none();
     let weak = likely
@@ -280,7 +280,7 @@ fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Opti
     } else {
         None
     };
-    // While a worker is running or a look-up is needed, the state may change at any moment.
+    // While a worker is running or a lookup is needed, the state may change at any moment.
     Some(if need == Need::Lookup {
         remark.at_most(Confidence::Medium)
     } else if need == Need::Time {

@@ -17,7 +17,7 @@ use payments::time::{Seconds, age, format_time_of_day, format_timestamp};
 /// Two equal refunds this close together may be one request that was sent twice.
 const DUPLICATE_REFUND_WINDOW: Seconds = Seconds(600);
 
-/// Whether a provider look-up that passed calibration saw the charge after the payment row last changed. The provider's
+/// Whether a provider lookup that passed calibration saw the charge after the payment row last changed. The provider's
 /// state then takes precedence, and a row that differs is reported as a mismatch instead of as contradictory evidence.
 fn is_provider_state_newer_than_row(
     case_facts: &EvidenceByPurchase<'_>,

@@ -1,6 +1,6 @@
 //! Merges all rows about one charge.
 //!
-//! Two look-ups of a charge can differ without contradiction: it may have become final, or more may
+//! Two lookups of a charge can differ without contradiction: it may have become final, or more may
 //! have been captured or refunded. Two different final states are a contradiction.
 
 use std::collections::BTreeSet;

@@ -7,7 +7,7 @@ pub(super) fn describe_missing_sources(case: &SupportCase) -> Vec<String> {
     let table = [
         (
             case.charges.is_none(),
-            "the provider's charges. A look-up would show whether the customer was charged, \
+            "the provider's charges. A lookup would show whether the customer was charged, \
              and how often",
         ),
         (

@@ -17,7 +17,7 @@ pub(super) enum SupportFollowUpAction {
     /// A person has to decide what to do, because the recovery decision table refuses to act or the evidence sources
     /// contradict each other.
     Person,
-    /// A provider look-up is needed, because there is none or it is too old.
+    /// A provider lookup is needed, because there is none or it is too old.
     Lookup,
     /// The support team has to wait, because some state in the evidence is not final yet.
     Time,

@@ -37,7 +37,7 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
                 .at_most(Confidence::Medium),
         ];
     }
-    // A look-up comes first, because it may show that the charge was refunded.
+    // A lookup comes first, because it may show that the charge was refunded.
     let need = ticket.person_unless_resumable().filter(|_| {
         balance.basis.is_some()
             && ticket

@@ -174,7 +174,7 @@ fn uncertain_charges(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let stale = doubts::stale_look_up(evidence.case, purchase).map(|at| {
         let at = format_time_of_day(at);
         Remark::detail(format!(
-            "The last look-up was at {at}. Look the payment up again to be sure."
+            "The last lookup was at {at}. Look the payment up again to be sure."
         ))
         .needs(Need::Lookup)
     });

@@ -1,4 +1,4 @@
-//! Settlement reports or verified events in the place of a look-up, for a provider that cannot be asked.
+//! Settlement reports or verified events in the place of a lookup, for a provider that cannot be asked.
 
 use super::names::ChargeAliases;
 use super::report::{ChargeSettlementLines, group_lines_by_charge};
@@ -87,8 +87,8 @@ pub fn evidence_from_reports_or_events(
     })
 }
 
-/// Returns the charge under the primary id that an earlier provider look-up gave it. A settlement line may use any of
-/// the charge's ids, but an approver's look-up has to report the same id as the plan.
+/// Returns the charge under the primary id that an earlier provider lookup gave it. A settlement line may use any of
+/// the charge's ids, but an approver's lookup has to report the same id as the plan.
 fn use_charge_id_of_earlier_look_up(mut hit: ObservedCharge, case: &SupportCase) -> ObservedCharge {
     let is_listed = |id: &ProviderRef| {
         let mut charges = case.charges.iter().flatten();

@@ -3,7 +3,7 @@
 //! Each seed is a history: clients that try again, a payment service with a flaw, a provider that loses answers, refunds,
 //! disputes. The judge gets some of the sources, late, doubled, in any order. Right is what was true when the provider was
 //! asked. What the simulation takes for granted:
-//! - A call reaches the provider within the settle time, or never, and look-ups and search indexes show it by then.
+//! - A call reaches the provider within the settle time, or never, and lookups and search indexes show it by then.
 //! - Where a charge can lose its payment or its key, the provider can be asked by payment and by order.
 //! - A provider tells of refunds on their way and of disputes in its answers, or at once in events that we keep.
 //! - A customer who was shown an error and sent the whole order again is in the log of requests.

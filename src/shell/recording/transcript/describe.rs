@@ -213,7 +213,7 @@ fn describe_action_dialog_event(message: &Value) -> Vec<String> {
                         )
                     });
                 format!(
-                    "look-up at {}: {}{}",
+                    "lookup at {}: {}{}",
                     text_at_json_pointer(evidence, "/provider"),
                     text_at_json_pointer(evidence, "/outcome/outcome"),
                     charges.collect::<Vec<_>>().concat()

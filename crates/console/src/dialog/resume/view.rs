@@ -172,7 +172,7 @@ impl ResumeDialog {
         if self.intent == Intent::BreakGlass {
             lines.extend([
                 Line::new(StyleRole::Critical, "!! BREAK GLASS  Nobody approved this.")
-                    .append_plain(" It rests on your look-up alone."),
+                    .append_plain(" It rests on your lookup alone."),
                 Line::new(
                     StyleRole::Critical,
                     "   The audit log permanently shows, in red, your name and the incident.",

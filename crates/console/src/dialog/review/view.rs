@@ -164,7 +164,7 @@ impl ReviewDialog {
         }
         lines.extend(
             self.only_request()
-                .map(|one| labelled_row("YOUR LOOK-UP", own_look_up(one, data))),
+                .map(|one| labelled_row("YOUR LOOKUP", own_look_up(one, data))),
         );
         if let Err(refused) = self.check(ApprovalVerdict::Approve, data, now)
             && data.look_up.is_none()

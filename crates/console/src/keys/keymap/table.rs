@@ -75,7 +75,7 @@ pub const KEYMAP: &[Binding] = &[
     key_binding(S::List, &[char_key('l')], Do::Row(Row::LookUp), "Look up this record at the provider (read-only)", None),
     key_binding(S::List, &[char_key('L')], Do::Row(Row::LookUpAll), "Look up all shown records at the provider (read-only)", Some((12, "look up all"))),
     key_binding(S::List, &[char_key('F')], Do::Row(Row::FinishAll), "Resume all shown payments that were charged or declined, with one plan", Some((11, "resume all"))),
-    key_binding(S::List, &[char_key(' ')], Do::Row(Row::Mark), "Mark or unmark the record for a plan or look-up (tabs 2 and 3)", Some((17, "mark"))),
+    key_binding(S::List, &[char_key(' ')], Do::Row(Row::Mark), "Mark or unmark the record for a plan or lookup (tabs 2 and 3)", Some((17, "mark"))),
     key_binding(S::List, &[char_key('U')], Do::Row(Row::Unmark), "Clear all marks", None),
     key_binding(S::List, &[char_key('/')], Do::App(App::Filter), "Filter rows: words, field:value, amount>100, age>1h, @name; ! negates a term. On tab 1, search for a payment", Some((20, "filter"))),
     key_binding(S::List, &[char_key('f')], Do::Row(Row::Only), "Show one group at a time, then all rows again (tabs 2, 3 and 6)", None),

@@ -54,7 +54,7 @@ impl SuggestedAction {
         }
     }
 
-    pub fn to_styled_line(&self) -> Line {
+    pub(crate) fn to_styled_line(&self) -> Line {
         let key = self.key.map(|key| format!("{key}  ")).unwrap_or_default();
         Line::new(StyleRole::Key, key)
             .append_plain(self.what.clone())

@@ -1,4 +1,4 @@
-//! Computes the answer for the open case from the database's rows and this session's look-ups.
+//! Computes the answer for the open case from the database's rows and this session's lookups.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ pub struct SupportCaseWithVerdict {
     /// The support case as it was read from the database. `read_at` is the database's time of that read.
     pub read: SupportCase,
     pub read_at: Instant,
-    /// The support case, including the provider look-ups of this session.
+    /// The support case, including the provider lookups of this session.
     pub case: SupportCase,
     pub triage: SupportCaseVerdict,
     pub lanes: CaseTimeline,
@@ -75,7 +75,7 @@ impl SupportCaseWithVerdict {
     }
 }
 
-/// Returns the provider look-ups of one idempotency key, newest first.
+/// Returns the provider lookups of one idempotency key, newest first.
 fn lookups_for_record(
     data: &ConsoleData,
     id: &RecordId,

@@ -81,7 +81,7 @@ pub fn progress_and_id_lines(
 
 /// Returns the name and URL of each link that the team has configured, filled in for one payment record. A link is left
 /// out if the record lacks a value that its URL template needs.
-pub fn configured_links_for_record<'w>(
+pub(crate) fn configured_links_for_record<'w>(
     data: &'w ConsoleData,
     id: &'w RecordId,
 ) -> impl Iterator<Item = (&'w String, String)> {
@@ -283,7 +283,7 @@ pub fn record_field_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Li
 }
 
 /// Returns the record's raw data as JSON lines.
-pub fn raw_json_lines(data: &ConsoleData, id: &RecordId) -> Vec<Line> {
+pub(crate) fn raw_json_lines(data: &ConsoleData, id: &RecordId) -> Vec<Line> {
     let text = match (data.records.get(id), data.newest_known_record(id)) {
         (Some(history), _) => serde_json::to_string_pretty(history),
         (None, Some(record)) => serde_json::to_string_pretty(record),

@@ -9,7 +9,7 @@ use triage::sequence::SequenceDiagram;
 use triage::zone::ShopTimeZone;
 
 /// Returns the sequence diagram with its heading, or `None` if there is nothing to draw or no room.
-pub fn sequence_diagram_lines(
+pub(crate) fn sequence_diagram_lines(
     data: &ConsoleData,
     id: &RecordId,
     zone: Option<&ShopTimeZone>,

@@ -24,7 +24,7 @@ const NO_MANUAL_CHARGE_WARNING: &str = "Do not charge again by hand.";
 
 /// Describes the record's state in one sentence, and returns it with the sentences that say what follows from that
 /// state.
-pub fn describe_record_state(
+pub(crate) fn describe_record_state(
     data: &ConsoleData,
     record: &Record,
     now: Now,
@@ -343,7 +343,7 @@ fn advice_while_retry_is_open(data: &ConsoleData, id: &RecordId, now: Now) -> Op
 }
 
 /// Returns the lines that give the record's next recovery step, or the reason why there is none.
-pub fn next_recovery_step_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+pub(crate) fn next_recovery_step_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(step) = data.next_recovery_step(id, now) else {
         let next = Line::new(StyleRole::Heading, "   Next  ");
         return vec![match data.record_read_error(id) {
@@ -382,7 +382,7 @@ pub fn next_recovery_step_lines(data: &ConsoleData, id: &RecordId, now: Now) -> 
     lines
 }
 
-/// Describes the step that an earlier look-up has shown. A plan reads the charge again by itself.
+/// Describes the step that an earlier lookup has shown. A plan reads the charge again by itself.
 fn unconfirmed_recovery_step_text(
     data: &ConsoleData,
     id: &RecordId,
@@ -492,7 +492,7 @@ fn recovery_step_instruction_lines(
 }
 
 /// Returns the preview of a record, for the narrow column beside a list.
-pub fn record_preview_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
+pub(crate) fn record_preview_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(record) = data.newest_known_record(id) else {
         return vec![
             Line::new(StyleRole::Unknown, " ? NOT KNOWN").append_plain("  not in the latest poll"),
@@ -547,7 +547,10 @@ pub fn record_preview_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<
 
 /// Returns the severity marker of a record, such as `!!`, and its style. The marker is critical if money may have
 /// moved.
-pub fn record_severity_marker(data: &ConsoleData, record: &Record) -> (&'static str, StyleRole) {
+pub(crate) fn record_severity_marker(
+    data: &ConsoleData,
+    record: &Record,
+) -> (&'static str, StyleRole) {
     if decision::pending_resume_decision(data, &record.id).is_some() {
         return (" i", StyleRole::Info);
     }
@@ -563,7 +566,7 @@ pub fn record_severity_marker(data: &ConsoleData, record: &Record) -> (&'static 
 }
 
 /// Returns, as text, how much longer the provider remembers the idempotency key.
-pub fn provider_key_time_left_text(data: &ConsoleData, record: &Record, now: Now) -> String {
+pub(crate) fn provider_key_time_left_text(data: &ConsoleData, record: &Record, now: Now) -> String {
     let (retention, at) = (
         data.setup
             .context

@@ -1,4 +1,4 @@
-//! A record's timeline table and its provider look-ups.
+//! A record's timeline table and its provider lookups.
 
 use crate::data::ConsoleData;
 use crate::navigation::TimeDisplayMode;
@@ -115,7 +115,7 @@ fn format_event_time(data: &ConsoleData, at: Instant, start: Option<Instant>) ->
     }
 }
 
-/// Describes one charge that a provider look-up found, and says which payment it belongs to.
+/// Describes one charge that a provider lookup found, and says which payment it belongs to.
 fn found_charge_line(hit: &ObservedCharge, detail: &RecordDetail) -> Line {
     let owner = match hit.determine_charge_owner(detail) {
         ChargeOwner::ThisPayment => "ours: has our key, payment id or provider id".to_owned(),
@@ -147,7 +147,7 @@ fn found_charge_line(hit: &ObservedCharge, detail: &RecordDetail) -> Line {
     )
 }
 
-/// Returns the record's provider look-ups, newest first, with the charges that each one found.
+/// Returns the record's provider lookups, newest first, with the charges that each one found.
 pub fn provider_lookup_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(record) = data.records.get(id) else {
         return Vec::new();
@@ -164,7 +164,7 @@ pub fn provider_lookup_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec
             Line::new(StyleRole::Heading, " THE PROVIDER").append_styled(StyleRole::Dim, text),
         ];
     }
-    let mut lines = vec![Line::new(StyleRole::Heading, " PROVIDER LOOK-UPS")];
+    let mut lines = vec![Line::new(StyleRole::Heading, " PROVIDER LOOKUPS")];
     for evidence in all {
         // The id is what `unstuck audit dispute` takes.
         let name = evidence

@@ -151,7 +151,7 @@ fn find_by_prefix<'t, T: Copy>(table: &[(&str, T)], text: &'t str) -> Option<(T,
 
 /// Whether the last term of a record filter is only the beginning of a field name or a saved filter's name. Such a term
 /// reveals nothing about a customer.
-pub fn filter_ends_in_keyword_prefix(data: &ConsoleData, filter: &str) -> bool {
+pub(crate) fn filter_ends_in_keyword_prefix(data: &ConsoleData, filter: &str) -> bool {
     let term = filter.rsplit([' ', '!', '@']).next().unwrap_or_default();
     let names = TEXT_FILTER_FIELDS
         .map(|(name, _)| name)

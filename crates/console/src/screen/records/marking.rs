@@ -10,7 +10,7 @@ use payments::ids::RecordId;
 use payments::time::Now;
 
 /// Marks a record at the version on screen, unmarks it, or clears all marks.
-pub fn mark_or_unmark_records(
+pub(crate) fn mark_or_unmark_records(
     data: &mut ConsoleData,
     change: RecordSelectionChange,
     now: Now,

@@ -20,7 +20,7 @@ pub struct StatusBar {
     pub clock: String,
 }
 
-pub fn draw_status_bar(canvas: &mut Canvas<'_>, area: Rect, band: &StatusBar) {
+pub(crate) fn draw_status_bar(canvas: &mut Canvas<'_>, area: Rect, band: &StatusBar) {
     let (name, role) = &band.environment;
     let mut start = Line::new(*role, format!(" {name} "));
     let mode = Line::new(band.mode.1, band.mode.0.clone());

@@ -24,12 +24,12 @@ pub struct Chart<'a> {
 }
 
 /// Returns the character for the alarming part of a bar, where colour cannot be relied on to tell it apart.
-pub fn alarm_glyph(look: &Appearance) -> Option<&'static str> {
+pub(crate) fn alarm_glyph(look: &Appearance) -> Option<&'static str> {
     (look.charset() == Charset::Ascii || !look.theme.has_colour(StyleRole::Critical)).then_some("!")
 }
 
 impl Chart<'_> {
-    pub fn render_lines(&self, rows: u16, look: &Appearance) -> Vec<Line> {
+    pub(crate) fn render_lines(&self, rows: u16, look: &Appearance) -> Vec<Line> {
         let rows = u64::from(rows);
         let top = self
             .bars

@@ -21,7 +21,7 @@ const ELAPSED_TIME_COLUMN_WIDTH: usize = 9;
 const EVENT_SOURCE_COLUMN_WIDTH: usize = 11;
 
 /// Renders the timeline as a sequence diagram with a heading. Returns `None` if there is nothing to draw or no room.
-pub fn sequence_diagram_lines(
+pub(crate) fn sequence_diagram_lines(
     sequence: &SequenceDiagram,
     zone: Option<&ShopTimeZone>,
     width: usize,
@@ -52,7 +52,7 @@ pub fn sequence_diagram_lines(
 }
 
 /// Formats a time of day in the shop's zone, or else in UTC.
-pub fn time_of_day(zone: Option<&ShopTimeZone>, at: Instant) -> String {
+pub(crate) fn time_of_day(zone: Option<&ShopTimeZone>, at: Instant) -> String {
     match (zone, shop_local_time(zone, at)) {
         (Some(_), (local, name)) => format!("{} ({name})", local.format("%H:%M:%S")),
         (None, _) => format_time_of_day(at),
@@ -60,7 +60,7 @@ pub fn time_of_day(zone: Option<&ShopTimeZone>, at: Instant) -> String {
 }
 
 /// Renders the timeline as table rows of at most `width` columns.
-pub fn timeline_table_lines(
+pub(crate) fn timeline_table_lines(
     lanes: &CaseTimeline,
     zone: Option<&ShopTimeZone>,
     width: usize,

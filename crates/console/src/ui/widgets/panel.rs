@@ -23,7 +23,7 @@ impl Panel {
         Self::titled(Line::new(StyleRole::Heading, title))
     }
 
-    pub fn titled(title: Line) -> Self {
+    pub(crate) fn titled(title: Line) -> Self {
         Self {
             title,
             note: Line::empty(),
@@ -32,12 +32,12 @@ impl Panel {
     }
 
     /// Adds a note, which is left out if it does not fit beside the title.
-    pub fn with_note(self, note: Line) -> Self {
+    pub(crate) fn with_note(self, note: Line) -> Self {
         Self { note, ..self }
     }
 
     /// Colours the frame, if this is the style of an alarm.
-    pub fn with_alarm(mut self, role: StyleRole) -> Self {
+    pub(crate) fn with_alarm(mut self, role: StyleRole) -> Self {
         if matches!(
             role,
             StyleRole::Critical | StyleRole::Caution | StyleRole::Unknown
@@ -47,12 +47,12 @@ impl Panel {
         self
     }
 
-    pub fn has_frame(canvas: &Canvas<'_>) -> bool {
+    pub(crate) fn has_frame(canvas: &Canvas<'_>) -> bool {
         canvas.layout_size() > LayoutSize::Card
     }
 
     /// Returns the height of a panel with this many rows of content.
-    pub fn height_for(canvas: &Canvas<'_>, rows: usize) -> u16 {
+    pub(crate) fn height_for(canvas: &Canvas<'_>, rows: usize) -> u16 {
         let frame = if Self::has_frame(canvas) { 2 } else { 0 };
         u16::try_from(rows)
             .unwrap_or(u16::MAX)
@@ -60,7 +60,7 @@ impl Panel {
     }
 
     /// Wraps lines for a panel that is as wide as `area`.
-    pub fn wrap(canvas: &Canvas<'_>, area: Rect, lines: &[Line]) -> Vec<Line> {
+    pub(crate) fn wrap(canvas: &Canvas<'_>, area: Rect, lines: &[Line]) -> Vec<Line> {
         let frame = if Self::has_frame(canvas) { 4 } else { 0 };
         wrap_lines(lines, usize::from(area.width.saturating_sub(frame)), canvas)
     }
@@ -83,7 +83,7 @@ impl Panel {
     }
 
     /// Draws the panel, and returns its whole inside. That is for rows which begin with their own margin.
-    pub fn draw_for_rows(&self, canvas: &mut Canvas<'_>, area: Rect) -> Rect {
+    pub(crate) fn draw_for_rows(&self, canvas: &mut Canvas<'_>, area: Rect) -> Rect {
         let inside = self.draw(canvas, area);
         if inside == area {
             return area;
@@ -95,7 +95,7 @@ impl Panel {
         }
     }
 
-    pub fn draw_text(&self, canvas: &mut Canvas<'_>, area: Rect, lines: &[Line]) {
+    pub(crate) fn draw_text(&self, canvas: &mut Canvas<'_>, area: Rect, lines: &[Line]) {
         let inside = self.draw(canvas, area);
         canvas.draw_lines(inside, &Self::wrap(canvas, area, lines));
     }
@@ -103,7 +103,7 @@ impl Panel {
 
 /// Draws a dialog that is as tall as its wrapped lines need. If they do not fit, `from` is the scroll offset. Returns
 /// the number of lines that are hidden below.
-pub fn draw_dialog_box(
+pub(crate) fn draw_dialog_box(
     canvas: &mut Canvas<'_>,
     area: Rect,
     title: &Line,
@@ -141,7 +141,7 @@ pub fn draw_dialog_box(
 }
 
 /// Wraps lines to a width, and indents each continuation row to match its line.
-pub fn wrap_lines(lines: &[Line], width: usize, canvas: &Canvas<'_>) -> Vec<Line> {
+pub(crate) fn wrap_lines(lines: &[Line], width: usize, canvas: &Canvas<'_>) -> Vec<Line> {
     lines
         .iter()
         .flat_map(|line| line.wrap(width, hanging_indent(line, width), canvas.charset()))
@@ -169,7 +169,7 @@ fn hanging_indent(line: &Line, width: usize) -> usize {
 }
 
 /// Formats the number of lines below the visible area.
-pub fn more_lines_label(below: usize) -> String {
+pub(crate) fn more_lines_label(below: usize) -> String {
     if below == 1 {
         "1 more line".to_owned()
     } else {
@@ -178,7 +178,12 @@ pub fn more_lines_label(below: usize) -> String {
 }
 
 /// Draws wrapped lines, starting at row `from`. If more lines follow, the last row says how many.
-pub fn draw_scrolled_lines(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line], from: usize) {
+pub(crate) fn draw_scrolled_lines(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    lines: &[Line],
+    from: usize,
+) {
     let rows = wrap_lines(lines, usize::from(area.width), canvas);
     let (body, foot) = split_bottom(area, u16::from(rows.len() > usize::from(area.height)));
     let hidden = rows.len().saturating_sub(usize::from(body.height));
@@ -195,7 +200,7 @@ pub fn draw_scrolled_lines(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line], 
 }
 
 /// Returns the maximum scroll position of these lines in a window of this size.
-pub fn max_scroll_offset(lines: &[Line], (width, height): (u16, u16)) -> usize {
+pub(crate) fn max_scroll_offset(lines: &[Line], (width, height): (u16, u16)) -> usize {
     let width = usize::from(width.saturating_sub(2));
     let rows: usize = lines
         .iter()

@@ -8,7 +8,7 @@ use crate::ui::widgets::table::{self, Column, Table, TableLayout};
 use crate::ui::{Canvas, Line, Span, StyleRole};
 
 /// Draws one table row for each id. `cells` returns a row's status sign, followed by one span per column.
-pub fn draw_list_rows<Id>(
+pub(crate) fn draw_list_rows<Id>(
     canvas: &mut Canvas<'_>,
     area: Rect,
     columns: &[Column],
@@ -26,7 +26,12 @@ pub fn draw_list_rows<Id>(
 }
 
 /// Draws the reason why a list could not be read, in place of the list.
-pub fn draw_unavailable_reason(canvas: &mut Canvas<'_>, area: Rect, what: &str, why: Option<&str>) {
+pub(crate) fn draw_unavailable_reason(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    what: &str,
+    why: Option<&str>,
+) {
     let lines = wrap_lines(
         &[data_unavailable_line(what, why.unwrap_or_default())],
         usize::from(area.width),
@@ -36,7 +41,7 @@ pub fn draw_unavailable_reason(canvas: &mut Canvas<'_>, area: Rect, what: &str, 
 }
 
 /// Returns a line that announces new rows that are not shown yet.
-pub fn new_rows_notice(count: usize, singular: &str, plural: &str) -> Option<Line> {
+pub(crate) fn new_rows_notice(count: usize, singular: &str, plural: &str) -> Option<Line> {
     let text = match count {
         0 => return None,
         1 => format!(" i 1 new {singular}. Press R to show it."),
@@ -46,7 +51,7 @@ pub fn new_rows_notice(count: usize, singular: &str, plural: &str) -> Option<Lin
 }
 
 /// Chooses the card layout if the area is too narrow for table rows.
-pub fn table_layout_for_area(area: Rect) -> TableLayout {
+pub(crate) fn table_layout_for_area(area: Rect) -> TableLayout {
     if area.width < 72 {
         TableLayout::Cards
     } else {
@@ -55,7 +60,7 @@ pub fn table_layout_for_area(area: Rect) -> TableLayout {
 }
 
 /// Draws a screen's summary in a panel that is as tall as it needs, and returns the area below it.
-pub fn draw_screen_summary(
+pub(crate) fn draw_screen_summary(
     canvas: &mut Canvas<'_>,
     area: Rect,
     panel: &Panel,
@@ -70,19 +75,19 @@ pub fn draw_screen_summary(
 }
 
 /// Builds the "NOT KNOWN" line that says why a panel has no data.
-pub fn data_unavailable_line(what: &str, why: &str) -> Line {
+pub(crate) fn data_unavailable_line(what: &str, why: &str) -> Line {
     Line::new(StyleRole::Unknown, " ? NOT KNOWN").append_plain(format!("  {what}: {why}"))
 }
 
 /// Builds a cell that shows the value, or the text `missing` if there is no value.
-pub fn span_or_placeholder(value: Option<impl ToString>, missing: &str) -> Span {
+pub(crate) fn span_or_placeholder(value: Option<impl ToString>, missing: &str) -> Span {
     styled_span(
         StyleRole::Normal,
         value.map_or_else(|| missing.to_owned(), |value| value.to_string()),
     )
 }
 
-pub fn styled_span(role: StyleRole, text: impl Into<String>) -> Span {
+pub(crate) fn styled_span(role: StyleRole, text: impl Into<String>) -> Span {
     Span {
         role,
         text: text.into(),

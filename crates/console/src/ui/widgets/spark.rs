@@ -4,7 +4,12 @@ use payments::text::glyphs::Glyphs;
 
 /// Draws the last `width` values. An unknown value is `?`, never a low bar. The scale goes up to
 /// the largest value and at least to `full`, so that small values do not look alarming.
-pub fn sparkline_text(values: &[Option<u64>], width: usize, full: u64, glyphs: &Glyphs) -> String {
+pub(crate) fn sparkline_text(
+    values: &[Option<u64>],
+    width: usize,
+    full: u64,
+    glyphs: &Glyphs,
+) -> String {
     let shown = values.iter().rev().take(width).rev();
     let top = values
         .iter()

@@ -30,7 +30,7 @@ pub struct Column {
 
 impl Column {
     /// Creates a left-aligned text column.
-    pub const fn for_text(title: &'static str, width: u16, drop_order: u8) -> Self {
+    pub(crate) const fn for_text(title: &'static str, width: u16, drop_order: u8) -> Self {
         Self {
             title,
             width,
@@ -42,7 +42,7 @@ impl Column {
     }
 
     /// Creates a right-aligned table column for numbers or amounts of money.
-    pub const fn for_numbers(title: &'static str, width: u16, drop_order: u8) -> Self {
+    pub(crate) const fn for_numbers(title: &'static str, width: u16, drop_order: u8) -> Self {
         Self {
             title,
             width,
@@ -54,7 +54,7 @@ impl Column {
     }
 
     /// A column of keys or ids. Truncation keeps their ends, where they differ.
-    pub const fn for_ids(title: &'static str, width: u16, drop_order: u8) -> Self {
+    pub(crate) const fn for_ids(title: &'static str, width: u16, drop_order: u8) -> Self {
         Self {
             title,
             width,
@@ -67,7 +67,7 @@ impl Column {
 
     /// Sets the maximum width of the table column.
     #[must_use]
-    pub const fn with_max_width(mut self, max_width: u16) -> Self {
+    pub(crate) const fn with_max_width(mut self, max_width: u16) -> Self {
         self.max_width = max_width;
         self
     }
@@ -82,7 +82,7 @@ pub struct Table<'a> {
 }
 
 /// Returns the first row to draw so that the selected row is visible.
-pub fn first_visible_row(selected: Option<usize>, rows: usize, height: usize) -> usize {
+pub(crate) fn first_visible_row(selected: Option<usize>, rows: usize, height: usize) -> usize {
     let last_start = rows.saturating_sub(height);
     let selected = selected.unwrap_or(0);
     // Keep the selected row away from the edge, so that the following rows are visible.
@@ -93,7 +93,7 @@ pub fn first_visible_row(selected: Option<usize>, rows: usize, height: usize) ->
 
 /// Draws the header and the visible rows. `row` returns a row's status sign and one span per column. Returns the number
 /// of rows below the visible ones.
-pub fn draw_table(
+pub(crate) fn draw_table(
     canvas: &mut Canvas<'_>,
     area: Rect,
     table: Table<'_>,
@@ -161,7 +161,7 @@ pub fn draw_table(
 
 /// Draws each table row as a card of two lines, for narrow terminals. Returns the number of rows below the visible
 /// ones.
-pub fn draw_rows_as_cards(
+pub(crate) fn draw_rows_as_cards(
     canvas: &mut Canvas<'_>,
     area: Rect,
     table: Table<'_>,
@@ -206,7 +206,7 @@ pub enum TableLayout {
 }
 
 /// Draws a table, with a hint if some rows do not fit.
-pub fn draw_with_overflow_hint(
+pub(crate) fn draw_with_overflow_hint(
     canvas: &mut Canvas<'_>,
     area: Rect,
     table: Table<'_>,
@@ -235,7 +235,7 @@ pub fn draw_with_overflow_hint(
 }
 
 /// Returns the marker of the selected row, so that selection does not depend on colour alone.
-pub fn selection_marker(is_selected: bool) -> Line {
+pub(crate) fn selection_marker(is_selected: bool) -> Line {
     Line::new(StyleRole::Key, if is_selected { "▌" } else { " " })
 }
 

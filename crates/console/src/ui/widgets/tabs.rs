@@ -24,7 +24,7 @@ pub enum TabSign {
 }
 
 /// Draws the tab bar. `current` is the digit of the tab that is shown.
-pub fn draw_tab_bar(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab], current: char) {
+pub(crate) fn draw_tab_bar(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab], current: char) {
     let mut tabs = all.to_vec();
     let fits = |tabs: &[Tab], gap: &str| {
         let labels: usize = tabs

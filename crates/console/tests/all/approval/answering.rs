@@ -1,4 +1,4 @@
-//! The approver: finding the request, reading the whole plan, the own look-up, and a yes or a no.
+//! The approver: finding the request, reading the whole plan, the own lookup, and a yes or a no.
 
 use console::texts::{
     PASTE_DISABLED_NOTICE, PHRASE_INCOMPLETE_HINT, READ_ONLY_NOTICE, TYPED_TOO_FAST_NOTICE,
@@ -24,7 +24,7 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     for line in [
         "dana (database role ops_dana), ticket INC-2291",
         REASON,
-        "YOUR LOOK-UP          CAPTURED at",
+        "YOUR LOOKUP          CAPTURED at",
         "WHAT WILL HAPPEN, IN ORDER",
         "take the lease (attempt 3 -> 4)",
         "PLAN HASH",
@@ -63,7 +63,7 @@ fn a_step_that_may_charge_is_read_in_full_also_under_the_id_of_another_plan() {
     ];
     for line in whole
         .into_iter()
-        .chain(["This may charge the customer", "YOUR LOOK-UP"])
+        .chain(["This may charge the customer", "YOUR LOOKUP"])
     {
         shows(&console, line);
     }

@@ -59,7 +59,7 @@ fn at((records, now): &Database, look: &str) -> Console {
     console
 }
 
-/// dana's console after dana's look-up of the oldest record.
+/// dana's console after dana's lookup of the oldest record.
 pub fn looked_up(look: &str) -> Console {
     static DATABASE: OnceLock<Database> = OnceLock::new();
     let database = DATABASE.get_or_init(|| {
@@ -100,7 +100,7 @@ pub fn result_of_asking(look: &str) -> Console {
     console
 }
 
-/// lee's console in front of dana's request, after the look-up that opening it makes.
+/// lee's console in front of dana's request, after the lookup that opening it makes.
 pub fn reads_it(look: &str) -> Console {
     let mut console = asked(look);
     log_in_as(&mut console, "lee");
@@ -175,7 +175,7 @@ pub fn approved(look: &str) -> Console {
     console
 }
 
-/// dana has asked to let the service retry, after two look-ups that found nothing, and waits.
+/// dana has asked to let the service retry, after two lookups that found nothing, and waits.
 pub fn asked_to_retry() -> Console {
     let mut console = Console::showing(incident());
     console.provider = LookupOutcome::NotFound {
@@ -185,7 +185,7 @@ pub fn asked_to_retry() -> Console {
     console.keys("2<Enter>l");
     console.wait(310);
     console.poll_now();
-    console.keys("ar<Enter>two look-ups found nothing<Enter>INC-2291<Enter>");
+    console.keys("ar<Enter>two lookups found nothing<Enter>INC-2291<Enter>");
     console.write(PHRASE).keys("<Enter>");
     console
 }
@@ -207,7 +207,7 @@ pub fn meanwhile_lee(console: &mut Console, keys: &str) {
 pub const APPROVE: &str = "8<Enter>Aapprove prod shop-eu 7Q4K91 EUR 128.40<Enter>";
 
 /// What dana writes.
-pub const REASON: &str = "look-up shows it captured once";
+pub const REASON: &str = "lookup shows it captured once";
 
 /// What is typed to adopt the oldest record's charge.
 pub const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";

@@ -64,9 +64,9 @@ pub struct Console {
     pub store: MockStore,
     /// Texts that were copied.
     pub copied: Vec<String>,
-    /// How many effects could change something, look-ups aside.
+    /// How many effects could change something, lookups aside.
     pub acts: usize,
-    /// How many look-ups were started. That of a group counts once.
+    /// How many lookups were started. That of a group counts once.
     pub lookups: usize,
     /// What a film of it shows, when it is filmed.
     pub recorded: Option<RecordedConsole>,
@@ -324,7 +324,7 @@ impl Console {
         self.settle();
     }
 
-    /// Lets the moment pass for which a look-up waits after its key.
+    /// Lets the moment pass for which a lookup waits after its key.
     pub fn start_look_up(&mut self) {
         let look_up = self.model.data.look_up.as_ref();
         if let Some(look_up) = look_up.filter(|one| one.unsent.is_some()) {
@@ -633,7 +633,7 @@ fn histories(snapshot: &Snapshot) -> BTreeMap<Signal, SignalCountHistory> {
     all
 }
 
-/// A look-up asks the provider and changes nothing.
+/// A lookup asks the provider and changes nothing.
 fn is_look_up(effect: &Effect) -> bool {
     matches!(effect, Effect::Group(_, BulkPaymentTask::LookUp(_)))
 }

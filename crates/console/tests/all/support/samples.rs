@@ -369,7 +369,7 @@ pub fn log() -> Vec<LogEntry> {
             session_user: format!("ops_{who}"),
             environment: "prod".into(),
             plan_hash: Some("4c91e2aa".into()),
-            reason: Some("Look-up shows captured once; the recoverer cannot reach acme-psp".into()),
+            reason: Some("Lookup shows captured once; the recoverer cannot reach acme-psp".into()),
             ticket: Some("INC-2291".into()),
             result: result.map(Into::into),
             detail: result.map(|r| format!("{r}: attempt 4, ch_77ab")),

@@ -1,4 +1,4 @@
-//! A look-up for the recovery table: by provider id, key, reference and order. An incomplete list
+//! A lookup for the recovery table: by provider id, key, reference and order. An incomplete list
 //! is not used.
 
 use reqwest::StatusCode;
@@ -12,7 +12,7 @@ use payments::evidence::{
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 
 impl ProviderGateway {
-    /// Looks the payment up at the provider by provider id, key, reference and order. If any of these look-ups gets no
+    /// Looks the payment up at the provider by provider id, key, reference and order. If any of these lookups gets no
     /// response, nothing is concluded.
     pub(in crate::service) async fn sight(
         &self,

@@ -21,7 +21,7 @@ impl RecordRepository {
         read_record_detail(&mut connection, id).await
     }
 
-    /// Reads the database's clock, which times all leases, provider look-ups and recovery decisions.
+    /// Reads the database's clock, which times all leases, provider lookups and recovery decisions.
     pub(in crate::service) async fn now(&self) -> SqlResult<Instant> {
         sqlx::query_scalar("SELECT clock_timestamp()")
             .fetch_one(&self.pool)

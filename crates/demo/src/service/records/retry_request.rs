@@ -97,7 +97,7 @@ impl RecordRepository {
         sqlx::query_as(unfinished).fetch_all(&self.pool).await
     }
 
-    /// Returns the results of the provider look-ups that a retry request is based on.
+    /// Returns the results of the provider lookups that a retry request is based on.
     pub(in crate::service) async fn looked_up(&self, id: i64) -> SqlResult<Vec<Evidence>> {
         let rows = sqlx::query(
             "SELECT id, operator, provider, started_at, outcome, definitive, observed FROM unstuck.recoverer_evidence($1)",

@@ -1,7 +1,7 @@
 //! Assigns each expired record to one recoverer task (a sweeper) until that task stops.
 //!
 //! An assignment, or turn, is not a lease. It decides who looks a record up, not who may change it.
-//! It stays with one task, because a look-up is proof only together with an earlier one.
+//! It stays with one task, because a lookup is proof only together with an earlier one.
 
 use super::{RecordRepository, SqlResult};
 use payments::ids::RecordId;

@@ -26,7 +26,7 @@ pub enum RecoveryAttemptResult {
     Finished,
     /// The idempotency record was left unchanged. The value is the reason.
     Left(String),
-    /// The charge was sent and its outcome is not known. A provider look-up follows when the lease has expired.
+    /// The charge was sent and its outcome is not known. A provider lookup follows when the lease has expired.
     Unknown,
 }
 

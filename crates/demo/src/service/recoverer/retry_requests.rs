@@ -94,7 +94,7 @@ impl RecoveryWorker {
             .stalls
             .hang_if_requested(&held.order, InjectedHangPoint::BeforeLookUp)
             .await;
-        // Decide from the operators' look-ups and a new one, using the record as it was before the
+        // Decide from the operators' lookups and a new one, using the record as it was before the
         // lease.
         let mut evidence = records.looked_up(asked.id).await?;
         evidence.push(self.look_up_at_provider(&held).await?);

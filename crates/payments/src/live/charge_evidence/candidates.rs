@@ -9,10 +9,10 @@ use crate::live::tracked::{ChargePresenceAtProvider, PurchaseKey, TrackedCharge}
 use crate::query::ProviderLookUpQuery;
 use crate::time::Instant;
 
-/// The payment that a provider look-up is about.
+/// The payment that a provider lookup is about.
 #[derive(Debug, Clone, Copy)]
 pub struct LookedUpPayment<'q> {
-    /// The look-up's query, expressed in our own ids. The field `sent` holds the same query with the values that were
+    /// The lookup's query, expressed in our own ids. The field `sent` holds the same query with the values that were
     /// sent to the provider.
     pub own: &'q ProviderLookUpQuery,
     pub sent: &'q ProviderLookUpQuery,
@@ -20,7 +20,7 @@ pub struct LookedUpPayment<'q> {
     /// The index of the payment's database among the databases that share the provider.
     pub database: usize,
     pub links: &'q ChargeFieldLinks,
-    /// Whether the provider is also used by databases that this look-up did not query.
+    /// Whether the provider is also used by databases that this lookup did not query.
     pub has_unseen_databases: bool,
 }
 
@@ -34,7 +34,7 @@ pub enum CandidateMatchStrength {
     Unattributed,
     /// A payment row of the same order stores the charge's id, or the charge refers to such a row.
     OfOrder,
-    /// The charge carries one of the ids by which the provider look-up searches for the payment.
+    /// The charge carries one of the ids by which the provider lookup searches for the payment.
     Named,
 }
 

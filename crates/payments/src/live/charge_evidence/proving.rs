@@ -152,7 +152,7 @@ impl ProviderChargeCache {
     }
 
     /// Tries to prove that no charge of an order was missed. Every charge must either have been found by the provider
-    /// look-up, or be among the cached charges that no paid payment row records.
+    /// lookup, or be among the cached charges that no paid payment row records.
     pub fn prove_all_charges_seen(
         &self,
         request: &AbsenceProofRequest<'_>,

@@ -38,7 +38,7 @@ impl ReconciliationRound<'_> {
         if let Some(step) = self.read_step(self.state.unread.iter().chain(&self.state.changed)) {
             return Some(step);
         }
-        // The paid rows come first, because they are few and calibrate the look-up by reference.
+        // The paid rows come first, because they are few and calibrate the lookup by reference.
         while let Stage::Paid(band) = self.stage
             && band < RECHECK_INTERVALS_BY_PAID_ROW_AGE.len()
         {
@@ -107,7 +107,7 @@ impl ReconciliationRound<'_> {
             .collect()
     }
 
-    /// Queues the unpaid rows that are due for a provider look-up, beginning with those that were never looked up.
+    /// Queues the unpaid rows that are due for a provider lookup, beginning with those that were never looked up.
     pub fn queue_lookups_for_unpaid_payments(&mut self, databases: &[Option<Vec<PaymentRow>>]) {
         for (database, rows) in databases.iter().enumerate() {
             let Some(rows) = rows else {
@@ -145,7 +145,7 @@ impl ReconciliationRound<'_> {
     }
 
     /// Processes the provider's response for a paid row that was looked up by our reference instead of its stored
-    /// provider id. If the response contains the row's charge, look-ups by reference are known to work.
+    /// provider id. If the response contains the row's charge, lookups by reference are known to work.
     pub fn record_if_reference_lookup_works(
         &mut self,
         row: &PaymentRow,
@@ -202,7 +202,7 @@ impl ReconciliationRound<'_> {
                 }
                 RowLookupResponse::Failed(why) if is_recent => {
                     failures += 1;
-                    let why = format!("the look-up of payment {} failed ({why})", row.payment);
+                    let why = format!("the lookup of payment {} failed ({why})", row.payment);
                     self.failure = Some(ReconciliationFailure::Provider { why });
                 }
                 RowLookupResponse::Nothing

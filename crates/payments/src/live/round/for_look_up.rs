@@ -1,4 +1,4 @@
-//! The steps of a round that a look-up runs on an empty state, to list the periods that it lacks.
+//! The steps of a round that a lookup runs on an empty state, to list the periods that it lacks.
 
 use super::ReconciliationRound;
 use crate::evidence::{ChargeStatusClass, ObservedCharge};

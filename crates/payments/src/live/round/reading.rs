@@ -15,7 +15,7 @@ use crate::live::tracked::{
 };
 use crate::time::{Instant, Seconds, age};
 
-/// The time for which the provider's response to a look-up by stored charge id is cached.
+/// The time for which the provider's response to a lookup by stored charge id is cached.
 const CHARGE_ID_LOOKUP_CACHE_TTL: Seconds = Seconds(86_400);
 
 /// The number of charges that are read at the same time.

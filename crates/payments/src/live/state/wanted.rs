@@ -146,13 +146,13 @@ impl ReconciliationState {
             .collect()
     }
 
-    /// Returns the periods whose paid rows a look-up should verify before it relies on their saved listing.
+    /// Returns the periods whose paid rows a lookup should verify before it relies on their saved listing.
     pub fn periods_to_verify_since(&self, at: Instant) -> Vec<TimeWindow> {
         self.periods.run_starting_at(at)
     }
 
     /// Verifies like [`Self::verify_paid_rows`], but accepts a period that has gained paid rows, as it does during a
-    /// resume. A look-up misses a charge only if the row that recorded it is lost.
+    /// resume. A lookup misses a charge only if the row that recorded it is lost.
     pub fn verify_no_paid_row_is_lost(
         &mut self,
         database: usize,

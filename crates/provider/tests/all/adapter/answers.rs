@@ -7,7 +7,7 @@ use super::{NO_SUCH_CHARGE, ask, charge, found, lab, limits, only_ref, open, que
 use payments::evidence::{Evidence, LookupOutcome};
 use provider::{HttpProvider, read_adapter};
 
-/// What the adapter makes of one answer to a look-up by ref.
+/// What the adapter makes of one answer to a lookup by ref.
 async fn answered(
     status: u16,
     headers: &'static [(&'static str, &'static str)],
@@ -188,7 +188,7 @@ async fn hostile_words_are_carried_as_they_are_and_never_into_reasons() {
         charge("ch_1", "\\u001b]52;c;x\\u0007ok").replace("\"A1\"", "\"A1\\u202e\\u0000\\n\"");
     let evidence = answered(200, &[], hostile.as_bytes()).await;
     assert_eq!(found(&evidence)[0].raw, "\u{1b}]52;c;x\u{7}ok");
-    // No database keeps a NUL, and a look-up that cannot be stored is lost.
+    // No database keeps a NUL, and a lookup that cannot be stored is lost.
     assert_eq!(
         found(&evidence)[0].order.as_ref().unwrap().as_str(),
         "A1\u{202e}\u{fffd}\n"

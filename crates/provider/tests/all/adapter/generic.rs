@@ -1,4 +1,4 @@
-//! The generic adapter's look-ups by key and by order, against providers that honour, reject or ignore them.
+//! The generic adapter's lookups by key and by order, against providers that honour, reject or ignore them.
 
 use axum::body::Body;
 use axum::http::Response;
@@ -51,7 +51,7 @@ async fn look_up(
     provider.lookup(query).await
 }
 
-/// Returns whether the look-up could have missed a charge. Panics if a question went unanswered.
+/// Returns whether the lookup could have missed a charge. Panics if a question went unanswered.
 #[track_caller]
 fn absence(evidence: &Evidence) -> AbsenceCertainty {
     match &evidence.outcome {

@@ -6,7 +6,7 @@ use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::query::ProviderLookUpQuery;
 use provider::read_adapter;
 
-/// A record known by its key alone: one look-up, one list.
+/// A record known by its key alone: one lookup, one list.
 fn by_key() -> ProviderLookUpQuery {
     ProviderLookUpQuery {
         payment: None,

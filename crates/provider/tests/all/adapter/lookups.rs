@@ -1,4 +1,4 @@
-//! What several look-ups of one record come to.
+//! What several lookups of one record come to.
 
 use super::server::{Server, json};
 use super::{

@@ -29,7 +29,7 @@ enum Api {
     /// The index has not seen the last change.
     SearchBehind,
     OldVersion,
-    /// Everything but a look-up by id.
+    /// Everything but a lookup by id.
     ListsDown,
 }
 

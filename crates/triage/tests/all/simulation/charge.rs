@@ -34,7 +34,7 @@ pub(super) struct Charge {
     pub amount: i64,
     /// When the service called.
     pub called: Time,
-    /// From when on a look-up shows it.
+    /// From when on a lookup shows it.
     pub seen_from: Time,
     /// The first turn is when it was made.
     pub life: Vec<(Time, Turn)>,

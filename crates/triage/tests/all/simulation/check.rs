@@ -88,7 +88,7 @@ impl Judged {
         }
     }
 
-    /// Whether something is true now, or was in the minutes that a look-up may be old.
+    /// Whether something is true now, or was in the minutes that a lookup may be old.
     fn ever(&self, orders: &[usize], holds: impl Fn(Truth<'_>) -> bool) -> bool {
         let truth = |at: Time| Truth {
             history: &self.history,
@@ -315,7 +315,7 @@ impl Judged {
             self.own(detail)
                 .find(|charge| charge.is_called(&hit.provider_ref))
         };
-        // The table knows look-ups only, and some providers do not tell there that the money has gone elsewhere.
+        // The table knows lookups only, and some providers do not tell there that the money has gone elsewhere.
         let quiet = self.history.provider.tells == Tells::InEventsOnly;
         let whole = |charge: &Charge| {
             moments(&self.history).into_iter().any(|at| {

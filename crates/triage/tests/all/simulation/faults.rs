@@ -20,9 +20,9 @@ pub(super) enum Fault {
     OneIdIsEnough,
     /// A refund on its way is overlooked.
     RefundOverlooked,
-    /// A look-up of yesterday counts as one of now.
+    /// A lookup of yesterday counts as one of now.
     StaleIsFresh,
-    /// What a look-up could not ask is taken for answered.
+    /// What a lookup could not ask is taken for answered.
     NoResponseIsNo,
     /// Every order is paid once, whatever the schema says.
     AlwaysPaidOnce,

@@ -5,7 +5,7 @@ use super::random::Dice;
 use payments::payment::PaymentStatus;
 use triage::case::PaymentsAllowedPerOrder;
 
-/// A call reaches the provider, and a look-up shows what came of it, within this time or never. The provider promises it.
+/// A call reaches the provider, and a lookup shows what came of it, within this time or never. The provider promises it.
 pub(super) const SETTLE: Time = 60;
 /// The provider remembers a key so long.
 pub(super) const RETENTION: Time = 86_400;
@@ -158,7 +158,7 @@ impl History {
                 Tells::InAnswers
             },
         };
-        // A look-up can only be definitive where the provider can be asked for every charge of the order.
+        // A lookup can only be definitive where the provider can be asked for every charge of the order.
         if matches!(flaw, Flaw::KeyPerCall | Flaw::NoKey | Flaw::RowLost) || !provider.keys {
             (provider.reference, provider.order) = (Reference::Payment, true);
         }

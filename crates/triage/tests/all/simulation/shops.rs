@@ -1,7 +1,7 @@
 //! Histories that vary the shop: which id it stores, what it sends as metadata, whether everything costs the same, who
 //! else paid in the same minute, and whether the key belongs to the right account.
 //!
-//! The look-ups are modelled in `shops/look_up.rs`. Learning the link, the recovery table, the judge and the replies are
+//! The lookups are modelled in `shops/look_up.rs`. Learning the link, the recovery table, the judge and the replies are
 //! the real ones. A false verdict or reply fails the test at any confidence.
 
 mod examples;

@@ -98,7 +98,7 @@ pub(super) struct View<'a> {
     pub(super) history: &'a History,
     pub(super) dice: &'a mut Dice,
     pub(super) fresh: bool,
-    /// No look-up has an answer.
+    /// No lookup has an answer.
     pub(super) outage: bool,
 }
 

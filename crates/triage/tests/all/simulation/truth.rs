@@ -11,7 +11,7 @@ use triage::verdict::DoubleChargeVerdict;
 
 /// The settlement report tells of a day when it is over.
 pub(super) const REPORT: Time = 86_400;
-/// A look-up may be this old when an answer rests on it.
+/// A lookup may be this old when an answer rests on it.
 const FRESH: Time = 300;
 
 /// The truth about some orders at a moment.
@@ -35,7 +35,7 @@ impl Paid<'_> {
     }
 }
 
-/// Every moment at which an answer given now may have been right: a look-up may be five minutes old.
+/// Every moment at which an answer given now may have been right: a lookup may be five minutes old.
 pub(super) fn moments(history: &History) -> Vec<Time> {
     let from = history.now.saturating_sub(FRESH);
     let turns = history

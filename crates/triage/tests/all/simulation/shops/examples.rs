@@ -25,11 +25,11 @@ fn shop(fate: Fate, vary: impl FnOnce(&mut Shop)) -> Shop {
     shop
 }
 
-/// The answer after the only charge of the look-up was changed.
+/// The answer after the only charge of the lookup was changed.
 fn with_charge(shop: &Shop, change: impl FnOnce(&mut ObservedCharge)) -> SupportCaseVerdict {
     let mut operations = shop.operations(ASKED);
     let LookupOutcome::Found { observed, .. } = &mut operations[0].evidence[0].outcome else {
-        panic!("the look-up found nothing");
+        panic!("the lookup found nothing");
     };
     change(&mut observed[0]);
     judge(&shop.read(ASKED), &operations).1

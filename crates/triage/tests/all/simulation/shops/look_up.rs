@@ -1,4 +1,4 @@
-//! What the database and a look-up show of a shop.
+//! What the database and a lookup show of a shop.
 
 use super::shop::{ASKED, Access, Charge, Row, Shop, VISIT};
 use payments::calibration::{LookUpCalibrationResult, find_charge_field_matching_column};

@@ -1,8 +1,9 @@
-//! A recoverer that a payments team can port. `docs/guides/recoverer.md` shows this file, and a test runs it.
+//! A recoverer that serves retry requests on the demo's tables in `queries/reference`. Put your own code behind `Yours`.
+//! `docs/guides/recoverer.md` explains the steps, and `tests/deep/lab/contract.rs` runs this file.
 
 use sqlx::PgPool;
 
-/// The result of a look-up by your key and your reference, in a list that cannot miss a charge.
+/// The result of a lookup by your key and your reference, in a list that cannot miss a charge.
 pub enum Seen {
     /// The id of the one charge that belongs to this payment and has its amount.
     Charged(String),
@@ -63,7 +64,7 @@ pub async fn serve(
         }
         let mut seen = yours.look_up(&scope, &key).await;
         if matches!(seen, Seen::Absent) {
-            // The request rests on proof that nothing was charged, and your look-up agrees. Check the time right before
+            // The request rests on proof that nothing was charged, and your lookup agrees. Check the time right before
             // you send, because a worker that was paused past its lease or past not_after must send nothing.
             let in_time = "SELECT count(*) FROM idempotency_keys k, unstuck.recoverer_unfinished() u
                 WHERE u.id = $1 AND k.scope = u.scope AND k.key = u.key AND k.status = 'processing' AND k.attempt = u.attempt + 1
