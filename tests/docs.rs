@@ -5,6 +5,7 @@ mod limits;
 mod links;
 mod output;
 mod pages;
+mod recipes;
 mod rules;
 mod schema;
 mod settings;

@@ -1,5 +1,7 @@
 //! Every `unstuck` command that a page gives to copy is run; Prometheus' own tool reads the metrics and the alerts.
 
+mod recipes;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
@@ -30,7 +32,8 @@ fn commands() -> Vec<String> {
         .find_iter(&text)
         .flat_map(|block| block.as_str().lines());
     let typed = lines
-        .filter(|line| line.starts_with("unstuck"))
+        // `recipes` runs these through a shell.
+        .filter(|line| line.starts_with("unstuck") && !line.starts_with("unstuck report"))
         .filter_map(|line| line.split('#').next());
     typed
         .map(str::trim)
