@@ -239,9 +239,12 @@ impl HttpProvider {
         let fits = |hit: &ObservedCharge| {
             is_stored(&hit) || row.money.as_ref().is_none_or(|ours| *ours == hit.money())
         };
+        let is_linked =
+            |hit: &ObservedCharge| !hit.is_matched_only_by_amount_and_time() && fits(hit);
         match (stored, hits.iter().find(is_stored), other_kind) {
             (None, ..) if hits.is_empty() => PaidRowLookupOutcome::Missing,
-            (None, ..) if hits.iter().any(fits) => PaidRowLookupOutcome::FoundWithoutId,
+            (None, ..) if hits.iter().any(is_linked) => PaidRowLookupOutcome::FoundWithoutId,
+            (None, ..) if hits.iter().any(fits) => PaidRowLookupOutcome::FoundOnlyByAmount,
             (None, ..) => PaidRowLookupOutcome::AnotherCharge,
             // The checkout cannot be read, but its payment names it.
             (Some(_), Some(hit), _) => {
@@ -249,18 +252,13 @@ impl HttpProvider {
                     .await
             }
             (Some(_), None, None) => PaidRowLookupOutcome::Missing,
-            (Some(_), None, Some(why)) => {
-                match hits
-                    .iter()
-                    .find(|hit| !hit.is_matched_only_by_amount_and_time() && fits(hit))
-                {
-                    Some(hit) => {
-                        self.look_up_sample_by_charge_id(row, &hit.provider_ref, steps)
-                            .await
-                    }
-                    None => PaidRowLookupOutcome::OtherKindOfId(why),
+            (Some(_), None, Some(why)) => match hits.iter().find(|hit| is_linked(hit)) {
+                Some(hit) => {
+                    self.look_up_sample_by_charge_id(row, &hit.provider_ref, steps)
+                        .await
                 }
-            }
+                None => PaidRowLookupOutcome::OtherKindOfId(why),
+            },
         }
     }
 

@@ -65,6 +65,8 @@ pub enum PaidRowLookupOutcome {
     FoundOnlyByStoredId(Box<InspectedCharge>),
     /// The payment row stores no provider id, and an ordinary provider lookup found a charge.
     FoundWithoutId,
+    /// The payment row stores no provider id, and only the amount and the time of a charge fit it.
+    FoundOnlyByAmount,
     /// A lookup by our merchant reference finds a charge, but its id and amount differ from those in the payment row.
     AnotherCharge,
     /// The stored provider id is of a kind that the adapter cannot look up. The string explains why.
@@ -179,6 +181,7 @@ impl<'r> KnownPaidPaymentLookup<'r> {
             PaidRowLookupOutcome::Found(found)
             | PaidRowLookupOutcome::FoundOnlyByStoredId(found) => Some((self.row, found)),
             PaidRowLookupOutcome::FoundWithoutId
+            | PaidRowLookupOutcome::FoundOnlyByAmount
             | PaidRowLookupOutcome::AnotherCharge
             | PaidRowLookupOutcome::OtherKindOfId(_)
             | PaidRowLookupOutcome::Missing
@@ -189,6 +192,7 @@ impl<'r> KnownPaidPaymentLookup<'r> {
     pub fn is_found(&self) -> bool {
         self.row_with_found_charge().is_some()
             || self.answer == PaidRowLookupOutcome::FoundWithoutId
+            || self.answer == PaidRowLookupOutcome::FoundOnlyByAmount
     }
 }
 
@@ -213,6 +217,7 @@ pub fn build_calibration_report(
     let failure =
         describe_live_or_test_key_mismatch(subject, mode, subject.declared_mode.or(assumed_mode))
             .or_else(|| diagnose_missing_charges(subject, probes))
+            .or_else(|| diagnose_missing_link(subject, probes))
             .or_else(|| diagnose_wrong_id_field(subject, &pairs))
             .or_else(|| diagnose_wrong_list_filter(subject, &links, &pairs));
     ProviderCalibrationReport {
@@ -394,6 +399,7 @@ fn diagnose_missing_charges(
             PaidRowLookupOutcome::Missing => missing.push(probe.row.label_for_messages()),
             PaidRowLookupOutcome::Found(_)
             | PaidRowLookupOutcome::FoundWithoutId
+            | PaidRowLookupOutcome::FoundOnlyByAmount
             | PaidRowLookupOutcome::OtherKindOfId(_) => {}
         }
     }
@@ -406,6 +412,24 @@ fn diagnose_missing_charges(
         missing.len(),
         probes.len(),
         describe_api_key_setting(subject)
+    ))
+}
+
+/// Without any id that ties a paid row to its charge, every charge would look unrecorded.
+fn diagnose_missing_link(
+    subject: &CalibrationTarget,
+    probes: &[KnownPaidPaymentLookup<'_>],
+) -> Option<String> {
+    let is_unlinked = |probe: &KnownPaidPaymentLookup<'_>| {
+        probe.answer == PaidRowLookupOutcome::FoundOnlyByAmount
+    };
+    if probes.is_empty() || !probes.iter().all(is_unlinked) {
+        return None;
+    }
+    let provider = &subject.provider;
+    Some(format!(
+        "No id ties the recent paid payments to their charges at {provider}. Map `provider_ref` to the \
+         column that stores the provider's id, or set `links` in [providers.{provider}]."
     ))
 }
 
