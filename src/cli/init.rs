@@ -67,6 +67,18 @@ pub async fn run(
     if let Some(table) = earlier.other_payments_table(&found) {
         Box::pin(inspector.propose_mapping(&mut found, Some(&table))).await;
     }
+    let mut input = std::io::BufReader::new(std::io::stdin());
+    let mut answers = setup
+        .is_interactive()
+        .then_some(PromptInputReader { input: &mut input });
+    if found.proposal.payments.is_none()
+        && let Some(answers) = &mut answers
+    {
+        Box::pin(ask::ask_for_payments_table(
+            &inspector, &mut found, answers, out,
+        ))
+        .await;
+    }
     if found.proposal.payments.is_none() && found.proposal.records.is_none() {
         return Err(Failure::problem_or_refusal(no_payment_table_message(
             &found,
@@ -77,10 +89,6 @@ pub async fn run(
     for line in show::format_proposed_mapping_table(&found) {
         out.print_line(&line);
     }
-    let mut input = std::io::BufReader::new(std::io::stdin());
-    let mut answers = setup
-        .is_interactive()
-        .then_some(PromptInputReader { input: &mut input });
     let mut draft = Box::pin(build_first_config_draft(
         &setup,
         settings,
@@ -435,8 +443,8 @@ fn no_payment_table_message(found: &DiscoveredDatabase) -> String {
     format!(
         "No payment table was found in {} among the {tables} tables and views that this \
          database user can read. Check that this is the right database and that the user has \
-         SELECT on its tables (GRANT SELECT ON … TO …), or map the tables yourself in \
-         unstuck.toml.",
+         SELECT on its tables (GRANT SELECT ON … TO …), or run unstuck init without --yes \
+         and name the table.",
         found.database
     )
 }

@@ -304,3 +304,68 @@ async fn hidden_rows_are_not_mapped_and_the_printed_policies_show_them() {
     }
     shop.init_with_finish(0);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_states_come_from_the_status_column_that_a_person_chose() {
+    let shop = Shop::start(
+        "ALTER TABLE payments RENAME TO bookings;
+        ALTER TABLE bookings ADD payment_status text DEFAULT 'pending', ALTER status SET DEFAULT 'pending';
+        UPDATE bookings SET payment_status = CASE WHEN id <= 6 THEN 'paid' ELSE 'pending' END,
+          status = CASE WHEN id <= 6 THEN 'confirmed' WHEN id = 7 THEN 'pending' ELSE 'cancelled' END",
+    )
+    .await;
+    let ran = init_with_answers(&shop.place, &["payment_status"]);
+    assert!(
+        ran.output.contains("Which column holds the status?"),
+        "{ran:?}"
+    );
+    let text = configuration(&shop.place);
+    assert_has_lines(&text, "status = \"payment_status\"\nsucceeded = [\"paid\"]");
+    assert!(!text.contains("[\"cancelled\"]"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_the_id_of_a_stored_client_secret_is_used() {
+    let shop = Shop::start("UPDATE payments SET stripe_id = stripe_id || '_secret_Yx1'").await;
+    let ran = shop.place.run(&["init", "--yes"]);
+    assert!(ran.output.contains("stripe found 5 of 5"), "{ran:?}");
+    assert!(!ran.output.contains("Yx1"), "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_table_of_credits_may_hold_the_checkout_ids() {
+    let shop = Shop::start(
+        "ALTER TABLE payments DROP stripe_id;
+        CREATE TABLE credit_transactions (id int PRIMARY KEY, payment_id int REFERENCES payments, session text);
+        INSERT INTO credit_transactions SELECT id, id, 'cs_test_S' || id FROM payments",
+    )
+    .await;
+    let text = init(&shop.place);
+    assert!(
+        text.contains("SELECT c.session FROM public.credit_transactions"),
+        "{text}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_person_is_asked_for_the_table_if_none_looks_like_payments() {
+    let shop = Shop::start(
+        "ALTER TABLE payments RENAME TO card_log;
+        ALTER TABLE card_log DROP currency",
+    )
+    .await;
+    let ran = shop.place.run(&["init", "--yes"]);
+    assert!(ran.complained.contains("without --yes"), "{ran:?}");
+    init_with_answers(&shop.place, &["1"]);
+    assert_has_lines(&configuration(&shop.place), "from = \"public.card_log\"");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn charges_are_not_called_unrecorded_if_no_id_could_tie_them_to_a_row() {
+    let shop =
+        Shop::start("ALTER TABLE payments DROP stripe_id; DELETE FROM payments WHERE id > 6").await;
+    init(&shop.place);
+    let ran = shop.place.run(&["check"]);
+    assert_eq!(ran.code, 3, "{ran:?}");
+    assert!(ran.output.contains("No id ties"), "{ran:?}");
+}

@@ -6,6 +6,7 @@
 //! A step of `[finish]` that is a guess is written only as a comment. `init` rehearses each draft, and a second run changes
 //! only the guesses that nobody has touched. The words that it knows are in `lexicon.txt`, and their weights in `roles.rs`.
 
+mod answered_status;
 mod assemble;
 mod basis;
 mod catalogue;

@@ -82,16 +82,26 @@ pub(super) fn choose_payments_table(tables: &[Table]) -> Option<(&Table, Basis)>
     })
 }
 
-/// Returns the names of the tables that most likely hold the payments.
+/// Returns the names of the tables that most likely hold the payments. Whatever its name, a table with an amount and a
+/// column for the provider's id is among them.
 pub(super) fn likely_payment_table_names(tables: &[Table], most: usize) -> Vec<String> {
     let mut weighed: Vec<(i32, &Table)> = tables
         .iter()
         .map(|table| (score_payments_table(table), table))
-        .filter(|(weight, _)| *weight >= MIN_CANDIDATE_SCORE)
+        .filter(|(weight, table)| {
+            *weight >= MIN_CANDIDATE_SCORE || has_amount_and_provider_id(table)
+        })
         .collect();
     weighed.sort_by_key(|(weight, _)| std::cmp::Reverse(*weight));
     let best = weighed.into_iter().take(most);
     best.map(|(_, table)| table.written.clone()).collect()
+}
+
+fn has_amount_and_provider_id(table: &Table) -> bool {
+    let columns = payments::guess_payment_columns(table, Proven);
+    ["amount", "provider_ref"]
+        .iter()
+        .all(|role| columns.field_mapping_for_role(role).is_some())
 }
 
 fn is_payment_intent_table(table: &Table) -> bool {

@@ -206,18 +206,32 @@ fn map_payments_table(table: &Table, basis: Basis) -> ProposedTableMapping {
     {
         relation.set_field_mapping("created_at", source, basis);
     }
-    let column = |name: Option<&str>| table.column(name?);
-    if let Some(amount) = column(relation.column("amount")) {
+    if let Some(amount) = relation
+        .column("amount")
+        .and_then(|name| table.column(name))
+    {
         set_amount_unit(&mut relation, amount);
     }
-    match column(relation.column("status")) {
-        Some(status) => map_payment_statuses(&mut relation, status),
-        None => map_states_as_conditions(&mut relation, table),
+    map_payment_states(&mut relation, table);
+    relation
+}
+
+/// Maps the states from the mapped status column, or from flags and times if there is none. Earlier states are replaced.
+pub(super) fn map_payment_states(relation: &mut ProposedTableMapping, table: &Table) {
+    for (_, state) in MAPPED_STATE_NAMES {
+        relation.remove_field_mapping(state);
+    }
+    relation.unnamed.clear();
+    match relation
+        .column("status")
+        .and_then(|name| table.column(name))
+    {
+        Some(status) => map_payment_statuses(relation, status),
+        None => map_states_as_conditions(relation, table),
     }
     if !table.ids.is_empty() {
-        keep_authorisations_open(&mut relation);
+        keep_authorisations_open(relation);
     }
-    relation
 }
 
 /// Proposes the rule that an order is paid only once, marked as unsure for a person to decide, if some orders were paid

@@ -43,7 +43,12 @@ pub async fn check_mapping_with_provider(
     let mut sample = inspector.sample_paid_payments(found).await;
     let payments = sample.payments_to_look_up();
     if payments.is_empty() {
-        return not_asked("no paid payment has a provider id yet".to_owned());
+        let proposed = found.proposal.payments.as_ref();
+        let why = match proposed.and_then(|payments| payments.field_mapping_for_role("succeeded")) {
+            Some(_) => "no paid payment has a provider id yet",
+            None => "it is not known yet which payments are paid",
+        };
+        return not_asked(why.to_owned());
     }
     let mut charges = match find_charges(&provider, &payments).await {
         Ok(charges) => charges,

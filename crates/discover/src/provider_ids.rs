@@ -14,6 +14,9 @@ const STRIPE_ID_PREFIXES: &[&str] = &["pi", "ch", "py", CHECKOUT_SESSION_PREFIX,
 /// The id prefix of a Checkout Session, which exists before its payment intent does.
 const CHECKOUT_SESSION_PREFIX: &str = "cs";
 
+/// What follows the id in a client secret.
+const SECRET_MARK: &str = "_secret_";
+
 /// The maximum depth at which a provider id is looked for in a JSON document.
 const MAX_JSON_DEPTH: usize = 4;
 
@@ -31,6 +34,14 @@ pub struct ProviderIdLocation {
     prefixes: BTreeSet<usize>,
     /// The indexes of the sampled rows that have a provider id in this column or JSON field.
     rows: BTreeSet<usize>,
+    stored_as: StoredAs,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum StoredAs {
+    Id,
+    /// The id is the beginning of a client secret, whose rest must not be shown or sent.
+    ClientSecret,
 }
 
 /// Returns the index of a Stripe id's prefix in [`STRIPE_ID_PREFIXES`], or `None` if the value is not such an id. A
@@ -41,7 +52,7 @@ fn id_prefix_position(value: &str) -> Option<usize> {
         && rest
             .chars()
             .any(|c| c.is_ascii_digit() || c.is_ascii_uppercase())
-        && !rest.contains("_secret_");
+        && !rest.contains(SECRET_MARK);
     STRIPE_ID_PREFIXES
         .iter()
         .position(|known| is_id && *known == prefix)
@@ -57,7 +68,7 @@ pub(super) fn looks_like_provider_id_sql(expression: &str) -> String {
 }
 
 /// Returns every column and JSON field that holds provider ids in these rows. Columns come before JSON fields, and
-/// direct charge ids before others.
+/// direct charge ids before others. Client secrets count only if the table has no plain id.
 pub(super) fn find_provider_id_locations(table: &Table, rows: &[Row]) -> Vec<ProviderIdLocation> {
     let mut places: Vec<ProviderIdLocation> = table
         .columns
@@ -65,6 +76,10 @@ pub(super) fn find_provider_id_locations(table: &Table, rows: &[Row]) -> Vec<Pro
         .filter(|column| matches!(column.kind(), ColumnTypeKind::Text | ColumnTypeKind::Json))
         .flat_map(|column| id_locations_in_column(column, rows))
         .collect();
+    if places.is_empty() {
+        let columns = table.columns.iter();
+        places.extend(columns.filter_map(|column| client_secrets_in_column(column, rows)));
+    }
     places.sort_by_key(|place| {
         (
             !place.is_whole_column(),
@@ -106,16 +121,25 @@ fn id_locations_in_column(column: &CatalogueColumn, rows: &[Row]) -> Vec<Provide
     by_path
         .into_iter()
         .filter(|(_, ids)| are_mostly_distinct(ids))
-        .map(|(path, ids)| ProviderIdLocation {
-            column: column.name.clone(),
-            path,
-            prefixes: ids
-                .iter()
-                .filter_map(|(_, id)| id_prefix_position(id))
-                .collect(),
-            rows: ids.iter().map(|(number, _)| *number).collect(),
-        })
+        .map(|(path, ids)| ProviderIdLocation::new(column, path, &ids, StoredAs::Id))
         .collect()
+}
+
+fn client_secrets_in_column(column: &CatalogueColumn, rows: &[Row]) -> Option<ProviderIdLocation> {
+    if column.kind() != ColumnTypeKind::Text {
+        return None;
+    }
+    let mut ids = Vec::new();
+    for (number, row) in rows.iter().enumerate() {
+        let stored = row.get(&column.name).and_then(Value::as_str);
+        if let Some((id, _)) = stored.and_then(|text| text.split_once(SECRET_MARK))
+            && is_provider_id(id)
+        {
+            ids.push((number, id.to_owned()));
+        }
+    }
+    are_mostly_distinct(&ids)
+        .then(|| ProviderIdLocation::new(column, Vec::new(), &ids, StoredAs::ClientSecret))
 }
 
 /// Whether the ids are mostly distinct. An id that many rows share, such as that of the payout which settled them, does
@@ -161,8 +185,27 @@ pub(super) fn provider_id_mapping_with_fallbacks(
 }
 
 impl ProviderIdLocation {
+    /// `ids` are the ids that were found, each with the index of its row.
+    fn new(
+        column: &CatalogueColumn,
+        path: Vec<String>,
+        ids: &[(usize, String)],
+        stored_as: StoredAs,
+    ) -> Self {
+        Self {
+            column: column.name.clone(),
+            path,
+            prefixes: ids
+                .iter()
+                .filter_map(|(_, id)| id_prefix_position(id))
+                .collect(),
+            rows: ids.iter().map(|(number, _)| *number).collect(),
+            stored_as,
+        }
+    }
+
     pub(super) fn is_whole_column(&self) -> bool {
-        self.path.is_empty()
+        self.path.is_empty() && self.stored_as == StoredAs::Id
     }
 
     pub(super) fn holds_only_checkout_sessions(&self) -> bool {
@@ -178,6 +221,12 @@ impl ProviderIdLocation {
 
     fn sql_expression(&self, table: &Table) -> Option<String> {
         let column = table.column(&self.column)?;
+        if self.stored_as == StoredAs::ClientSecret {
+            return Some(format!(
+                "split_part({}, '{SECRET_MARK}', 1)",
+                column.written
+            ));
+        }
         let Some((last, parents)) = self.path.split_last() else {
             return Some(column.written.clone());
         };

@@ -41,6 +41,8 @@ const TABLE_SCORE_THRESHOLDS: ScoreThresholds = ScoreThresholds {
     ask: Some(8),
 };
 
+const RECORD_STATES: [&str; 3] = ["in_progress", "done", "failed"];
+
 pub fn find_idempotency_records(
     tables: &[Table],
     payments: Option<&ProposedTableMapping>,
@@ -140,13 +142,17 @@ fn map_idempotency_keys_in_payments_table(
     relation
 }
 
-/// Copies the payment's states and times to the mapping of its idempotency record.
-fn copy_status_and_time_mappings(
+/// Copies the payment's states and times to the mapping of its idempotency record, in place of earlier ones.
+pub(super) fn copy_status_and_time_mappings(
     relation: &mut ProposedTableMapping,
     table: &Table,
     payments: &ProposedTableMapping,
 ) {
+    for state in RECORD_STATES {
+        relation.remove_field_mapping(state);
+    }
     for name in ["status", "created_at", "updated_at"] {
+        relation.remove_field_mapping(name);
         let entry = payments.entries.iter().find(|entry| entry.role == name);
         relation.entries.extend(entry.cloned());
     }
@@ -227,7 +233,7 @@ fn map_record_columns(mut relation: ProposedTableMapping, table: &Table) -> Prop
 }
 
 pub(super) fn map_record_states(relation: &mut ProposedTableMapping, table: &Table) {
-    for state in ["in_progress", "done", "failed"] {
+    for state in RECORD_STATES {
         relation.remove_field_mapping(state);
     }
     let column = |name: Option<&str>| table.column(name?);

@@ -95,9 +95,7 @@ impl DatabaseInspector<'_> {
             }
         }
         let children = found.tables.iter().filter(|child| {
-            let name = name_meanings(&child.name);
-            !name.contains(&Some(S::Refund))
-                && !name.contains(&Some(S::Outbox))
+            !name_meanings(&child.name).contains(&Some(S::Outbox))
                 && found
                     .proposal
                     .records
@@ -113,7 +111,11 @@ impl DatabaseInspector<'_> {
         });
         let mut source = None;
         for (child, hop) in with_key.take(MAX_SEARCHED_TABLES).collect::<Vec<_>>() {
-            let places = self.search_table_for_provider_ids(child).await;
+            let mut places = self.search_table_for_provider_ids(child).await;
+            // A table of refunds names the charges of a few payments, but never a checkout. One of credits may do that.
+            if name_meanings(&child.name).contains(&Some(S::Refund)) {
+                places.retain(ProviderIdLocation::holds_only_checkout_sessions);
+            }
             source = newest_provider_id_sql(child, &hop, &places);
             if source.is_some() {
                 break;

@@ -107,9 +107,9 @@ impl PromptInputReader<'_> {
         }
     }
 
-    /// Asks a question whose proposed answer is yes.
-    fn confirm(&mut self, question: &str, out: &mut Out<'_>) -> Option<bool> {
-        let reply = self.ask_choice(question, "yes", &["yes", "y", "no", "n"], out)?;
+    /// Asks for a yes or a no.
+    fn confirm(&mut self, question: &str, proposed: &str, out: &mut Out<'_>) -> Option<bool> {
+        let reply = self.ask_choice(question, proposed, &["yes", "y", "no", "n"], out)?;
         Some(reply.starts_with('y'))
     }
 

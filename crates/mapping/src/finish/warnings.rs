@@ -104,8 +104,8 @@ fn describe_missing_writes(
     }
     if is_adopt && has("payments.provider_ref") && effects.charge_on == [None, None] {
         gaps.push(
-            "it does not store the charge's id, so a later refund or dispute cannot be matched with \
-             the payment. Set the column of provider_ref to \"{ref}\""
+            "it does not store the charge's id. That is fine if your checkout has stored one. Otherwise \
+             set the column of provider_ref to \"{ref}\", so that a later refund or dispute can be matched"
                 .to_owned(),
         );
     }

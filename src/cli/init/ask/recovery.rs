@@ -50,7 +50,7 @@ fn confirm_payment_record_link(
         return;
     };
     let question = format!("Is a payment linked to its idempotency record by {description}?");
-    match answers.confirm(&question, out) {
+    match answers.confirm(&question, "yes", out) {
         Some(true) => payments.set_field_mapping("record", source, Basis::Answered),
         Some(false) => proposal.remove_idempotency_link(),
         None => {}
@@ -72,7 +72,7 @@ fn confirm_unknown_outcome_status(
          record in that status?",
         format_mapped_field_source(&source)
     );
-    match answers.confirm(&question, out) {
+    match answers.confirm(&question, "yes", out) {
         Some(true) => records.set_field_mapping("unknown", source, Basis::Answered),
         Some(false) => {
             let failed = [

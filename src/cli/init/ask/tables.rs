@@ -51,25 +51,22 @@ fn table_named<'t>(found: &'t DiscoveredDatabase, name: &str) -> Option<&'t Tabl
         .find(|table| names_table(name, &table.written))
 }
 
-/// Asks which table holds the payments, if that is a guess.
+/// Asks which table holds the payments, if that is a guess or nothing was found at all.
 pub async fn ask_for_payments_table(
     inspector: &DatabaseInspector<'_>,
     found: &mut DiscoveredDatabase,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
-    let Some(guess) = found
-        .proposal
-        .payments
-        .as_ref()
-        .filter(|payments| payments.basis == Basis::Guess)
-    else {
-        return;
+    let guess = match &found.proposal.payments {
+        Some(payments) if payments.basis == Basis::Guess => Some(payments.from.as_str()),
+        None if found.proposal.records.is_none() && !found.tables.is_empty() => None,
+        Some(_) | None => return,
     };
     let question = Question {
         text: "Which table holds the payments? You can also type another table's name.",
         candidates: &inspector.payment_table_candidates(found).await,
-        default: Some(&guess.from),
+        default: guess,
     };
     match answers.choose(&question, |name| table_named(found, name).is_some(), out) {
         Some(Choice::Answer(name)) => {
@@ -179,6 +176,14 @@ pub async fn ask_about_guesses(
             .find(|table| table.written == payments.from)
     {
         ask_for_columns(inspector, table, payments, answers, out).await;
+    }
+    inspector.follow_payment_status(found, &before).await;
+    if let Some(payments) = &mut found.proposal.payments
+        && let Some(table) = found
+            .tables
+            .iter()
+            .find(|table| table.written == payments.from)
+    {
         let units = [
             Candidate::new("minor", "such as cents"),
             Candidate::new("major", "such as euros"),
@@ -217,6 +222,7 @@ pub async fn ask_about_guesses(
         && !before.is_idempotency_key_on_payment_row()
     {
         ask_for_columns(inspector, table, records, answers, out).await;
+        inspector.follow_record_status(found, &before).await;
     }
     recovery::ask_recovery_questions(&mut found.proposal, answers, out);
 
@@ -253,13 +259,16 @@ fn confirm_records(
         return;
     };
     let key = records.column("key").unwrap_or(USER_INPUT_FOR_NONE);
-    match answers.confirm(
-        &format!(
-            "Are idempotency keys stored in table {}, column {key}?",
-            records.from
-        ),
-        out,
-    ) {
+    let question = format!(
+        "Are idempotency keys stored in table {}, column {key}?",
+        records.from
+    );
+    // Most unique order ids are no keys, and only the team knows whether this one is.
+    let is_order_id = found.proposal.payments.as_ref().is_some_and(|payments| {
+        payments.from == records.from && payments.column("order_id") == Some(key)
+    });
+    let proposed = if is_order_id { "no" } else { "yes" };
+    match answers.confirm(&question, proposed, out) {
         Some(true) => {
             records.basis = Basis::Answered;
             records.prove("key");
