@@ -9,7 +9,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use engine::clock;
-use engine::group::CONCURRENT_RESENDS;
+use engine::group::MAX_RESENDS_WITHOUT_EFFECT;
+use payments::application::CONCURRENT_RESENDS;
 
 use crate::support::webhook_shop::{DAY, IDEMPOTENT, RESEND, Row, WebhookShop};
 
@@ -73,6 +74,20 @@ async fn the_real_cli_resends_with_its_own_login_and_its_refusal_is_noticed() {
         (ran.code, shop.sent().len(), shop.handler_runs().await),
         (0, 13, 12),
         "{ran:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn resend_at_once_lets_no_delivery_begin_before_the_last_one_is_read_back() {
+    let shop = WebhookShop::open(&format!("{IDEMPOTENT}\nresend_at_once = 1")).await;
+    shop.sell_many("a", 12).await;
+    let plan = shop.plan();
+    shop.deliveries.lock().unwrap().down_after = Some(2);
+    let stopped = shop.apply(&plan);
+    assert_eq!(
+        (stopped.code, shop.sent().len()),
+        (1, 2 + MAX_RESENDS_WITHOUT_EFFECT),
+        "{stopped:?}"
     );
 }
 

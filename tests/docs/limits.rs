@@ -131,8 +131,8 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     seconds(payments::application::RESEND_TIMEOUT.0),
                 ),
                 (
-                    "Payments whose webhooks are resent at the same time.",
-                    count(engine::group::CONCURRENT_RESENDS),
+                    "Payments whose webhooks are resent at the same time. `resend_at_once` lowers it.",
+                    count(payments::application::CONCURRENT_RESENDS),
                 ),
                 (
                     "Resends in a row without effect after which a run stops.",

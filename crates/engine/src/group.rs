@@ -14,8 +14,8 @@ mod watcher;
 use crate::ask_provider::EvidenceFreshness;
 
 pub use applying::{
-    ApplyPlanJob, CONCURRENT_RESENDS, MAX_RESENDS_WITHOUT_EFFECT, SMALL_PLAN_MAX_STEPS,
-    WAIT_AFTER_COMMAND, WAIT_FOR_HANDLER,
+    ApplyPlanJob, MAX_RESENDS_WITHOUT_EFFECT, SMALL_PLAN_MAX_STEPS, WAIT_AFTER_COMMAND,
+    WAIT_FOR_HANDLER,
 };
 pub use approving::BulkApprovalJob;
 pub use planning::{BulkProposals, PlanningJob};

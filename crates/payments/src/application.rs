@@ -28,8 +28,8 @@ pub use event::{
     ChargeEvents, Delivery, EventSearch, STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, WebhookEvent,
 };
 pub use resend::{
-    EndpointState, RESEND_COMPARES_BACK, RESEND_TIMEOUT, ResendCommand, ResendRoute, STRIPE_CLI,
-    STRIPE_CLI_MISSING, WebhookEndpoint, is_stripe_id,
+    CONCURRENT_RESENDS, EndpointState, RESEND_COMPARES_BACK, RESEND_TIMEOUT, ResendCommand,
+    ResendRoute, STRIPE_CLI, STRIPE_CLI_MISSING, WebhookEndpoint, is_stripe_id,
 };
 use template::PlaceholderValues;
 pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
@@ -46,6 +46,9 @@ pub struct FinishViaApplicationConfig {
     /// The id of the webhook endpoint to which Stripe's CLI sends a payment's events again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resend: Option<String>,
+    /// The largest number of payments whose events are on their way together, if the team has lowered it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resend_at_once: Option<usize>,
     #[serde(default)]
     pub second_delivery: SecondDelivery,
 }

@@ -36,6 +36,18 @@ impl PgStore {
         self.options.mapping.as_ref()?.resend_endpoint()
     }
 
+    /// Returns `resend_at_once` of `[finish]`, or its default.
+    pub fn resend_at_once(&self) -> usize {
+        let finish = self
+            .options
+            .mapping
+            .as_ref()
+            .and_then(|mapping| mapping.finish.as_ref());
+        finish
+            .and_then(|finish| finish.application.as_ref()?.resend_at_once)
+            .unwrap_or(payments::application::CONCURRENT_RESENDS)
+    }
+
     /// Returns `event` of `[finish]`.
     pub fn configured_event_type(&self) -> Option<&str> {
         let finish = self.options.mapping.as_ref()?.finish.as_ref()?;

@@ -44,7 +44,9 @@ impl ResendChoice {
         format!(
             "{}]\n## A resume has Stripe's CLI send the missed events to this endpoint again.\nresend = \"{}\"\n\
              ## Only if a second delivery changes nothing. Without it, a resume waits until Stripe's own retries are over.\n\
-             {off}idempotent_handler = true\n",
+             {off}idempotent_handler = true\n\
+             ## Several deliveries overlap. Send one at a time if your handler changes stock or a balance without a lock.\n\
+             # resend_at_once = 1\n",
             resume_config_heading(schema),
             self.endpoint
         )

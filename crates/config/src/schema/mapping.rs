@@ -139,6 +139,7 @@ fn resume_section_keys() -> Vec<TomlKeySpec> {
              provider id.",
         ),
 describe_key("resend", Text, "The id of the Stripe webhook endpoint whose handler records payments. A resume has Stripe's CLI send the payment's events to it again."),
+describe_key("resend_at_once", ValueType::Integer, "The number of payments that `resend` sends at the same time, from 1 to the default of 8. Set 1 if your handler changes stock or a balance without a lock."),
 describe_key("idempotent_handler", ValueType::Boolean, "Declares that a second delivery of an event changes nothing. Without it, `resend` waits until Stripe's own retries are over."),
         describe_key(
             "command",

@@ -37,7 +37,7 @@ use crate::session::{
 use payments::application::STRIPE_CLI_MISSING;
 use resending::{RESEND_BATCH_SIZE, ResendProgress};
 
-pub use resending::{CONCURRENT_RESENDS, MAX_RESENDS_WITHOUT_EFFECT, WAIT_FOR_HANDLER};
+pub use resending::{MAX_RESENDS_WITHOUT_EFFECT, WAIT_FOR_HANDLER};
 
 /// The size of a resume plan's first batch, which contains the canary: the payment that is changed and verified before
 /// the others.
@@ -382,6 +382,7 @@ impl<'a> ApplyPlanJob<'a> {
                 Ok((waiting.map(PlanStepResult::for_pending_approval), record))
             });
             match checked {
+                // No approval is pending, so this step goes on to its lookup.
                 Ok((None, record)) => {
                     due.push(slot);
                     records.push(record);

@@ -2,8 +2,8 @@
 
 use declared::TomlSection;
 use payments::application::{
-    FinishCommandTemplate, FinishViaApplicationConfig, SecondDelivery, Template, TemplatePart,
-    is_stripe_id,
+    CONCURRENT_RESENDS, FinishCommandTemplate, FinishViaApplicationConfig, SecondDelivery,
+    Template, TemplatePart, is_stripe_id,
 };
 use payments::time::Seconds;
 
@@ -61,6 +61,7 @@ pub(super) fn parse_mark_paid_settings(
         step: step.map(toml::Spanned::into_inner),
         step_without_ref: step_without_ref.map(toml::Spanned::into_inner),
         command: parse_command_settings(section),
+        resend_at_once: parse_resend_at_once(section),
         resend: resend.map(toml::Spanned::into_inner),
         second_delivery: if idempotent.is_some_and(toml::Spanned::into_inner) {
             SecondDelivery::ChangesNothing
@@ -69,6 +70,19 @@ pub(super) fn parse_mark_paid_settings(
         },
     };
     is_declared.then_some(application)
+}
+
+fn parse_resend_at_once(section: &mut TomlSection<'_>) -> Option<usize> {
+    let written = section.read_number("resend_at_once")?;
+    let number = usize::try_from(*written.get_ref()).unwrap_or(usize::MAX);
+    if !(1..=CONCURRENT_RESENDS).contains(&number) {
+        section.report_error(
+            &written.span(),
+            format!("`resend_at_once` must be a number from 1 to {CONCURRENT_RESENDS}"),
+        );
+        return None;
+    }
+    Some(number)
 }
 
 fn parse_endpoint_id(text: &str) -> Result<String, String> {

@@ -7,13 +7,13 @@ use std::time::Duration;
 use guard::plan::Armed;
 use guard::saved_plan::PlanStepStatus;
 
+use payments::application::CONCURRENT_RESENDS;
+
 use super::{
     ApplyPlanJob, INTERRUPTED_MESSAGE, PlanStepWithResult, UNEXPECTED_RESULT_STOP_MESSAGE,
 };
 use crate::clock;
 use crate::executor::FinalProviderCheck;
-
-pub const CONCURRENT_RESENDS: usize = 8;
 
 /// The run stops when this many deliveries in a row have had no effect.
 pub const MAX_RESENDS_WITHOUT_EFFECT: usize = 3;
@@ -46,6 +46,7 @@ impl<'a> ApplyPlanJob<'a> {
         changes: Vec<(&mut PlanStepWithResult<'a>, Armed)>,
     ) {
         let lookup_age = clock::stopwatch();
+        let at_once = self.session.store.resend_at_once();
         let mut rest = changes.into_iter();
         let mut sent = Vec::new();
         while self.halted.is_none() && rest.len() > 0 {
@@ -53,9 +54,9 @@ impl<'a> ApplyPlanJob<'a> {
                 ResendProgress::Untried => (1, 0),
                 // A straggler does not hold up the next payments.
                 ResendProgress::Working { without_effect: 0 } => {
-                    (CONCURRENT_RESENDS, MAX_RESENDS_WITHOUT_EFFECT - 1)
+                    (at_once, at_once.min(MAX_RESENDS_WITHOUT_EFFECT) - 1)
                 }
-                ResendProgress::Working { .. } => (CONCURRENT_RESENDS, 0),
+                ResendProgress::Working { .. } => (at_once, 0),
             };
             let check = if self.resends == ResendProgress::Untried || lookup_age() > MAX_LOOKUP_AGE
             {
