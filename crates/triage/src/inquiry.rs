@@ -32,6 +32,7 @@ use payments::evidence::{
 };
 use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::next_step::{NextStep, check_resumable};
+use payments::payment::PaymentStatus;
 use payments::policy::{OperatorContext, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::{
@@ -85,10 +86,11 @@ pub fn answer_support_question(
         .collect();
     case.calibration = worst_calibration_of_latest_lookups(keys).or(case.calibration);
     for key in keys {
-        let mut evidence: Vec<&Evidence> = key.evidence.iter().collect();
-        evidence.sort_by_key(|one| (one.started_at, one.id));
-        for one in evidence {
-            case.add_provider_lookup_for_key(key.id, one);
+        let mut lookups: Vec<&Evidence> = key.evidence.iter().collect();
+        lookups.retain(|lookup| !is_empty_and_outdated(lookup, key, now));
+        lookups.sort_by_key(|lookup| (lookup.started_at, lookup.id));
+        for lookup in lookups {
+            case.add_provider_lookup_for_key(key.id, lookup);
         }
         if may_have_missed_another_charge(&case, key, context) && !case.not_asked.contains(key.id) {
             case.not_asked.push(key.id.clone());
@@ -123,6 +125,22 @@ pub fn application_recovery_instructions<'c>(
     steps
         .filter_map(|step| step.instruction.as_deref())
         .collect()
+}
+
+/// Whether a lookup found nothing, and the payment has been paid since, for example by a retry. A time of change in the
+/// future comes from a wrong clock or time zone, and outdates nothing.
+fn is_empty_and_outdated(
+    lookup: &Evidence,
+    key: &IdempotencyKeyEvidence<'_>,
+    now: Instant,
+) -> bool {
+    let Some(RecordDetail { record, .. }) = key.detail else {
+        return false;
+    };
+    matches!(lookup.outcome, LookupOutcome::NotFound { .. })
+        && record.payment_status == Some(PaymentStatus::Succeeded)
+        && lookup.started_at < record.changed_at
+        && record.changed_at <= now
 }
 
 /// Returns the latest provider lookup of an idempotency key that got a response.

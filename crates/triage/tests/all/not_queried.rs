@@ -1,7 +1,11 @@
 //! What was not read weakens the verdict.
 
 use payments::ids::RecordId;
+use payments::payment::PaymentStatus;
+use payments::record::RecordStatus;
+use payments::samples;
 use triage::case::SupportCase;
+use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::{
     Confidence, DoubleChargeVerdict, SupportNextStep, decide_support_case_verdict,
 };
@@ -52,4 +56,33 @@ fn what_was_not_read_whole_is_escalated() {
             Confidence::Low
         )
     );
+}
+
+#[test]
+fn an_empty_lookup_from_before_the_payment_does_not_contradict_it() {
+    let mut detail = samples::stuck_record_detail();
+    detail.record.id = RecordId::new("shop", "k-1");
+    detail.record.status = RecordStatus::Done;
+    detail.record.payment_status = Some(PaymentStatus::Succeeded);
+    detail.record.changed_at = samples::seconds_before_sample_now(30);
+    let rows = SupportCase {
+        charges: None,
+        ..once()
+    };
+    let answer_after_lookup = |seconds_ago| {
+        let key = IdempotencyKeyEvidence {
+            id: &detail.record.id,
+            detail: Some(&detail),
+            evidence: &[samples::empty_lookup(seconds_ago)],
+        };
+        let context = samples::sample_operator_context();
+        answer_support_question(&rows, &[key], &context, samples::sample_now())
+    };
+
+    let (case, verdict) = answer_after_lookup(60);
+    assert!(case.charges.is_none(), "{:?}", case.charges);
+    assert_eq!(verdict.next, SupportNextStep::Lookup);
+
+    let (case, _) = answer_after_lookup(10);
+    assert_eq!(case.charges.map(|charges| charges.len()), Some(0));
 }
