@@ -120,6 +120,9 @@ pub struct RecoveryWorkerStatus {
     pub next_at: Option<Instant>,
 }
 
+/// How far back the list of rejected clients goes, whatever the source of the responses.
+pub const REJECTED_CLIENTS_WINDOW: Seconds = Seconds(900);
+
 /// A client whose requests were refused with HTTP 409 or 422, with the count of each.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RejectedClient {

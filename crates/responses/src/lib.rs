@@ -34,10 +34,8 @@ pub struct HttpResponseCounts {
     pub commonest_fault: Option<line::LogLineError>,
 }
 
-/// The most clients that are listed for getting 409 or 422 responses; `REJECTED_CLIENTS_WINDOW` says how far back they
-/// go. A database table of responses has the same limits.
+/// The most clients that are listed for getting 409 or 422 responses. A database table of responses has the same limit.
 const MAX_REJECTED_CLIENTS_LISTED: usize = 50;
-const REJECTED_CLIENTS_WINDOW: Seconds = Seconds(900);
 
 /// The placeholder for a client's scope or route when the log or the metrics do not have one.
 pub const MISSING_VALUE_PLACEHOLDER: &str = "-";

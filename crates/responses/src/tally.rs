@@ -13,9 +13,8 @@ use payments::time::{self, Instant, Seconds};
 use crate::filter::LoggedRequestFilter;
 use crate::line::{AccessLogParser, LogLineError, LoggedHttpResponse, ParsedLogLine};
 use crate::split::RawLine;
-use crate::{
-    HttpResponseCounts, MISSING_VALUE_PLACEHOLDER, REJECTED_CLIENTS_WINDOW, RESPONSE_COUNT_WINDOW,
-};
+use crate::{HttpResponseCounts, MISSING_VALUE_PLACEHOLDER, RESPONSE_COUNT_WINDOW};
+use monitor::snapshot::REJECTED_CLIENTS_WINDOW;
 
 /// The most rejected clients that are kept for one minute. Further ones are added up in one row.
 const MAX_REJECTED_CLIENTS_PER_MINUTE: usize = 500;

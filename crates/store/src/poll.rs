@@ -26,7 +26,7 @@ use super::{lock_ignoring_poison, monotonic_now, rows};
 use guard::approval::MAX_DECISIONS_PER_POLL;
 use mapping::named_query::NamedQuery;
 use monitor::backlog::MAX_BACKLOG_ROWS;
-use monitor::snapshot::{OperatorAttentionLevel, PollCost, Snapshot};
+use monitor::snapshot::{OperatorAttentionLevel, PollCost, REJECTED_CLIENTS_WINDOW, Snapshot};
 
 use counts::{CachedHealthSignalCounts, HealthSignalCountQuery};
 use lists::{CachedRecordLists, RecordListQuery};
@@ -49,10 +49,8 @@ const OFF_SCREEN_REFRESH_DELAY: Duration = Duration::from_secs(50);
 /// audit log, so no request for approval waits for this.
 const UNCHANGED_REFRESH_DELAY: Duration = Duration::from_secs(15);
 
-/// How far back the provider statistics go. `REJECTED_CLIENTS_WINDOW` and `SERVICE_CHANGES_WINDOW` set the same limit
-/// for the lists of rejected clients and of service changes.
+/// How far back the provider statistics go. `SERVICE_CHANGES_WINDOW` is the same limit for the service's changes.
 const PROVIDER_STATS_WINDOW: Seconds = Seconds(600);
-const REJECTED_CLIENTS_WINDOW: Seconds = Seconds(900);
 const SERVICE_CHANGES_WINDOW: Seconds = Seconds(7_200);
 
 /// The row limit of the short panel lists, such as provider statistics and service changes.

@@ -156,8 +156,15 @@ impl Form {
             } else {
                 ("  ", format!("{text:<1}"))
             };
+            let mut label = Line::new(StyleRole::Heading, *says);
+            if *name == FieldName::Ticket
+                && text.is_empty()
+                && !context.policy.ticket_pattern.accepts("")
+            {
+                label = label.append_styled(StyleRole::Dim, "  required, such as INC-1234");
+            }
             lines.extend([
-                Line::new(StyleRole::Heading, *says),
+                label,
                 Line::new(StyleRole::Key, mark).append_styled(StyleRole::Field, shown),
             ]);
             if place == self.at

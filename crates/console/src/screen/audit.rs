@@ -136,7 +136,9 @@ impl AuditScreenState {
                 opened.entries.len()
             ),
             None if i64::try_from(read) == Ok(total) => {
-                format!(" Audit log: append-only, newest first. {total} in all.")
+                format!(
+                    " Audit log: {total} in all, newest first. One row stands for a whole plan."
+                )
             }
             None if self.history.next_page().is_some() => {
                 format!(" Audit log: the newest {read} of {total} entries. Scroll down for more.")

@@ -22,13 +22,15 @@ use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary,
 use crate::ui::widgets::table::Column;
 use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, Span, StyleRole};
-use monitor::snapshot::{RejectedClient, Snapshot};
+use monitor::snapshot::{REJECTED_CLIENTS_WINDOW, RejectedClient, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, RecordId, Scope};
 use payments::rates::HttpResponseCountOrigin;
 use payments::rates::ResponseCountsPerMinute;
 use payments::rule::{RuleReport, RuleViolation};
-use payments::time::{Now, age, format_duration, format_hh_mm_dated_unless_today};
+use payments::time::{
+    Now, age, format_duration, format_duration_for_prose, format_hh_mm_dated_unless_today,
+};
 
 const CONFLICTS_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::KEY_CONFLICTS,
@@ -175,7 +177,13 @@ impl Screen for ConflictsScreenState {
             charts::draw_refusals(data, snapshot, Refusal::Mismatch, canvas, right);
             rest = below;
         }
-        let rest = Panel::new("Clients").draw_for_rows(canvas, rest);
+        let period = format!(
+            "last {}",
+            format_duration_for_prose(REJECTED_CLIENTS_WINDOW)
+        );
+        let rest = Panel::new("Clients")
+            .with_note(Line::new(StyleRole::Dim, period))
+            .draw_for_rows(canvas, rest);
         let Some(offenders) = snapshot.offenders.value() else {
             rows::draw_unavailable_reason(
                 canvas,

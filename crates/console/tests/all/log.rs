@@ -75,3 +75,30 @@ fn a_row_opens_and_a_filter_finds_one_entry_of_a_plan() {
         .shows("payment/7")
         .shows_not("1645 payments");
 }
+
+#[test]
+fn a_payment_that_was_looked_up_twice_counts_once() {
+    let lookup = |id, payment: &str, result: &str| LogEntry {
+        action: "lookup".into(),
+        target: Some(RecordId::new("payment", payment)),
+        reason: None,
+        result: Some(result.into()),
+        intent: None,
+        id: LogId(id),
+        ..entry(2)
+    };
+    let newest_first = vec![
+        lookup(3, "1", "found"),
+        lookup(2, "2", "found"),
+        lookup(1, "1", "not_found"),
+    ];
+    let mut console = Console::showing(Snapshot {
+        log: DatabaseQueryOutcome::known(newest_first, noon()),
+        ..healthy()
+    });
+    console
+        .keys("8")
+        .shows("2 payments")
+        .shows("2 found")
+        .shows_not("1 not_found");
+}

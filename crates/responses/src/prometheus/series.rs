@@ -13,7 +13,8 @@ use serde::Deserialize;
 
 use super::{MetricValueKind, PrometheusQuery, QueryError};
 use crate::line::{parse_http_status, truncate_field_value};
-use crate::{HttpResponseCounts, MISSING_VALUE_PLACEHOLDER, REJECTED_CLIENTS_WINDOW};
+use crate::{HttpResponseCounts, MISSING_VALUE_PLACEHOLDER};
+use monitor::snapshot::REJECTED_CLIENTS_WINDOW;
 
 /// The seconds between two samples of the range query.
 pub(super) const QUERY_STEP_SECONDS: i64 = 60;

@@ -112,6 +112,12 @@ impl Group {
         steps.retain(|entry| {
             entry.action == lead.action || (is_resume && stage(entry) == stage(lead))
         });
+        if LoggedAction::parse(&lead.action) == LoggedAction::LookUp {
+            // A payment that was asked about twice counts once, with its newest result.
+            let mut seen = HashSet::new();
+            steps.reverse();
+            steps.retain(|entry| seen.insert(&entry.target));
+        }
         let targets: HashSet<_> = entries.iter().map(|entry| &entry.target).collect();
         let mut cells = log_entry_screen_cells(data, lead);
         cells.level = entries.iter().map(|entry| result_level(entry)).max()?;

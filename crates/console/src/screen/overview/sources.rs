@@ -99,27 +99,22 @@ fn comparison<'s>(summary: &'s LiveReconciliationSummary, snapshot: &Snapshot) -
     Source::new(level, summary.provider.as_str(), state)
 }
 
+/// The service's own calls to a provider. The provider's name already stands for the comparison of its charges.
 fn calls(health: &ProviderHealth) -> Source<'_> {
+    let all = format!("{} {} calls", health.calls, health.provider);
     let (level, calls) = match (health.timeouts, health.errors) {
-        (0, 0) => (Level::Ok, format!("{} calls", health.calls)),
-        (timeouts, 0) => (
-            Level::Caution,
-            format!("{timeouts} of {} calls timed out", health.calls),
-        ),
+        (0, 0) => (Level::Ok, all),
+        (timeouts, 0) => (Level::Caution, format!("{timeouts} of {all} timed out")),
         (timeouts, errors) => (
             Level::Caution,
-            format!(
-                "{} of {} calls failed",
-                timeouts.saturating_add(errors),
-                health.calls
-            ),
+            format!("{} of {all} failed", timeouts.saturating_add(errors)),
         ),
     };
     let p95 = health
         .p95_ms
         .map(|ms| format!(", p95 {ms} ms"))
         .unwrap_or_default();
-    Source::new(level, health.provider.as_str(), calls + &p95)
+    Source::new(level, "service", calls + &p95)
 }
 
 fn responses(data: &ConsoleData, snapshot: &Snapshot) -> Vec<Source<'static>> {

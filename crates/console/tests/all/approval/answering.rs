@@ -24,7 +24,7 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     for line in [
         "dana (database role ops_dana), ticket INC-2291",
         REASON,
-        "YOUR LOOKUP          CAPTURED at",
+        "YOUR LOOKUP           CAPTURED at",
         "WHAT WILL HAPPEN, IN ORDER",
         "take the lease (attempt 3 -> 4)",
         "PLAN HASH",
