@@ -848,7 +848,9 @@ BEGIN
 END
 $body$;
 
--- The functions that the console calls. Each takes one jsonb argument and returns one row.
+-- The functions that the console calls. Each takes one jsonb argument, `o`, which is `GuardedCallArguments` as JSON, and
+-- returns one row. `act` in evidence.sql locks the rows and logs the outcome. For a resume it calls `step_resume`, which repeats the
+-- checks, and that calls `finish` in decisions.sql, which calls `write` in writing.sql.
 CREATE OR REPLACE FUNCTION unstuck.do_adopt(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp

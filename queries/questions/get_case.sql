@@ -26,7 +26,7 @@ wanted AS MATERIALIZED (
 {purchases}
 ,
 pays AS (
-  SELECT p.* FROM booked_rows p WHERE p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment'
+  SELECT p.* FROM purchase_rows p WHERE p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment'
 ),
 its_code AS MATERIALIZED (
 -- if orders.code

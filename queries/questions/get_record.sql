@@ -81,7 +81,7 @@ wanted AS MATERIALIZED (
 ,
 siblings AS MATERIALIZED (
   (SELECT p.id, p.status, p.amount, p.currency, p.provider_ref, p.scope, p.key, p.created_at
-  FROM booked_rows p
+  FROM purchase_rows p
   WHERE p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i)
   ORDER BY p.status <> 'succeeded', p.status = 'failed', p.created_at, p.id_raw
   LIMIT 20)

@@ -17,7 +17,7 @@ twice AS (
   SELECT p.order_id_raw, p.order_tenant FROM touched t JOIN payments p ON p.order_id_raw = t.order_id_raw AND {payments p ordered in t.order_tenant}
   WHERE p.is_succeeded GROUP BY p.order_id_raw, p.order_tenant HAVING count(*) > 1
 ),
-booked_rows AS MATERIALIZED (
+purchase_rows AS MATERIALIZED (
   SELECT p.scope, p.key, p.order_id, p.order_id_raw, p.order_tenant, p.id, p.id_raw, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at,
     coalesce(p.provider, min(p.provider) OVER (PARTITION BY p.order_id_raw, p.provider_ref)) AS whose,
   {buyer}
@@ -31,12 +31,12 @@ booked_rows AS MATERIALIZED (
 -- if orders.total
 order_totals AS MATERIALIZED (
   SELECT o.id_raw, o.tenant, min(o.total_raw) AS total_raw, min(o.currency) AS currency
-  FROM orders o WHERE o.id_raw IN (SELECT {b.order_id as orders.id} FROM booked_rows b)
+  FROM orders o WHERE o.id_raw IN (SELECT {b.order_id as orders.id} FROM purchase_rows b)
   GROUP BY o.id_raw, o.tenant HAVING count(*) = 1
 ),
 paid_in_parts AS MATERIALIZED (
   SELECT b.order_id, b.order_tenant
-  FROM booked_rows b JOIN order_totals o ON o.id_raw = {b.order_id as orders.id} AND (o.tenant = b.order_tenant) IS NOT FALSE
+  FROM purchase_rows b JOIN order_totals o ON o.id_raw = {b.order_id as orders.id} AND (o.tenant = b.order_tenant) IS NOT FALSE
   GROUP BY b.order_id, b.order_tenant
   HAVING count(b.amount) = count(*) AND min(upper(b.currency)) = max(upper(b.currency)) AND sum(b.amount) = min({total of o in b.currency})
 ),
@@ -44,7 +44,7 @@ paid_in_parts AS MATERIALIZED (
 copies AS (
   SELECT p.*, row_number() OVER (PARTITION BY p.order_id_raw, p.whose, p.provider_ref ORDER BY p.created_at, p.id_raw) AS nth_of_charge,
     CASE WHEN s.order_id IS NOT NULL THEN p.buyer END AS order_owner
-  FROM booked_rows p
+  FROM purchase_rows p
   LEFT JOIN shared_order_ids s ON s.order_id = p.order_id
 ),
 paid AS (

@@ -8,8 +8,9 @@
 //! that can still be paid, and the payer, which is never saved. The paid charges of a large plan are the exception; see
 //! `from_lists`.
 //!
-//! The links between charges and rows are learned by each calibration, and not only by `init`, so that a hand-written
-//! configuration gets them too. The result is in our own ids, so the recovery table knows nothing about links.
+//! A calibration searches for payments that are known to be paid, to test that a lookup finds them. Each one also learns the
+//! links, which are the fields of a charge that hold our ids, so that a hand-written configuration gets them too.
+//! The result is in our own ids, so the recovery table knows nothing about links.
 
 use monitor::store_error::StoreError;
 use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};

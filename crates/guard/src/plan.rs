@@ -131,7 +131,7 @@ impl OperatorInput {
 /// it.
 #[derive(Debug)]
 pub struct Armed {
-    order: GuardedCallArguments,
+    arguments: GuardedCallArguments,
     change: GuardedChange,
     /// The provider lookup that the plan was based on.
     rests_on: Option<Box<Evidence>>,
@@ -140,7 +140,7 @@ pub struct Armed {
 impl Armed {
     /// Returns the arguments of the database function that executes this change.
     pub fn database_command(&self) -> &GuardedCallArguments {
-        &self.order
+        &self.arguments
     }
 
     pub fn authorised_change(&self) -> &GuardedChange {
@@ -148,7 +148,7 @@ impl Armed {
     }
 
     pub fn record_id(&self) -> RecordId {
-        self.order.record_id()
+        self.arguments.record_id()
     }
 }
 

@@ -1,5 +1,7 @@
-//! The recovery table: a pure function that decides the next step for a record. The first matching
-//! row wins.
+//! The recovery table: a pure function that decides the next step for a record.
+//!
+//! docs/reference/recovery-table.md shows the table. The first line that matches wins. A row's number names a group of
+//! related cases, so the code does not test them in the order of their numbers.
 //!
 //! The console, the demo's recoverer and the tests all call [`next_step`]. [`Decision::row`] holds
 //! the number of the row, so that tests and screens can name it.
@@ -155,7 +157,7 @@ pub fn next_step(
     reported: &[ReportedChargeChange],
     caller: &Holder,
     policy: &Policy,
-    terms: &ProviderGuarantees,
+    guarantees: &ProviderGuarantees,
     now: Instant,
 ) -> Decision {
     let evidence = reported::apply_webhook_and_settlement_changes(evidence, reported);
@@ -163,7 +165,7 @@ pub fn next_step(
         detail,
         evidence: &evidence,
         policy,
-        terms,
+        guarantees,
         now,
     };
     if let Some(refusal) = case.refuse_if_leased_to_another(caller) {
@@ -188,14 +190,14 @@ pub fn lookups_proving_no_charge<'a>(
     detail: &RecordDetail,
     evidence: &'a [Evidence],
     policy: &Policy,
-    terms: &ProviderGuarantees,
+    guarantees: &ProviderGuarantees,
     now: Instant,
 ) -> Option<(&'a Evidence, &'a Evidence)> {
     match evaluate_no_charge_proof(
         evidence,
         detail.latest_possible_charge_request_time(policy)?,
         policy,
-        terms,
+        guarantees,
         now,
     ) {
         NoChargeVerdict::Proven { first, latest } => Some((first, latest)),
@@ -223,7 +225,7 @@ struct RecoveryInputs<'a> {
     detail: &'a RecordDetail,
     evidence: &'a [Evidence],
     policy: &'a Policy,
-    terms: &'a ProviderGuarantees,
+    guarantees: &'a ProviderGuarantees,
     now: Instant,
 }
 
@@ -246,6 +248,7 @@ impl<'a> RecoveryInputs<'a> {
             LookupOutcome::Found {
                 unanswered, others, ..
             } => {
+                // This builds the purchase and judges it.
                 let purchase = hits::OperationBalance::new(self.detail, latest, self.now);
                 found::LookupWithCharges {
                     case: self,

@@ -105,17 +105,17 @@ impl PgStore {
                 };
             }
         };
-        let order = CommandWithAuditIntent {
+        let command = CommandWithAuditIntent {
             intent,
             evidence: Some(evidence_to_json(evidence)),
-            order: armed.database_command(),
+            arguments: armed.database_command(),
         };
-        let answer = call_guarded_function(self, &mut line, "do_evidence", json!(order)).await;
-        let (outcome, state) = interpret_guarded_call_response(self, &order, answer);
+        let answer = call_guarded_function(self, &mut line, "do_evidence", json!(command)).await;
+        let (outcome, state) = interpret_guarded_call_response(self, &command, answer);
         match state {
             // The connection is unusable, and the call that was sent on it must not be cancelled.
             AuditIntentState::InDoubt => return outcome,
-            AuditIntentState::Open => close_intent_as_not_done(self, &mut line, &order).await,
+            AuditIntentState::Open => close_intent_as_not_done(self, &mut line, &command).await,
             AuditIntentState::Ended => {}
         }
         line.close().await;
@@ -132,8 +132,8 @@ impl PgStore {
             return Ok(Some(entry));
         }
         let mut line = open_write_session(self).await?;
-        let order = json!({ "intent": intent, "reason": "checked afterwards: the change did not reach the database" });
-        let closed = call_guarded_function(self, &mut line, "do_close", order).await;
+        let arguments = json!({ "intent": intent, "reason": "checked afterwards: the change did not reach the database" });
+        let closed = call_guarded_function(self, &mut line, "do_close", arguments).await;
         line.close().await;
         closed?;
         read_logged_action_outcome(self, intent).await
@@ -170,7 +170,7 @@ impl PgStore {
         let report = FinishCommandLogEvent {
             result,
             why,
-            order: command.database_command(),
+            arguments: command.database_command(),
         };
         let answer = call_guarded_function(self, &mut line, "do_command", json!(report)).await;
         line.close().await;
@@ -186,7 +186,7 @@ impl PgStore {
 
     /// Logs that something was refused in the console, such as a typed removal command.
     pub async fn log_refused_command(&self, event: &RefusedActionEvent) -> Result<(), StoreError> {
-        let order = json!({
+        let arguments = json!({
             "action": "refused command",
             "environment": event.environment,
             "operator": event.operator,
@@ -194,7 +194,7 @@ impl PgStore {
             "scope": event.target.as_ref().map(|id| &id.scope),
             "key": event.target.as_ref().map(|id| &id.key),
         });
-        self.log_event("do_refusal", order).await
+        self.log_event("do_refusal", arguments).await
     }
 
     /// Logs that an operator has written a refund sheet or a report.
@@ -203,16 +203,16 @@ impl PgStore {
         operator: &Operator,
         document: &Document,
     ) -> Result<(), StoreError> {
-        let order =
+        let arguments =
             json!({ "operator": operator, "why": document.describe(), "document": document });
-        self.log_event("do_document", order).await?;
+        self.log_event("do_document", arguments).await?;
         crate::lock_ignoring_poison(&self.shared_state).has_written = true;
         Ok(())
     }
 
-    async fn log_event(&self, function: &str, order: Value) -> Result<(), StoreError> {
+    async fn log_event(&self, function: &str, arguments: Value) -> Result<(), StoreError> {
         let mut line = open_write_session(self).await?;
-        let answer = call_guarded_function(self, &mut line, function, order).await;
+        let answer = call_guarded_function(self, &mut line, function, arguments).await;
         line.close().await;
         match answer? {
             GuardedCallResponse {
@@ -246,7 +246,7 @@ fn approval_function_name(consent: &ApprovalAction) -> &'static str {
 /// Returns the audit log id of the intent that was just written, or the action's outcome if its intent was not logged.
 fn intent_id_from_response(
     store: &PgStore,
-    order: &GuardedCallArguments,
+    arguments: &GuardedCallArguments,
     answer: Result<GuardedCallResponse, GuardedCallError>,
 ) -> Result<LogId, Outcome> {
     let refused = |why: String| Outcome::Refused { why };
@@ -269,7 +269,7 @@ fn intent_id_from_response(
         }),
         Err(GuardedCallError::Nothing(why)) => Err(refused(format!("{why} Nothing was changed."))),
         Err(GuardedCallError::Lost(why)) => {
-            store.record_interrupted_call(order);
+            store.record_interrupted_call(arguments);
             Err(refused(format!(
                 "{why} The connection was lost before the change was sent, so nothing was \
                  changed."
@@ -292,7 +292,7 @@ enum AuditIntentState {
 
 fn interpret_guarded_call_response(
     store: &PgStore,
-    order: &CommandWithAuditIntent<'_>,
+    command: &CommandWithAuditIntent<'_>,
     answer: Result<GuardedCallResponse, GuardedCallError>,
 ) -> (Outcome, AuditIntentState) {
     match answer {
@@ -337,12 +337,12 @@ fn interpret_guarded_call_response(
             AuditIntentState::Open,
         ),
         Err(GuardedCallError::Lost(why)) => {
-            store.record_interrupted_call(order.order);
+            store.record_interrupted_call(command.arguments);
             let why = format!("{why} The change may or may not have been made.");
             (
                 Outcome::Unknown {
                     why,
-                    intent: Some(order.intent),
+                    intent: Some(command.intent),
                 },
                 AuditIntentState::InDoubt,
             )
@@ -355,9 +355,9 @@ fn interpret_guarded_call_response(
 async fn close_intent_as_not_done(
     store: &PgStore,
     line: &mut DatabaseSession,
-    order: &CommandWithAuditIntent<'_>,
+    command: &CommandWithAuditIntent<'_>,
 ) {
-    let (intent, who) = (order.intent, &order.order.operator);
+    let (intent, who) = (command.intent, &command.arguments.operator);
     let closing = json!({ "intent": intent, "operator": who, "reason": "the server reported an error: nothing was changed" });
     if !matches!(
         call_guarded_function(store, line, "do_close", closing).await,
@@ -366,7 +366,7 @@ async fn close_intent_as_not_done(
             ..
         })
     ) {
-        store.record_interrupted_call(order.order);
+        store.record_interrupted_call(command.arguments);
     }
 }
 
@@ -390,17 +390,17 @@ struct CommandWithAuditIntent<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     evidence: Option<Value>,
     #[serde(flatten)]
-    order: &'a GuardedCallArguments,
+    arguments: &'a GuardedCallArguments,
 }
 
-/// An audit log event for the start or the end of the team's external command. `order` holds the arguments of the
+/// An audit log event for the start or the end of the team's external command. `arguments` are those of the
 /// database call that stored the resume decision.
 #[derive(Serialize)]
 struct FinishCommandLogEvent<'a> {
     result: &'a str,
     why: &'a str,
     #[serde(flatten)]
-    order: &'a GuardedCallArguments,
+    arguments: &'a GuardedCallArguments,
 }
 
 /// Converts the result of a provider lookup to the JSON form that the database stores.

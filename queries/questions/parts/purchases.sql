@@ -1,7 +1,7 @@
 -- All that the database holds about some purchases. Findings, tickets and plans read it here, and nowhere else.
 -- It follows an entry `wanted` with `payment_id`, `order_id`, their `tenant`, and `since`, the time at which the operation began.
 -- Each may be NULL.
--- `booked_rows` has those payments and the payments of those orders, each once.
+-- `purchase_rows` has those payments and the payments of those orders, each once.
 -- `purchases` has one `document`: a `StoredPurchases` of crates/payments/src/balance/stored.rs.
 purchase_payments AS MATERIALIZED (
   SELECT
@@ -18,7 +18,7 @@ purchase_payments AS MATERIALIZED (
 -- end
 ),
 -- An order keeps 500 rows and those that were asked for. Failed attempts are the first to be left out.
-booked_rows AS MATERIALIZED (
+purchase_rows AS MATERIALIZED (
   SELECT r.* FROM (
     SELECT p.*, row_number() OVER (PARTITION BY p.order_id, p.order_tenant, p.scope ORDER BY p.status = 'failed', p.is_unfinished, p.created_at DESC, p.id) AS nth_of_order,
       p.order_id IS NOT NULL AND count(*) FILTER (WHERE p.status <> 'failed') OVER (PARTITION BY p.order_id, p.order_tenant, p.scope) > 500 AS is_order_cut
@@ -27,7 +27,7 @@ booked_rows AS MATERIALIZED (
   WHERE r.nth_of_order <= 500 OR r.id IN (SELECT w.payment_id FROM wanted w)
 ),
 listed_ids AS (
-  SELECT b.id FROM booked_rows b
+  SELECT b.id FROM purchase_rows b
 ),
 {shared_payment_ids}
 ,
@@ -38,7 +38,7 @@ booked_refunds AS MATERIALIZED (
     min(r.currency) AS currency,
     max(r.created_at) AS at
   FROM refunds r
-  WHERE EXISTS (SELECT 1 FROM booked_rows b WHERE r.payment_id_raw = {b.id as refunds.payment_id} AND {refunds r in b.tenant}) AND r.is_booked
+  WHERE EXISTS (SELECT 1 FROM purchase_rows b WHERE r.payment_id_raw = {b.id as refunds.payment_id} AND {refunds r in b.tenant}) AND r.is_booked
     AND {refunds r ordered in own shard}
   GROUP BY r.payment_id, r.tenant
 -- else
@@ -57,14 +57,14 @@ purchase_orders AS MATERIALIZED (
     ) AS is_not_placed
   FROM orders o
   WHERE EXISTS (
-    SELECT 1 FROM (SELECT b.order_id, b.tenant FROM booked_rows b UNION SELECT w.order_id, w.tenant FROM wanted w) b
+    SELECT 1 FROM (SELECT b.order_id, b.tenant FROM purchase_rows b UNION SELECT w.order_id, w.tenant FROM wanted w) b
     WHERE o.id_raw = {b.order_id as orders.id} AND {orders o in b.tenant})
     AND {orders o in own shard}
   GROUP BY o.id_raw, o.tenant HAVING count(*) = 1
 ),
 -- if orders.paid, payments.order_id
 paid_rows AS MATERIALIZED (
-  SELECT b.id, b.tenant, b.order_id, b.amount, b.currency, b.created_at, b.changed_at FROM booked_rows b WHERE b.status = 'succeeded'
+  SELECT b.id, b.tenant, b.order_id, b.amount, b.currency, b.created_at, b.changed_at FROM purchase_rows b WHERE b.status = 'succeeded'
 ),
 {order_states}
 ,
@@ -105,7 +105,7 @@ stored_rows AS MATERIALIZED (
       'is_id_shared', nullif(p.id IN (SELECT d.id FROM shared_payment_ids d), false),
       'is_order_cut', nullif(p.is_order_cut, false)))
   ) AS document
-  FROM booked_rows p
+  FROM purchase_rows p
   LEFT JOIN booked_refunds r ON r.payment_id = p.id AND (r.tenant = p.tenant) IS NOT FALSE
   LEFT JOIN shared_order_ids s ON s.order_id = p.order_id
   LEFT JOIN purchase_orders o ON o.id_raw = {p.order_id as orders.id} AND (o.tenant = p.tenant) IS NOT FALSE
@@ -124,13 +124,13 @@ purchases AS MATERIALIZED (
       'acknowledged', (
         SELECT jsonb_agg(a.key) FROM unstuck.action_log a
         WHERE a.scope = 'finding' AND a.action = 'acknowledge' AND a.entry = 'outcome' AND a.result = 'done'
-          AND a.at + interval '1 day' > least((SELECT min(b.created_at) FROM booked_rows b), (SELECT min(w.since) FROM wanted w)))
+          AND a.at + interval '1 day' > least((SELECT min(b.created_at) FROM purchase_rows b), (SELECT min(w.since) FROM wanted w)))
   -- if items
       -- crates/store/src/choices.rs writes these ids.
       , 'keep', (
         SELECT jsonb_agg(split_part(i.id, ' ', 1)) FROM unstuck.live_item i
         WHERE i.subject = 'keep' AND substr(i.id, strpos(i.id, ' ') + 1) IN (
-          SELECT coalesce(b.order_id, b.id) FROM booked_rows b UNION SELECT w.order_id FROM wanted w))
+          SELECT coalesce(b.order_id, b.id) FROM purchase_rows b UNION SELECT w.order_id FROM wanted w))
   -- end
 -- end
     ))) AS document

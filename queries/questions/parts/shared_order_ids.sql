@@ -1,7 +1,7 @@
--- After an entry `booked_rows` of payments, with `order_id`, `order_tenant` and `buyer`: `shared_order_ids` has the ids that different customers use, as
+-- After an entry `purchase_rows` of payments, with `order_id`, `order_tenant` and `buyer`: `shared_order_ids` has the ids that different customers use, as
 -- when numbers are unique only within a tenant. An id that has exactly one row among the orders names one order, whoever pays it.
 several_buyers AS MATERIALIZED (
-  SELECT b.order_id, b.order_tenant FROM booked_rows b WHERE b.order_id IS NOT NULL
+  SELECT b.order_id, b.order_tenant FROM purchase_rows b WHERE b.order_id IS NOT NULL
   GROUP BY b.order_id, b.order_tenant HAVING min(b.buyer) <> max(b.buyer)
 ),
 -- if orders

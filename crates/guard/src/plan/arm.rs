@@ -38,12 +38,12 @@ impl Plan {
                 "Nothing was sent. Type the phrase exactly as shown.",
             ));
         }
-        let mut order = self.build_database_command(input, context);
-        order.approval = request.map(|request| request.number);
+        let mut arguments = self.build_database_command(input, context);
+        arguments.approval = request.map(|request| request.number);
         let glass = request.is_some_and(|request| request.state == ApprovalState::Waiting);
-        order.incident = glass.then(|| input.incident.trim().to_owned());
+        arguments.incident = glass.then(|| input.incident.trim().to_owned());
         Ok(Armed {
-            order,
+            arguments,
             change: self.change,
             rests_on: self.rests_on,
         })

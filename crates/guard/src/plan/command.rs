@@ -130,7 +130,7 @@ impl Plan {
         context: &OperatorContext,
     ) -> GuardedCallArguments {
         let (expect, failure_reason) = self.expected_payment_values();
-        let mut order = GuardedCallArguments {
+        let mut arguments = GuardedCallArguments {
             version: self.record.version.clone(),
             attempt: self.attempt,
             plan_hash: self.hash.clone(),
@@ -152,25 +152,27 @@ impl Plan {
             .affected_payment_and_evidence()
             .map(|claim| claim.basis)
         {
-            Some(ChargeOrNoChargeProof::Charge(evidence, _)) => order.evidence_id = Some(evidence),
+            Some(ChargeOrNoChargeProof::Charge(evidence, _)) => {
+                arguments.evidence_id = Some(evidence);
+            }
             Some(ChargeOrNoChargeProof::NoCharge(proof, terms)) => {
-                order.evidence_id = Some(proof.latest);
-                order.proof_id = Some(proof.first);
-                order.key_retention_s = Some(terms.retention.0);
-                order.key_margin_s = Some(terms.margin.0);
-                order.settle_s = Some(terms.settle.0);
+                arguments.evidence_id = Some(proof.latest);
+                arguments.proof_id = Some(proof.first);
+                arguments.key_retention_s = Some(terms.retention.0);
+                arguments.key_margin_s = Some(terms.margin.0);
+                arguments.settle_s = Some(terms.settle.0);
             }
             None => {}
         }
         if let GuardedChange::Hold { length } = self.change {
-            order.hold_seconds = Some(length.0);
-            order.key_retention_s = context
+            arguments.hold_seconds = Some(length.0);
+            arguments.key_retention_s = context
                 .provider_guarantees_for_record(&self.record)
                 .key_retention
                 .map(|kept| kept.0);
-            order.key_margin_s = Some(context.policy.key_margin.0);
+            arguments.key_margin_s = Some(context.policy.key_margin.0);
         }
-        order
+        arguments
     }
 
     /// Returns the values that the payment and the charge must have, and the failure reason to

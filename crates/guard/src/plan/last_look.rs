@@ -41,7 +41,7 @@ impl Armed {
             ticket,
             incident,
             ..
-        } = self.order;
+        } = self.arguments;
         let glass = incident
             .map(|incident| format!(", break-glass {incident}"))
             .unwrap_or_default();
@@ -52,7 +52,7 @@ impl Armed {
             context,
         );
         Self {
-            order: GuardedCallArguments {
+            arguments: GuardedCallArguments {
                 version,
                 attempt,
                 plan_hash,

@@ -9,7 +9,7 @@ use payments::application::{ResendCommand, ResumeCommand};
 #[derive(Debug)]
 pub struct PendingExternalCommand {
     line: ResumeCommand,
-    order: GuardedCallArguments,
+    arguments: GuardedCallArguments,
 }
 
 impl PendingExternalCommand {
@@ -19,7 +19,7 @@ impl PendingExternalCommand {
 
     /// Returns the arguments of the database call that stored the resume decision.
     pub fn database_command(&self) -> &GuardedCallArguments {
-        &self.order
+        &self.arguments
     }
 }
 
@@ -27,8 +27,8 @@ impl Armed {
     /// Returns the team's external command, which runs once the database has stored the resume decision.
     pub fn pending_external_command(&self) -> Option<PendingExternalCommand> {
         Some(PendingExternalCommand {
-            line: self.order.command.clone()?,
-            order: self.order.clone(),
+            line: self.arguments.command.clone()?,
+            arguments: self.arguments.clone(),
         })
     }
 }

@@ -58,7 +58,7 @@ impl VerifiedPlanStepOutcome {
                 PlanEffectVerification::NotKnown(text) => not_known.push(text),
             }
         }
-        // The stored charge is read back for the charge and again for the payment.
+        // Two effects can confirm the same charge id. A text that another one ends with is dropped, so it is printed once.
         let whole = confirmed.clone();
         confirmed.retain(|text| {
             !whole

@@ -63,14 +63,15 @@ impl RecoveryInputs<'_> {
             self.evidence,
             last_attempt,
             self.policy,
-            self.terms,
+            self.guarantees,
             self.now,
         ) {
             return Decision::wait(15, why, look_again);
         }
-        let (Some(retention), Some(first_use)) =
-            (self.terms.key_retention, self.detail.record.first_key_use)
-        else {
+        let (Some(retention), Some(first_use)) = (
+            self.guarantees.key_retention,
+            self.detail.record.first_key_use,
+        ) else {
             let why = "There is no charge, but it is not known how long the provider remembers the \
              idempotency key.";
             return Decision::refuse(17, why, ESCALATION_ADVICE);
@@ -83,7 +84,10 @@ impl RecoveryInputs<'_> {
             None => "the provider may forget the key at any moment".to_owned(),
             Some(why) => why,
         };
-        let over = self.policy.skew.after(self.terms.settle.after(window_end));
+        let over = self
+            .policy
+            .skew
+            .after(self.guarantees.settle.after(window_end));
         if self.now > over {
             return Decision::new(18, RecoveryStep::FinishAsNotCharged);
         }

@@ -150,7 +150,7 @@ impl RecoveryInputs<'_> {
             self.evidence,
             last_attempt,
             self.policy,
-            self.terms,
+            self.guarantees,
             self.now,
         ) else {
             return None;

@@ -104,6 +104,7 @@ impl<'a> LookupWithCharges<'a> {
             if let Some(refusal) = of_order.iter().find_map(|hit| self.refuse_as_stand_in(hit)) {
                 return Decision::new(7, RecoveryStep::Refuse(refusal));
             }
+            // From here on the stand-ins count as the payment's own charges, and none of them is a rival.
             own.append(&mut of_order);
         }
         let mut paid = own
@@ -203,7 +204,7 @@ impl<'a> LookupWithCharges<'a> {
             && hit.entry.is_stored()
     }
 
-    /// Decides the recovery step for an uncaptured authorisation hold with a known expiry (row 11a of the recovery
+    /// Decides the recovery step for an uncaptured authorisation hold with a known expiry (row 11 of the recovery
     /// table). It refuses if the hold is about to expire, and otherwise waits and names the expiry time.
     fn decide_for_expiring_authorisation(&self, hold: &ObservedCharge) -> Option<Decision> {
         let expires_at = hold.details.hold_expires_at?;
@@ -266,7 +267,7 @@ impl<'a> LookupWithCharges<'a> {
             self.case
                 .policy
                 .skew
-                .after(self.case.terms.settle.after(last_attempt)),
+                .after(self.case.guarantees.settle.after(last_attempt)),
         )
     }
 
@@ -351,7 +352,7 @@ impl<'a> LookupWithCharges<'a> {
     }
 
     /// Refuses to resume an idempotency record that has no payment row, if the service writes that row before it calls
-    /// the provider, or if the order is needed but not known. This is row 9a of the recovery decision table.
+    /// the provider, or if the order is needed but not known. This is row 9 of the recovery decision table.
     pub(super) fn refuse_if_no_payment_row(
         &self,
         hit: &ObservedCharge,
@@ -405,8 +406,8 @@ impl<'a> LookupWithCharges<'a> {
         let name = &declined.provider_ref;
         let Some(settled) = self.last_attempt_visible_at() else {
             let why = format!(
-                "{name} was declined, but our database does not show the latest time at \
-                 which the payment may have been sent again."
+                "{name} was declined or has expired, but our database does not show the latest \
+                 time at which the payment may have been sent again."
             );
             let way_out = "Escalate the record, or set last_send_after in [policy] and look up again. If the row does not \
                  store that charge's id, map `provider_key` too.";

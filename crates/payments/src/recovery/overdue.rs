@@ -76,17 +76,18 @@ impl RecoveryInputs<'_> {
         latest: &Evidence,
     ) -> Decision {
         let (Some(limit), RecoveryStep::Wait { why, look_again }) =
-            (self.terms.escalate_after, &decision.step)
+            (self.guarantees.escalate_after, &decision.step)
         else {
             return decision;
         };
         let last_attempt = self.detail.latest_possible_charge_request_time(self.policy);
         let since = last_attempt.unwrap_or(self.detail.record.changed_at);
-        if let Some(why) = explain_unprovable_charge_absence(latest, since, self.policy, self.terms)
+        if let Some(why) =
+            explain_unprovable_charge_absence(latest, since, self.policy, self.guarantees)
         {
             return Decision::refuse(decision.row, why, CHECK_DASHBOARD_ADVICE);
         }
-        let settled = self.policy.skew.after(self.terms.settle.after(since));
+        let settled = self.policy.skew.after(self.guarantees.settle.after(since));
         if inconclusive_lookup_details(latest).is_some() {
             let why = format!(
                 "{why} If nothing is found by {}, escalate it.",

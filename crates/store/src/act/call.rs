@@ -73,17 +73,18 @@ pub(crate) async fn call_guarded_function(
     store: &PgStore,
     line: &mut DatabaseSession,
     function: &str,
-    order: impl Serialize,
+    arguments: impl Serialize,
 ) -> Result<GuardedCallResponse, GuardedCallError> {
-    let order = to_raw_value(&order).map_err(|why| GuardedCallError::Nothing(format!("{why}.")))?;
-    call_with_json(store, line, function, Json(order)).await
+    let arguments =
+        to_raw_value(&arguments).map_err(|why| GuardedCallError::Nothing(format!("{why}.")))?;
+    call_with_json(store, line, function, Json(arguments)).await
 }
 
 async fn call_with_json(
     store: &PgStore,
     line: &mut DatabaseSession,
     function: &str,
-    order: Json<Box<RawValue>>,
+    arguments: Json<Box<RawValue>>,
 ) -> Result<GuardedCallResponse, GuardedCallError> {
     let checked = guarded_call_statement(store, function).await?;
     let has_usual_defaults = store
@@ -94,7 +95,7 @@ async fn call_with_json(
     } else {
         CallTransactionMode::Explicit
     };
-    let sending = send_single_call(&mut line.connection, &checked, order, transaction);
+    let sending = send_single_call(&mut line.connection, &checked, arguments, transaction);
     let rows = tokio::time::timeout(store.options.act_within, sending)
         .await
         .map_err(|_| call_timeout_error(function))??;
@@ -145,8 +146,8 @@ pub(crate) async fn call_guarded_functions(
     let mut answers = Vec::with_capacity(count);
     // A single call has no message to share, so it is sent with a bound parameter.
     if count == 1 || line.pooling == ConnectionPoolingMode::Transaction {
-        for (function, order) in calls {
-            let answer = call_guarded_function(store, line, &function, order).await;
+        for (function, arguments) in calls {
+            let answer = call_guarded_function(store, line, &function, arguments).await;
             let is_lost = matches!(answer, Err(GuardedCallError::Lost(_)));
             answers.push(answer);
             if is_lost {
@@ -190,7 +191,7 @@ async fn send_call_batch(
             .collect::<Vec<_>>()
     };
     let mut batch = StatementBatch::default();
-    for (function, order) in calls {
+    for (function, arguments) in calls {
         let checked = match guarded_call_statement(store, function).await {
             Ok(checked) => checked,
             Err(failed) => return for_all(&failed),
@@ -199,7 +200,7 @@ async fn send_call_batch(
         batch.push(
             &checked
                 .sql()
-                .replace("$1", &sql_text_literal(&order.to_string())),
+                .replace("$1", &sql_text_literal(&arguments.to_string())),
         );
         batch.push("COMMIT");
     }
@@ -235,7 +236,7 @@ async fn send_call_batch(
 async fn send_single_call(
     connection: &mut PgConnection,
     checked: &Checked,
-    order: Json<Box<RawValue>>,
+    arguments: Json<Box<RawValue>>,
     transaction: CallTransactionMode,
 ) -> Result<Vec<PgRow>, GuardedCallError> {
     let not_sent =
@@ -251,7 +252,7 @@ async fn send_single_call(
                 connection.prepare(trusted_statement_sql(checked)),
             );
             preparing.await.map_err(not_sent)?;
-            let query = sqlx::query(trusted_statement_sql(checked)).bind(order);
+            let query = sqlx::query(trusted_statement_sql(checked)).bind(arguments);
             step(
                 "call",
                 checked.source_file_name(),
@@ -272,7 +273,7 @@ async fn send_single_call(
             .map_err(not_sent)?;
             let query = sqlx::query(trusted_statement_sql(checked))
                 .persistent(false)
-                .bind(order);
+                .bind(arguments);
             let rows = step(
                 "call",
                 checked.source_file_name(),

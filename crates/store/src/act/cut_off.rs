@@ -26,10 +26,10 @@ pub(crate) struct InterruptedGuardedCall {
 }
 
 impl PgStore {
-    pub(super) fn record_interrupted_call(&self, order: &GuardedCallArguments) {
+    pub(super) fn record_interrupted_call(&self, arguments: &GuardedCallArguments) {
         let due = monotonic_now() + self.options.act_within * 4;
         lock_ignoring_poison(&self.cut_off).push_back(InterruptedGuardedCall {
-            plan: order.plan_hash.clone(),
+            plan: arguments.plan_hash.clone(),
             due,
         });
     }

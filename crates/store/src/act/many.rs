@@ -27,7 +27,7 @@ use crate::postgres::PgStore;
 struct LookupResultToStore<'a> {
     evidence: Value,
     #[serde(flatten)]
-    order: &'a GuardedCallArguments,
+    arguments: &'a GuardedCallArguments,
 }
 
 impl PgStore {
@@ -72,7 +72,7 @@ impl PgStore {
         let calls = all.iter().map(|(armed, evidence)| {
             let look_up = LookupResultToStore {
                 evidence: evidence_to_json(evidence),
-                order: armed.database_command(),
+                arguments: armed.database_command(),
             };
             ("do_evidence".to_owned(), json!(look_up))
         });
@@ -139,20 +139,21 @@ impl PgStore {
         };
         let intents = calls
             .iter()
-            .map(|(_, order)| ("do_intent".to_owned(), json!(order)));
+            .map(|(_, arguments)| ("do_intent".to_owned(), json!(arguments)));
         let logged = call_guarded_functions(self, &mut line, intents.collect()).await;
         let mut is_lost = logged
             .iter()
             .any(|answer| matches!(answer, Err(GuardedCallError::Lost(_))));
         let mut begun = Vec::new();
         let mut changes = Vec::new();
-        for ((function, order), answer) in calls.into_iter().zip(logged) {
-            let follows =
-                intent_id_from_response(self, order, answer).map(|intent| CommandWithAuditIntent {
+        for ((function, arguments), answer) in calls.into_iter().zip(logged) {
+            let follows = intent_id_from_response(self, arguments, answer).map(|intent| {
+                CommandWithAuditIntent {
                     intent,
                     evidence: None,
-                    order,
-                });
+                    arguments,
+                }
+            });
             changes.extend(
                 follows
                     .iter()
@@ -193,7 +194,7 @@ impl PgStore {
         }
         if is_lost {
             for follows in &open {
-                self.record_interrupted_call(follows.order);
+                self.record_interrupted_call(follows.arguments);
             }
         } else if is_healthy && open.is_empty() {
             self.release_write_session(line).await;
