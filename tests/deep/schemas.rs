@@ -64,6 +64,25 @@ impl Described {
         }
     }
 
+    /// Adds the line of the payments that a shape gives as `-- answer:`, because no row proves it. Until then nothing is known.
+    fn add_answer(&self, shape: &str) {
+        let Some(answer) = shape
+            .lines()
+            .find_map(|line| line.strip_prefix("-- answer: "))
+        else {
+            return;
+        };
+        assert_eq!(self.check(&["--audit"])["exit_code"], json!(3));
+        let file = self.place.path().join("unstuck.toml");
+        let heading = ".tables.payments]\n";
+        let text = std::fs::read_to_string(&file).unwrap();
+        std::fs::write(
+            file,
+            text.replacen(heading, &format!("{heading}{answer}\n"), 1),
+        )
+        .unwrap();
+    }
+
     fn check(&self, more: &[&str]) -> Value {
         self.place
             .run(&[&["check", "--json"], more].concat())
@@ -92,6 +111,7 @@ async fn counts_and_money_are_right_and_a_good_day_is_good() {
             .unwrap()
             .trim();
         let bad = Described::new(&shape, 40, 5).await;
+        bad.add_answer(&shape);
         let output = bad.check(&["--audit"]);
         let alarms: Vec<String> = output["alarms"]
             .as_array()
@@ -105,7 +125,9 @@ async fn counts_and_money_are_right_and_a_good_day_is_good() {
             "{name}: {output}\n{}",
             bad.output
         );
-        let good = Described::new(&shape, 40, 0).await.check(&["--audit"]);
+        let good = Described::new(&shape, 40, 0).await;
+        good.add_answer(&shape);
+        let good = good.check(&["--audit"]);
         assert_eq!(good["exit_code"], json!(0), "{name}: {good}");
     }
 }
@@ -120,8 +142,12 @@ async fn what_nobody_confirmed_is_reported_by_init_check_doctor_and_the_first_sc
     .await;
     let guess =
         "unstuck.toml were guessed by unstuck init and are not confirmed yet: payments.amount_unit";
+    assert!(
+        shop.output.contains("Guess: payments.amount_unit"),
+        "{}",
+        shop.output
+    );
     for output in [
-        &shop.output,
         &shop.place.run(&["check"]).output,
         &shop.place.run(&["doctor", "--verbose"]).output,
     ] {

@@ -351,6 +351,13 @@ const DESCRIBED: &str = r#"
     updated_at = "updated_at"
 "#;
 
+const FINISH: &str = r#"
+    [schemas.shop.finish]
+    late_worker = "guarded"
+    [schemas.shop.finish.adopt]
+    payments = { status = "succeeded", provider_ref = "{ref}", updated_at = "{now}" }
+"#;
+
 #[tokio::test]
 async fn over_a_mapping_people_decide_as_on_one_server() {
     let mut ground = Ground::new(Tables::Plain).await;
@@ -466,7 +473,8 @@ async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
 fn doctor_says_that_writes_are_off(ground: &Ground, configuration: &str) {
     let output = doctor(ground, configuration);
     assert!(
-        output.contains("Direct writes are off on Citus"),
+        output.contains("Direct writes are off, because table ")
+            && output.contains(" is not distributed"),
         "{output}"
     );
     assert!(
@@ -478,14 +486,15 @@ fn doctor_says_that_writes_are_off(ground: &Ground, configuration: &str) {
 #[tokio::test]
 async fn as_on_citus_a_decision_over_a_mapping_is_stored() {
     let server = own().await;
-    let mut ground = as_on_citus(&server, DESCRIBED).await;
+    let configuration = format!("{DESCRIBED}{FINISH}");
+    let mut ground = as_on_citus(&server, &configuration).await;
     ground
         .run("UPDATE payments SET status = 'failed' WHERE status IN ('created', 'pending')")
         .await;
     let mut options = ground.options();
-    options.mapping = Some(Arc::new(described(DESCRIBED)));
+    options.mapping = Some(Arc::new(described(&configuration)));
     Box::pin(a_decision_is_stored(&mut ground, options)).await;
-    doctor_says_that_writes_are_off(&ground, DESCRIBED);
+    doctor_says_that_writes_are_off(&ground, &configuration);
 }
 
 /// Lets every reading of a table fail with one of the errors of Citus. What is IMMUTABLE fails when it is planned.

@@ -143,8 +143,11 @@ impl Ground {
             .await;
         self.run(
             "SET allow_system_table_mods = on;
-             CREATE TABLE pg_catalog.pg_dist_partition (logicalrelid regclass, repmodel \"char\");
-             GRANT SELECT ON pg_catalog.pg_dist_partition TO PUBLIC",
+             CREATE TABLE pg_catalog.pg_dist_partition (
+               logicalrelid regclass, repmodel \"char\", partmethod \"char\", partkey text, colocationid int);
+             CREATE TABLE pg_catalog.pg_dist_node (groupid int, noderole text);
+             CREATE FUNCTION pg_catalog.column_to_column_name(regclass, text) RETURNS text RETURN $2;
+             GRANT SELECT ON pg_catalog.pg_dist_partition, pg_catalog.pg_dist_node TO PUBLIC",
         )
         .await;
         self.run(&format!(

@@ -265,11 +265,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "the team's own process; the calls that log its start and its end are steps",
     ),
     (
-        "crates/engine/src/lookup.rs",
-        "collect",
-        "runs calls that lead on at the same time",
-    ),
-    (
         "crates/engine/src/group/applying.rs",
         "sleep_for",
         "a wait between two reads, which are steps",

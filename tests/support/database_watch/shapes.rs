@@ -78,8 +78,9 @@ const OWN_ANYWHERE: &[&str] = &[
     "SELECT 1",
     "SELECT pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.current_setting('transaction_read_only') = 'on' AS read_only, EXISTS (SELECT 1 FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client') AS direct, pg_catalog.pg_backend_pid() AS pid",
     "SELECT pg_catalog.pg_cancel_backend($1)",
-    // Not the console: PgBouncer, as it gives the server connection to the other client of `deep::pooler`.
+    // Not the console: PgBouncer, as it gives the server connection to another client of `deep::pooler`.
     "SET application_name='theirs';",
+    "SET application_name='unstuck-install';",
 ];
 
 /// The driver's own question when it prepares a statement: where its columns come from.
