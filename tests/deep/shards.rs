@@ -473,7 +473,7 @@ async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
 fn doctor_says_that_writes_are_off(ground: &Ground, configuration: &str) {
     let output = doctor(ground, configuration);
     assert!(
-        output.contains("Direct writes are off, because table ")
+        output.contains("Direct writes are off, because on Citus table ")
             && output.contains(" is not distributed"),
         "{output}"
     );
