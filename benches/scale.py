@@ -43,7 +43,7 @@ def check_subscriptions(bench: Bench) -> list[str]:
     count = 20 if bench.small else 500
     start = recent_sales(RENEWALS * WEEK + 3600, 1).start
     sales = Renewals(start, Fraction(count, WEEK), count * RENEWALS)
-    mapping = MAPPING.replace('order_paid = "once"', 'order_paid = "many"') + '[policy]\ncompare_back = "8d"\n'
+    mapping = MAPPING.replace('order_paid = "once"', 'order_paid = "several"') + '[policy]\ncompare_back = "8d"\n'
     with (
         StripeMock(sales) as stripe,
         Service(bench, Schema(TABLE, mapping), PROVIDER.format(url=stripe.url)) as service,
