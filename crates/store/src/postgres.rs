@@ -440,11 +440,21 @@ impl PgStore {
             self.options.read_within
         };
         let request = StatementRequest::fetch_rows(checked, given);
+        self.fetch_alone(time, query.as_str(), request).await
+    }
+
+    /// Runs one statement in a transaction of its own, which takes a single round trip.
+    pub(super) async fn fetch_alone<T: Field>(
+        &self,
+        time: Duration,
+        what: &str,
+        request: StatementRequest,
+    ) -> Result<RowsWithDatabaseTime<T>, StoreError> {
         let ahead = PrefetchRequests::new([request.clone()], TransactionAfterPrefetch::Commit);
         let ask = async |reading: &mut ReadOnlyConnection| {
             Ok((reading.fetch(&request).await?, reading.now))
         };
-        self.read_interactive_with_prefetch(time, query.as_str(), ahead, ask)
+        self.read_interactive_with_prefetch(time, what, ahead, ask)
             .await
     }
 
@@ -460,4 +470,4 @@ impl PgStore {
     }
 }
 
-type RowsWithDatabaseTime<T> = (Vec<T>, payments::time::Instant);
+pub(super) type RowsWithDatabaseTime<T> = (Vec<T>, payments::time::Instant);

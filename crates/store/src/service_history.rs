@@ -13,7 +13,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::postgres::PgStore;
-use super::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
+use super::reading::{SqlParameter, StatementRequest, expect_single_row};
+use super::version::SchemaVersion;
 use guard::record_history::RecordWithHistory;
 use mapping::statement::Checked;
 use mapping::{ColumnRoleSource, Relation, Schema};
@@ -186,15 +187,17 @@ impl PgStore {
     }
 
     async fn decided_operations(&self) -> Result<Vec<String>, StoreError> {
-        let work = async |reading: &mut ReadOnlyConnection| {
-            let installed: Vec<String> = reading.query_catalogue(IS_INSTALLED_SQL, &[]).await?;
+        let (time, what) = (self.options.read_within, "reading the decisions");
+        if self.get_or_inspect_database().await?.version != SchemaVersion::Current {
+            let request = StatementRequest::catalogue_query(IS_INSTALLED_SQL, &[]);
+            let (installed, _) = self.fetch_alone::<String>(time, what, request).await?;
             if installed.is_empty() {
-                return Ok(installed);
+                return Ok(Vec::new());
             }
-            reading.query_catalogue(DECIDED_SQL, &[]).await
-        };
-        self.run_interactive_read(self.options.read_within, "reading the decisions", work)
-            .await
+        }
+        let request = StatementRequest::catalogue_query(DECIDED_SQL, &[]);
+        let (decided, _) = self.fetch_alone(time, what, request).await?;
+        Ok(decided)
     }
 
     /// Adds the payment to each operation whose idempotency record is not linked to one, by matching the stored charge
@@ -268,11 +271,12 @@ impl PgStore {
         query: &Checked,
         given: &[SqlParameter],
     ) -> Result<Vec<T>, StoreError> {
+        let request = StatementRequest::fetch_rows(query, given);
         let time = self.options.audit_within;
-        self.run_interactive_read(time, "reading finished payments", async |reading| {
-            reading.run_query(query, given).await
-        })
-        .await
+        let (rows, _) = self
+            .fetch_alone(time, "reading finished payments", request)
+            .await?;
+        Ok(rows)
     }
 
     pub(crate) async fn fetch_json_document<T: DeserializeOwned>(

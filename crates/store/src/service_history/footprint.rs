@@ -4,10 +4,7 @@ use serde_json::Value;
 
 use super::parse_sampled_json;
 use crate::postgres::PgStore;
-use crate::reading::{
-    PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
-    expect_single_row,
-};
+use crate::reading::{SqlParameter, StatementRequest, expect_single_row};
 use mapping::finish::CLUSTER_WIDE_XMIN_SQL;
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
@@ -33,11 +30,9 @@ const MAX_VALUE_BYTES: usize = 8_192;
 
 impl PgStore {
     pub async fn list_tables(&self) -> Result<Vec<Table>, StoreError> {
-        let work = async |reading: &mut ReadOnlyConnection| {
-            reading.query_catalogue::<Value>(TABLES_SQL, &[]).await
-        };
-        let tables = self
-            .run_interactive_read(self.options.audit_within, "listing the tables", work)
+        let request = StatementRequest::catalogue_query(TABLES_SQL, &[]);
+        let (tables, _) = self
+            .fetch_alone(self.options.audit_within, "listing the tables", request)
             .await?;
         let mut tables: Vec<Table> = parse_sampled_json(Value::Array(tables))?;
         let mut secured: Vec<&mut Table> = tables
@@ -96,12 +91,10 @@ impl PgStore {
         )]
         let query = Checked::sampling("the footprint", traces_sql(table), given.len());
         let request = StatementRequest::fetch_rows(&query, &given);
-        let ahead = PrefetchRequests::new([request.clone()], TransactionAfterPrefetch::Commit);
-        let work = async |reading: &mut ReadOnlyConnection| reading.fetch::<Value>(&request).await;
-        let time = self.options.read_within;
-        let read =
-            self.read_interactive_with_prefetch(time, "reading its newest rows", ahead, work);
-        parse_sampled_json(expect_single_row(read.await?)?)
+        let (rows, _) = self
+            .fetch_alone(self.options.read_within, "reading its newest rows", request)
+            .await?;
+        parse_sampled_json(expect_single_row(rows)?)
     }
 }
 

@@ -81,6 +81,9 @@ impl PgStore {
         planned: &PlannedRecoveryWrites,
         inputs: &[Value],
     ) -> Result<Option<Vec<String>>, StoreError> {
+        if inputs.is_empty() {
+            return Ok(Some(Vec::new()));
+        }
         let target = PlannedWriteTarget::Update(PaymentOperationRowKind::Payment);
         let update = planned.rows.iter().find(|row| row.target == target);
         let Some((update, query)) = update.zip(schema.render_query_over_stand_ins("written").ok())
