@@ -120,6 +120,7 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
             "get_reports",
             "get_breaks",
             "get_approvals",
+            "get_record_approvals",
             "get_requests"
         ]
     );

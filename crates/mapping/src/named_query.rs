@@ -109,6 +109,7 @@ pub enum NamedQuery {
     Breaks,
     /// Pending and recent approval requests.
     Approvals,
+    RecordApprovals,
     /// Lists the resume decisions that were left for the service to carry out, with their current states.
     Requests,
 }
@@ -151,7 +152,10 @@ impl NamedQuery {
             SchemaInstallLevel::Decisions
         } else if matches!(self, Self::Reports | Self::Breaks) {
             SchemaInstallLevel::Reports
-        } else if matches!(self, Self::Evidence | Self::HandedOver | Self::Approvals) {
+        } else if matches!(
+            self,
+            Self::Evidence | Self::HandedOver | Self::Approvals | Self::RecordApprovals
+        ) {
             SchemaInstallLevel::Log
         } else if matches!(
             self,

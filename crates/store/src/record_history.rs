@@ -236,23 +236,22 @@ impl PgStore {
         let bound = self.get_or_inspect_database().await?;
         let mut all = Vec::with_capacity(ids.len());
         for ids in ids.chunks(RECORDS_PER_TRANSACTION) {
-            let mut record = self.read_record_batch(&bound, ids).await?;
+            let mut records = self.read_record_batch(&bound, ids).await?;
             // A stored lookup may name the order, which changes what is read about its record.
             let mut has_learned = false;
-            for one in record.iter().flatten() {
-                has_learned |= one
-                    .evidence
-                    .first()
-                    .is_some_and(|newest| self.cache_ids_from_provider_lookup(&one.detail, newest));
+            for record in records.iter().flatten() {
+                if let Some(newest) = record.evidence.first() {
+                    has_learned |= self.cache_ids_from_provider_lookup(&record.detail, newest);
+                }
             }
             if has_learned {
-                record = self.read_record_batch(&bound, ids).await?;
+                records = self.read_record_batch(&bound, ids).await?;
             }
-            for one in record.iter_mut().flatten() {
-                self.add_own_choices(&mut one.detail.terms.rows.purchases);
-                self.rewind_to_simulated_crash(one);
+            for record in records.iter_mut().flatten() {
+                self.add_own_choices(&mut record.detail.terms.rows.purchases);
+                self.rewind_to_simulated_crash(record);
             }
-            all.append(&mut record);
+            all.append(&mut records);
         }
         Ok(all)
     }
@@ -272,10 +271,12 @@ impl PgStore {
         let mut requests = Vec::from_iter(bound.named_query_request(NamedQuery::Environment, &[]));
         requests
             .extend(bound.named_query_request(NamedQuery::PlanFacts, &plan_facts::parameters(ids)));
-        for one in &wanted {
-            requests.extend(one.statement_requests(bound));
+        for query in &wanted {
+            requests.extend(query.statement_requests(bound));
         }
-        let is_complete = wanted.iter().all(|one| one.known.strange_keys.is_empty());
+        let is_complete = wanted
+            .iter()
+            .all(|query| query.known.strange_keys.is_empty());
         let then = if is_complete {
             TransactionAfterPrefetch::Commit
         } else {
@@ -341,7 +342,10 @@ impl IdempotencyRecordQuery<'_> {
                 NamedQuery::Evidence,
                 &SqlParameter::for_record_id_and_row_limit(self.id, MAX_LOOKUPS_PER_RECORD),
             ),
-            bound.named_query_request(NamedQuery::Approvals, &self.approval_query_parameters()),
+            bound.named_query_request(
+                NamedQuery::RecordApprovals,
+                &self.approval_query_parameters(),
+            ),
             bound.named_query_request(NamedQuery::Requests, &self.approval_query_parameters()),
             bound.named_query_request(
                 NamedQuery::Timeline,
@@ -371,7 +375,10 @@ impl IdempotencyRecordQuery<'_> {
             .await?;
         let approvals: Vec<ApprovalRequest> = empty_list_if_rows_undecodable(
             asking
-                .run_optional_query(NamedQuery::Approvals, &self.approval_query_parameters())
+                .run_optional_query(
+                    NamedQuery::RecordApprovals,
+                    &self.approval_query_parameters(),
+                )
                 .await,
         )?;
         let resumes: Vec<ResumeRequest> = empty_list_if_rows_undecodable(

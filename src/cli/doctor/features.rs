@@ -60,7 +60,7 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_rights" => "the check of the role's privileges",
         "get_handed_over" => "escalations",
         "get_reports" | "get_breaks" => "settlement reports",
-        "get_approvals" => "approval requests",
+        "get_approvals" | "get_record_approvals" => "approval requests",
         "get_requests" => "operators' decisions that wait for your service",
         _ => return None,
     })
