@@ -2,8 +2,8 @@
 //!
 //! Each payment is read, looked up at the provider, planned again, changed under its own lock and
 //! read back. A payment that has changed is skipped. A result that contradicts the plan ends the run
-//! after its batch. The charges of the next batch are read meanwhile. The audit log says what an earlier run has done, so nothing is done twice, and
-//! a contradiction is not forgotten.
+//! after its batch. The charges and rows of the next batch are read meanwhile. The audit log says what
+//! an earlier run has done, so nothing is done twice, and a contradiction is not forgotten.
 
 mod resending;
 
@@ -82,6 +82,9 @@ pub struct ApplyPlanJob<'a> {
     watcher: BatchProgressReporter<'a>,
     /// The reading of the next batch's charges. It goes on while that batch's rows are read.
     reading_ahead: Option<Shared<BoxFuture<'a, Vec<ChargeReadings>>>>,
+    /// The rows of the first steps of `rest`, read while the last batch was written. They only decide which payments
+    /// are looked up. Each payment is read again after its lookup, and that reading decides the change.
+    rows_ahead: Vec<Result<RecordWithHistory, RecordProcessingError>>,
     write_session: Option<WriteSessionKeeper>,
     resends: ResendProgress,
 }
@@ -127,6 +130,7 @@ impl<'a> ApplyPlanJob<'a> {
             halted: None,
             watcher: BatchProgressReporter::default(),
             reading_ahead: None,
+            rows_ahead: Vec::new(),
             write_session: None,
             resends: ResendProgress::Untried,
         })
@@ -265,7 +269,9 @@ impl<'a> ApplyPlanJob<'a> {
 
     async fn run_batch(&mut self, slots: &mut [PlanStepWithResult<'a>]) {
         let reading = OptionFuture::from(self.reading_ahead.take());
-        let ((due, records), readings) = join(self.precheck_steps(slots), reading).await;
+        let rows_ahead = std::mem::take(&mut self.rows_ahead);
+        let ((due, records), readings) =
+            join(self.precheck_steps(slots, rows_ahead), reading).await;
         let accounts = self.session.providers.iter();
         for (account, readings) in accounts.zip(readings.unwrap_or_default()) {
             account.keep_readings(readings);
@@ -347,14 +353,12 @@ impl<'a> ApplyPlanJob<'a> {
         self.apply_changes(changes).await;
     }
 
-    /// Reads the payments of these plan steps, and records the result of each step that can be decided without a
-    /// provider lookup. Returns the remaining steps.
-    async fn precheck_steps<'s>(
+    async fn read_rows_of(
         &self,
-        slots: &'s mut [PlanStepWithResult<'a>],
-    ) -> (Vec<&'s mut PlanStepWithResult<'a>>, Vec<RecordWithHistory>) {
+        steps: &[&SavedPlanStep],
+    ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
         let mut ids = Vec::new();
-        for PlanStepWithResult { step, .. } in &*slots {
+        for step in steps {
             if let Some(order) = &step.named_order {
                 self.session
                     .store
@@ -362,9 +366,23 @@ impl<'a> ApplyPlanJob<'a> {
             }
             ids.push(step.id.clone());
         }
+        self.session.read_records(&ids).await
+    }
+
+    /// Records the result of each step that can be decided from its rows, without a provider lookup. Returns the
+    /// remaining steps. The rows are read unless `rows` has them all.
+    async fn precheck_steps<'s>(
+        &self,
+        slots: &'s mut [PlanStepWithResult<'a>],
+        mut rows: Vec<Result<RecordWithHistory, RecordProcessingError>>,
+    ) -> (Vec<&'s mut PlanStepWithResult<'a>>, Vec<RecordWithHistory>) {
+        if rows.len() != slots.len() {
+            let steps: Vec<&SavedPlanStep> = slots.iter().map(|slot| slot.step).collect();
+            rows = self.read_rows_of(&steps).await;
+        }
         let mut due = Vec::new();
         let mut records = Vec::new();
-        for (slot, read) in slots.iter_mut().zip(self.session.read_records(&ids).await) {
+        for (slot, read) in slots.iter_mut().zip(rows) {
             if self.applied.contains(&slot.step.hash) {
                 slot.result = Some(self.result_of_already_applied_step(slot.step, read));
                 continue;
@@ -455,9 +473,21 @@ impl<'a> ApplyPlanJob<'a> {
                 together.push(armed);
             }
         }
-        if self.halted.is_some() {
+        if self.halted.is_some() || slots.is_empty() {
             return;
         }
+        // Writes have their own connection, so the other one is free meanwhile.
+        let next: Vec<&SavedPlanStep> = self.rest.iter().take(BATCH_SIZE).collect();
+        let writing = Box::pin(self.apply_together(slots, together));
+        let ((), rows) = join(writing, Box::pin(self.read_rows_of(&next))).await;
+        self.rows_ahead = rows;
+    }
+
+    async fn apply_together(
+        &self,
+        mut slots: Vec<&mut PlanStepWithResult<'a>>,
+        mut together: Vec<Armed>,
+    ) {
         let check = self.final_check_in_batch();
         let mut changed = 0;
         while !slots.is_empty() {
