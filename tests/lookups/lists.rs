@@ -52,8 +52,17 @@ async fn look_up_all(
     account: &ProviderAccountContext,
     basis: EvidenceFreshness,
 ) -> Vec<Evidence> {
+    look_up_some(shop, account, STUCK, basis).await
+}
+
+async fn look_up_some(
+    shop: &Shop,
+    account: &ProviderAccountContext,
+    payments: std::ops::Range<i32>,
+    basis: EvidenceFreshness,
+) -> Vec<Evidence> {
     let mut queries = Vec::new();
-    for number in STUCK {
+    for number in payments {
         let id = RecordId::new("payment", number.to_string());
         let facts = shop
             .store
@@ -117,8 +126,8 @@ async fn sell_since_the_crash(shop: &mut Shop, count: i32) {
 #[tokio::test]
 async fn listing_is_weighed_against_all_batches_of_a_plan() {
     let (mut shop, account) = after_a_crash().await;
-    // These are more pages than one batch has payments, and fewer than the plan has.
-    sell_since_the_crash(&mut shop, 1_500).await;
+    // These are too many pages for the payments of one batch, but not for those of the plan.
+    sell_since_the_crash(&mut shop, 2_100).await;
     let session = OperatorSession::connect(Arc::clone(&shop.store), vec![account], context());
     let session = session.await.unwrap();
     let ids: Vec<RecordId> = STUCK
@@ -140,10 +149,11 @@ async fn listing_is_weighed_against_all_batches_of_a_plan() {
 #[tokio::test]
 async fn a_busy_shop_is_not_listed_for_a_few_payments() {
     let (mut shop, account) = after_a_crash().await;
-    sell_since_the_crash(&mut shop, 3_100).await;
+    sell_since_the_crash(&mut shop, 2_100).await;
 
-    let planned = look_up_all(&shop, &account, EvidenceFreshness::Saved).await;
-    for (number, evidence) in STUCK.zip(&planned) {
+    let few = STUCK.start..STUCK.start + 10;
+    let planned = look_up_some(&shop, &account, few.clone(), EvidenceFreshness::Saved).await;
+    for (number, evidence) in few.zip(&planned) {
         assert_eq!(charges(evidence), [format!("pi_{number} Succeeded")]);
         assert!(!evidence.is_from_saved_evidence(), "{evidence:?}");
     }
