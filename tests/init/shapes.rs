@@ -325,6 +325,26 @@ async fn the_states_come_from_the_status_column_that_a_person_chose() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_columns_with_the_words_of_a_payment_are_a_question() {
+    let shop = Shop::start(
+        "ALTER TABLE payments RENAME TO bookings;
+        ALTER TABLE bookings ADD payment_status text, ALTER status DROP DEFAULT, ALTER status SET NOT NULL;
+        UPDATE bookings SET payment_status = CASE WHEN id <= 6 THEN 'paid' ELSE 'pending' END,
+          status = CASE WHEN id <= 3 THEN 'completed' ELSE 'pending' END",
+    )
+    .await;
+    let ran = init_with_answers(&shop.place, &["payment_status"]);
+    assert!(
+        ran.output.contains("Which column holds the status?"),
+        "{ran:?}"
+    );
+    assert_has_lines(
+        &configuration(&shop.place),
+        "status = \"payment_status\"\nsucceeded = [\"paid\"]",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_the_id_of_a_stored_client_secret_is_used() {
     let shop = Shop::start("UPDATE payments SET stripe_id = stripe_id || '_secret_Yx1'").await;
     let ran = shop.place.run(&["init", "--yes"]);

@@ -5,7 +5,7 @@ use super::{DatabaseInspector, DiscoveredDatabase, payments, records};
 
 impl DatabaseInspector<'_> {
     /// `before` is the proposal from before the question.
-    pub async fn follow_payment_status(
+    pub async fn remap_payment_states(
         &self,
         found: &mut DiscoveredDatabase,
         before: &ProposedDatabaseMapping,
@@ -33,7 +33,7 @@ impl DatabaseInspector<'_> {
     }
 
     /// Does the same for a separate table of idempotency records.
-    pub async fn follow_record_status(
+    pub async fn remap_record_states(
         &self,
         found: &mut DiscoveredDatabase,
         before: &ProposedDatabaseMapping,

@@ -106,6 +106,18 @@ pub fn best_scoring_column<'t>(
     )
 }
 
+/// Returns the names of the columns that score high enough to be offered for a role.
+pub fn candidate_columns(role: &ColumnScoringRules, table: &Table) -> Vec<String> {
+    let least = role.ask.unwrap_or(role.sure);
+    let mut names = Vec::new();
+    for column in &table.columns {
+        if score_candidate_column(role, table, column).is_some_and(|score| score >= least) {
+            names.push(column.name.clone());
+        }
+    }
+    names
+}
+
 /// Scores a column as a candidate for a mapped field, such as the amount. Returns `None` if the column's type does not
 /// suit it.
 pub fn score_candidate_column(

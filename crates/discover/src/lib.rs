@@ -292,6 +292,9 @@ impl<'s> DatabaseInspector<'s> {
                 continue;
             };
             self.sample_status_values(table, relation).await;
+            if first.payments.as_ref() == Some(relation) {
+                self.sample_rival_status_columns(table, relation).await;
+            }
         }
         found.proposal = propose_mapping_from_tables(&found.tables, payments);
         self.unmap_always_null_key_columns(found).await;
@@ -351,17 +354,38 @@ impl<'s> DatabaseInspector<'s> {
 
     async fn sample_status_values(&self, table: &mut Table, relation: &ProposedTableMapping) {
         for role in ["status", "recovery_point"] {
-            if relation.column(role).is_some() {
-                let looked = self.store.run_interactive_read(
-                    TABLE_SAMPLE_TIMEOUT,
-                    DISCOVERY_QUERY_LABEL,
-                    async |reading| {
-                        sample::sample_mapped_column_values(table, relation, role, reading).await
-                    },
-                );
-                sample_or_log_error(looked.await);
+            if let Some(column) = relation.column(role) {
+                self.sample_column(table, relation, column).await;
             }
         }
+    }
+
+    /// Samples the other columns that may be the payment's status. Otherwise the first guess would win for having
+    /// values, and so prove itself.
+    async fn sample_rival_status_columns(
+        &self,
+        table: &mut Table,
+        payments: &ProposedTableMapping,
+    ) {
+        for column in evidence::candidate_columns(&roles::STATUS_COLUMN_RULES, table) {
+            if payments.field_mapped_to_column(&column).is_none() {
+                self.sample_column(table, payments, &column).await;
+            }
+        }
+    }
+
+    async fn sample_column(
+        &self,
+        table: &mut Table,
+        relation: &ProposedTableMapping,
+        column: &str,
+    ) {
+        let looked = self.store.run_interactive_read(
+            TABLE_SAMPLE_TIMEOUT,
+            DISCOVERY_QUERY_LABEL,
+            async |reading| sample::sample_column_values(table, relation, column, reading).await,
+        );
+        sample_or_log_error(looked.await);
     }
 
     /// Proposes what a resume should write, based on payments that the service completed itself. `charges` holds the

@@ -52,14 +52,14 @@ pub struct PaidOrderCounts {
 
 rows! { StatusValueStats { word, total, oldest, newest, all_answered, any_answered } PaidOrderCounts { paid, several } }
 
-/// Samples the values of a mapped column, such as the status, and stores them in the table's description.
-pub(super) async fn sample_mapped_column_values(
+/// Samples the values of a column, such as the status, and stores them in the table's description.
+pub(super) async fn sample_column_values(
     table: &mut Table,
     relation: &ProposedTableMapping,
-    role: &str,
+    name: &str,
     reading: &mut ReadOnlyConnection,
 ) -> Result<(), StoreError> {
-    let Some(state) = relation.column(role).and_then(|name| table.column(name)) else {
+    let Some(state) = table.column(name) else {
         return Ok(());
     };
     let time = relation.mapped_field_sql(table, "created_at");
@@ -90,7 +90,7 @@ pub(super) async fn sample_mapped_column_values(
         observed_status_values(&words)
     };
     for column in &mut table.columns {
-        if relation.column(role) == Some(&column.name) {
+        if column.name == name {
             column.seen.clone_from(&seen);
         }
     }

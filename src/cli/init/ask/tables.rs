@@ -177,7 +177,7 @@ pub async fn ask_about_guesses(
     {
         ask_for_columns(inspector, table, payments, answers, out).await;
     }
-    inspector.follow_payment_status(found, &before).await;
+    inspector.remap_payment_states(found, &before).await;
     if let Some(payments) = &mut found.proposal.payments
         && let Some(table) = found
             .tables
@@ -222,7 +222,7 @@ pub async fn ask_about_guesses(
         && !before.is_idempotency_key_on_payment_row()
     {
         ask_for_columns(inspector, table, records, answers, out).await;
-        inspector.follow_record_status(found, &before).await;
+        inspector.remap_record_states(found, &before).await;
     }
     recovery::ask_recovery_questions(&mut found.proposal, answers, out);
 
