@@ -61,7 +61,7 @@ pub(super) fn parse_mark_paid_settings(
         step: step.map(toml::Spanned::into_inner),
         step_without_ref: step_without_ref.map(toml::Spanned::into_inner),
         command: parse_command_settings(section),
-        resend_at_once: parse_resend_at_once(section),
+        resend_at_once: parse_resend_at_once(section, resend.as_ref().map(toml::Spanned::get_ref)),
         resend: resend.map(toml::Spanned::into_inner),
         second_delivery: if idempotent.is_some_and(toml::Spanned::into_inner) {
             SecondDelivery::ChangesNothing
@@ -72,8 +72,15 @@ pub(super) fn parse_mark_paid_settings(
     is_declared.then_some(application)
 }
 
-fn parse_resend_at_once(section: &mut TomlSection<'_>) -> Option<usize> {
+fn parse_resend_at_once(section: &mut TomlSection<'_>, endpoint: Option<&String>) -> Option<usize> {
     let written = section.read_number("resend_at_once")?;
+    if endpoint.is_none() {
+        section.report_error(
+            &written.span(),
+            "`resend_at_once` needs `resend` with the id of your webhook endpoint",
+        );
+        return None;
+    }
     let number = usize::try_from(*written.get_ref()).unwrap_or(usize::MAX);
     if !(1..=CONCURRENT_RESENDS).contains(&number) {
         section.report_error(
