@@ -24,11 +24,13 @@ const OUTSIDE_SETTINGS: [&str; 6] = [
 ];
 
 /// The variables that only the tests read.
-const FOR_TESTS: [&str; 6] = [
+const FOR_TESTS: [&str; 8] = [
     "UNSTUCK_SEED_COUNT",
     "UNSTUCK_BLESS",
     "UNSTUCK_EARLIER_BINARY",
     "UNSTUCK_FAULTS_DEEP",
+    "UNSTUCK_TEST_BINARY",
+    "UNSTUCK_TEST_STRIPE_CLI",
     "UNSTUCK_WORLD_HISTORIES",
     "UNSTUCK_WORLD_SEED",
 ];

@@ -3,6 +3,7 @@
 use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use portable_pty::CommandBuilder;
 
@@ -31,9 +32,16 @@ const PASSED_ON: &[&str] = &[
     "UNSTUCK_REQUIRE_FULL_POSTGRES",
 ];
 
-/// The binary under test.
+/// The binary under test. A benchmark names an optimised one in `UNSTUCK_TEST_BINARY`.
 pub fn binary() -> &'static Path {
-    Path::new(env!("CARGO_BIN_EXE_unstuck"))
+    static BINARY: LazyLock<PathBuf> = LazyLock::new(|| {
+        let named = env::vars_os().find(|(name, _)| name == "UNSTUCK_TEST_BINARY");
+        named.map_or_else(
+            || env!("CARGO_BIN_EXE_unstuck").into(),
+            |(_, path)| std::fs::canonicalize(path).unwrap(),
+        )
+    });
+    &BINARY
 }
 
 impl Launch {
