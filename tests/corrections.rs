@@ -139,7 +139,12 @@ impl Shop {
         let mut mapping = described(&format!("{MAPPING}{finish}"));
         mapping.set_default_provider("stripe");
         let owner = StoreOptions::new(ground.database.admin_options());
-        let script = Box::pin(install::generate_install_script(Some(&mapping), &owner)).await;
+        let script = Box::pin(install::generate_install_script(
+            Some(&mapping),
+            &owner,
+            install::CitusWrites::AsInstalled,
+        ))
+        .await;
         Box::pin(install::execute_install_script(
             &owner,
             &script.unwrap(),

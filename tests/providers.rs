@@ -52,7 +52,12 @@ impl Shop {
         let mapping = format!("{mapping}{finish}");
         let owner = StoreOptions::new(ground.database.admin_options());
         let described = described(&mapping);
-        let script = Box::pin(install::generate_install_script(Some(&described), &owner)).await;
+        let script = Box::pin(install::generate_install_script(
+            Some(&described),
+            &owner,
+            install::CitusWrites::AsInstalled,
+        ))
+        .await;
         install::execute_install_script(&owner, &script.unwrap(), &demo())
             .await
             .unwrap();

@@ -187,7 +187,7 @@ async fn install_script_to_print(
         (_, Err(InstallError::NoAddress), Some(own)) => StoreOptions::from_address(own),
         (_, owner, _) => owner?,
     };
-    let script = install::generate_install_script_with(mapping, &options, citus_writes(args)).await;
+    let script = install::generate_install_script(mapping, &options, citus_writes(args)).await;
     let suffix = install::read_database_role_name_suffix(&options).await;
     script
         .and_then(|script| Ok((script, suffix?)))
@@ -248,8 +248,7 @@ async fn apply_install_script(
     let Environment { name, kind } = &environment;
     let mapping = settings.and_then(|settings| settings.mapping.as_ref());
     let options = owner_connection_options(settings, variable).await?;
-    let script =
-        install::generate_install_script_with(mapping, &options, citus_writes(args)).await?;
+    let script = install::generate_install_script(mapping, &options, citus_writes(args)).await?;
     let suffix = install::read_database_role_name_suffix(&options).await?;
     install::execute_install_script_accepting(
         &options,

@@ -202,6 +202,7 @@ impl WebhookShop {
         let script = Box::pin(store::install::generate_install_script(
             Some(&mapping),
             &owner,
+            store::install::CitusWrites::AsInstalled,
         ))
         .await
         .unwrap();

@@ -148,7 +148,7 @@ impl ProviderAccountContext {
     /// Returns the index of a database in the list of databases that share this provider account.
     pub(crate) fn index_of_database(&self, store: &PgStore) -> usize {
         let mut stores = self.databases.iter();
-        let position = stores.position(|(_, one)| std::ptr::eq(Arc::as_ptr(one), store));
+        let position = stores.position(|(_, known)| std::ptr::eq(Arc::as_ptr(known), store));
         position.unwrap_or_default()
     }
 
@@ -159,7 +159,7 @@ impl ProviderAccountContext {
         let own = shared
             .state
             .findings()
-            .filter(|one| one.database == database);
+            .filter(|finding| finding.database == database);
         own.cloned().collect()
     }
 
@@ -263,9 +263,9 @@ impl ProviderAccountContext {
     /// is the test that the API key finds payments that are known to be paid.
     pub(crate) fn reuse_saved_calibration(&self) {
         let saved = self.lock().state.last_successful_calibration().cloned();
-        if let Some(report) = saved.filter(|one| {
+        if let Some(report) = saved.filter(|report| {
             self.provider
-                .unexpired_calibration_report(&one.database)
+                .unexpired_calibration_report(&report.database)
                 .is_none()
         }) {
             self.provider.apply_calibration(report);

@@ -153,17 +153,6 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
 pub async fn generate_install_script(
     mapping: Option<&Mapping>,
     options: &StoreOptions,
-) -> Result<SchemaInstallScript, StoreError> {
-    generate_install_script_with(mapping, options, CitusWrites::AsInstalled).await
-}
-
-/// Like [`generate_install_script`], and may turn on the writes of an existing installation on Citus.
-///
-/// # Errors
-/// No connection, or a mapping that does not fit the tables.
-pub async fn generate_install_script_with(
-    mapping: Option<&Mapping>,
-    options: &StoreOptions,
     citus_writes: CitusWrites,
 ) -> Result<SchemaInstallScript, StoreError> {
     let work = async |reading: &mut ReadOnlyConnection| {
@@ -321,7 +310,7 @@ pub async fn execute_install_script_accepting(
 /// Stores open items as the installing user, whom the guard of an operator's calls would refuse.
 pub(crate) async fn save_open_items(
     options: &StoreOptions,
-    order: &(impl serde::Serialize + Sync),
+    arguments: &(impl serde::Serialize + Sync),
 ) -> Result<(), StoreError> {
     const SAVE_ITEMS_SQL: &str = "SELECT d.why FROM unstuck.do_save_open_items($1) d";
     let mut session = options.open_session(INSTALLER_APPLICATION_NAME).await?;
@@ -330,7 +319,7 @@ pub(crate) async fn save_open_items(
         connection.execute(BEGIN_READ_WRITE_SQL).await?;
         let call = sqlx::query_scalar(SAVE_ITEMS_SQL)
             .persistent(false)
-            .bind(sqlx::types::Json(order));
+            .bind(sqlx::types::Json(arguments));
         let refusal: Option<String> = call.fetch_one(&mut *connection).await?;
         connection.execute("COMMIT").await.map(|_| refusal)
     };

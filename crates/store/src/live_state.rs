@@ -116,8 +116,9 @@ impl PgStore {
             let Some((key, state)) = progress else {
                 return Ok(());
             };
-            let order = ProgressToSave { key, state };
-            expect_done(call_guarded_function(self, &mut line, "do_save_live_state", &order).await)
+            let progress = ProgressToSave { key, state };
+            let call = call_guarded_function(self, &mut line, "do_save_live_state", &progress);
+            expect_done(call.await)
         };
         let saved = saving.await;
         line.close().await;

@@ -63,7 +63,7 @@ impl<'a> BulkApprovalJob<'a> {
         self.rest = self.rest.get(requests.len()..)?;
         let mut slots: Vec<ApprovalRequestWithResult<'a>> = requests
             .iter()
-            .map(|one| (one, Self::step_result_for_approval_state(one)))
+            .map(|request| (request, Self::step_result_for_approval_state(request)))
             .collect();
         let mut waiting = Vec::new();
         for slot in &mut slots {

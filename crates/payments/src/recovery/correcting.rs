@@ -154,7 +154,7 @@ fn row_obstacle(detail: &RecordDetail) -> Option<String> {
 fn open_sibling(detail: &RecordDetail) -> Option<String> {
     let is_paid_once = detail.terms.orders != OrderPaymentModel::PaidSeveralTimes;
     let mut siblings = detail.siblings.iter();
-    let other = siblings.find(|one| is_paid_once && one.status != PaymentStatus::Failed)?;
+    let other = siblings.find(|sibling| is_paid_once && sibling.status != PaymentStatus::Failed)?;
     Some(format!(
         "The order has another payment, {}, which is {}.",
         other.payment, other.status

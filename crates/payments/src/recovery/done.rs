@@ -24,7 +24,9 @@ impl RecoveryInputs<'_> {
             one.disputed.is_none() && !matches!(one.outcome, LookupOutcome::Unreachable { .. })
         };
         let usable = self.evidence.iter().filter(is_usable);
-        let mut newest = usable.max_by_key(|one| (one.started_at, one.id))?.clone();
+        let mut newest = usable
+            .max_by_key(|lookup| (lookup.started_at, lookup.id))?
+            .clone();
         for (charge, _) in self.observed_charges_newest_first(false) {
             let is_same = |known: &ObservedCharge| known.is_same_charge(charge);
             if !newest.charges().iter().any(is_same) {
@@ -122,7 +124,7 @@ impl RecoveryInputs<'_> {
         let own = record.payment.as_ref().zip(record.payment_status.as_ref());
         let mut payments = own
             .into_iter()
-            .chain(others.map(|one| (&one.payment, &one.status)));
+            .chain(others.map(|other| (&other.payment, &other.status)));
         let (payment, status) = payments.find(|(_, status)| {
             matches!(
                 status,

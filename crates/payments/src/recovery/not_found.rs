@@ -48,9 +48,12 @@ pub fn evaluate_no_charge_proof<'e>(
     let settled = policy.skew.after(terms.settle.after(last_attempt));
     let answered = look_ups
         .iter()
-        .filter(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }));
-    let known = answered.filter(|one| one.started_at <= policy.skew.after(now));
-    let Some(latest) = known.clone().max_by_key(|one| (one.started_at, one.id)) else {
+        .filter(|lookup| !matches!(lookup.outcome, LookupOutcome::Unreachable { .. }));
+    let known = answered.filter(|lookup| lookup.started_at <= policy.skew.after(now));
+    let Some(latest) = known
+        .clone()
+        .max_by_key(|lookup| (lookup.started_at, lookup.id))
+    else {
         return not_yet(
             "The provider did not respond to any lookup.".to_owned(),
             now,
@@ -59,7 +62,7 @@ pub fn evaluate_no_charge_proof<'e>(
     let next = gap.after(latest.started_at);
     if let Some((seen, charge)) = known
         .clone()
-        .find_map(|one| Some((one, one.charges().first()?)))
+        .find_map(|lookup| Some((lookup, lookup.charges().first()?)))
     {
         let (at, name, class) = (
             time::format_time_dated_unless_today(seen.started_at, now),
