@@ -127,7 +127,7 @@ async fn sell_since_the_crash(shop: &mut Shop, count: i32) {
 async fn listing_is_weighed_against_all_batches_of_a_plan() {
     let (mut shop, account) = after_a_crash().await;
     // These are too many pages for the payments of one batch, but not for those of the plan.
-    sell_since_the_crash(&mut shop, 2_100).await;
+    sell_since_the_crash(&mut shop, 1_600).await;
     let session = OperatorSession::connect(Arc::clone(&shop.store), vec![account], context());
     let session = session.await.unwrap();
     let ids: Vec<RecordId> = STUCK
@@ -149,7 +149,7 @@ async fn listing_is_weighed_against_all_batches_of_a_plan() {
 #[tokio::test]
 async fn a_busy_shop_is_not_listed_for_a_few_payments() {
     let (mut shop, account) = after_a_crash().await;
-    sell_since_the_crash(&mut shop, 2_100).await;
+    sell_since_the_crash(&mut shop, 1_600).await;
 
     let few = STUCK.start..STUCK.start + 10;
     let planned = look_up_some(&shop, &account, few.clone(), EvidenceFreshness::Saved).await;

@@ -30,9 +30,9 @@ const MIN_PAYMENTS_TO_USE_CHARGE_LISTS: usize = 10;
 /// each payment is faster.
 const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
 
-/// How many of the shop's paid payments a list may have to page through for each payment of the plan. These are two
-/// pages. Without the list, a payment of a busy shop costs about one request in the plan, and another when it is applied.
-const MAX_LISTED_CHARGES_PER_PAYMENT: usize = 200;
+/// How many of the shop's paid payments a list may have to page through for each payment of the plan. This is a page
+/// and a half. Without the list, a payment costs half a request to a whole one in the plan, and most of another in the run.
+const MAX_LISTED_CHARGES_PER_PAYMENT: usize = 150;
 
 /// The time limit of a plan's listing. It is long, because the listing is known to be cheaper than what it replaces.
 const PLAN_LISTING_TIME_LIMIT: Duration = Duration::from_mins(15);
