@@ -1,6 +1,7 @@
 //! The database's side of live reconciliation: the rows to compare, and acknowledgements.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use chrono::SecondsFormat;
 use payments::balance::StoredPurchases;
@@ -166,6 +167,23 @@ impl PgStore {
         &self,
         periods: &[TimeWindow],
     ) -> Result<Vec<PaidRowChecksum>, StoreError> {
+        self.checksums_within(self.options.read_within, periods)
+            .await
+    }
+
+    /// Counts the paid payments in such periods. They may hold hours of a busy shop, so the long timeout applies.
+    pub async fn count_paid_payments(&self, periods: &[TimeWindow]) -> Result<u64, StoreError> {
+        let checksums = self
+            .checksums_within(self.options.audit_within, periods)
+            .await?;
+        Ok(checksums.iter().map(|period| period.count).sum())
+    }
+
+    async fn checksums_within(
+        &self,
+        time: Duration,
+        periods: &[TimeWindow],
+    ) -> Result<Vec<PaidRowChecksum>, StoreError> {
         let (Some(first), Some(last)) = (periods.first(), periods.last()) else {
             return Ok(Vec::new());
         };
@@ -181,7 +199,7 @@ impl PgStore {
             ),
         ];
         let (rows, _) = self
-            .run_interactive_query::<PeriodChecksum>(NamedQuery::PaidChecksums, &given)
+            .run_query_within::<PeriodChecksum>(time, NamedQuery::PaidChecksums, &given)
             .await?;
         let mut checksums = vec![PaidRowChecksum::default(); periods.len()];
         for PeriodChecksum { nth, count, sum } in rows {

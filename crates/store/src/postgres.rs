@@ -432,13 +432,22 @@ impl PgStore {
         query: NamedQuery,
         given: &[SqlParameter],
     ) -> Result<RowsWithDatabaseTime<T>, StoreError> {
-        let bound = self.get_or_inspect_database().await?;
-        let checked = bound.profile.query_statement(query)?;
         let time = if query.needs_long_timeout() {
             self.options.audit_within
         } else {
             self.options.read_within
         };
+        self.run_query_within(time, query, given).await
+    }
+
+    pub(super) async fn run_query_within<T: Field>(
+        &self,
+        time: Duration,
+        query: NamedQuery,
+        given: &[SqlParameter],
+    ) -> Result<RowsWithDatabaseTime<T>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let checked = bound.profile.query_statement(query)?;
         let request = StatementRequest::fetch_rows(checked, given);
         self.fetch_alone(time, query.as_str(), request).await
     }

@@ -115,8 +115,8 @@ impl BatchLookup<'_> {
     /// Counts the paid payments of these periods, which are given newest first.
     async fn count_paid(&self, periods: &[TimeWindow]) -> Option<usize> {
         let oldest_first: Vec<TimeWindow> = periods.iter().rev().copied().collect();
-        let checksums = self.store.paid_row_checksums(&oldest_first).await.ok()?;
-        usize::try_from(checksums.iter().map(|period| period.count).sum::<u64>()).ok()
+        let count = self.store.count_paid_payments(&oldest_first).await.ok()?;
+        usize::try_from(count).ok()
     }
 
     async fn look_up_in_saved_charges(
