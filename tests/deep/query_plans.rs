@@ -134,11 +134,29 @@ async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
     }
 }
 
+const A_BUSY_DAY: &str = "INSERT INTO payments (id, order_id, scope, key, customer_id, provider, status, amount, currency, created_at, updated_at)
+    SELECT n, n, 'shop', n, n, 'stripe', 'succeeded', 500, 'EUR', at, at
+    FROM generate_series(100000, 1, -1) n, LATERAL (SELECT now() - n * interval '400 ms' AS at) t";
+
+#[tokio::test]
+async fn a_step_of_the_comparison_reads_only_the_newest_payments_of_a_busy_shop() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground.run(A_BUSY_DAY).await;
+    ground
+        .run("CREATE INDEX by_time ON payments (created_at); ANALYZE")
+        .await;
+    let profile = QueryProfile::for_schema(
+        &mapping::built_in::reference_schema(),
+        SchemaInstallLevel::No,
+    );
+    let query = profile.query_statement(NamedQuery::PaidRows).unwrap();
+    let given = "now() - interval '3 days', now(), 2500";
+    let plan = plan(&mut ground.admin, query.sql(), given).await;
+    assert!(plan.contains("Index Scan Backward using by_time"), "{plan}");
+}
+
 #[tokio::test]
 async fn the_look_alike_rule_reads_only_the_newest_payments_of_a_busy_shop() {
-    const A_BUSY_DAY: &str = "INSERT INTO payments (id, order_id, scope, key, customer_id, provider, status, amount, currency, created_at, updated_at)
-        SELECT n, n, 'shop', n, n, 'stripe', 'succeeded', 500, 'EUR', at, at
-        FROM generate_series(100000, 1, -1) n, LATERAL (SELECT now() - n * interval '400 ms' AS at) t";
     let mut ground = Ground::new(Tables::Plain).await;
     ground.run(A_BUSY_DAY).await;
     ground
