@@ -109,6 +109,7 @@ pub enum NamedQuery {
     Breaks,
     /// Pending and recent approval requests.
     Approvals,
+    /// The approval requests of one operation.
     RecordApprovals,
     /// Lists the resume decisions that were left for the service to carry out, with their current states.
     Requests,

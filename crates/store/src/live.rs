@@ -171,7 +171,8 @@ impl PgStore {
             .await
     }
 
-    /// Counts the paid payments in such periods. They may hold hours of a busy shop, so the long timeout applies.
+    /// Counts the paid payments in these periods, which are in order and do not overlap. They may cover hours of a busy
+    /// shop, so the long timeout applies.
     pub async fn count_paid_payments(&self, periods: &[TimeWindow]) -> Result<u64, StoreError> {
         let checksums = self
             .checksums_within(self.options.audit_within, periods)
