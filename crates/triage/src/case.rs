@@ -24,13 +24,14 @@ use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, Seconds};
 
+mod bundle_rows;
 mod evidence;
 pub mod file;
 mod masked;
 mod serde_names;
 mod stored;
 
-pub use stored::Original;
+pub use stored::{Original, SettledOwner};
 
 /// The default time for which idempotency keys are kept, in hours.
 const DEFAULT_KEY_RETENTION_HOURS: u32 = 24;
@@ -396,6 +397,8 @@ pub struct Charge {
     pub provider: Option<ProviderName>,
     #[serde(skip)]
     pub original: Original<ObservedCharge>,
+    #[serde(skip)]
+    pub owner: Original<SettledOwner>,
 }
 
 impl Charge {

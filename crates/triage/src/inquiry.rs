@@ -100,7 +100,7 @@ pub fn answer_support_question(
         case.steps.push(step);
     }
     flag_charges_of_uncertain_owner(&mut case, keys);
-    attribution::separate_unattributed_charges(&mut case, keys);
+    attribution::settle_owners(&mut case, keys);
     if context.policy.unique_orders == Some(false) {
         flag_charges_matched_by_order_only(&mut case, keys);
     }

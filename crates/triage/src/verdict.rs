@@ -8,8 +8,8 @@ use super::case::SupportCase;
 use payments::balance::State;
 use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
+use payments::payment::PaymentStatus;
 
-mod bundle_rows;
 mod by_purchase;
 mod cause;
 mod caveats;
@@ -47,7 +47,6 @@ mod unattributed;
 
 pub use crate::next::SupportNextStep;
 pub use cause::DoubleChargeCause;
-pub(crate) use grouping::contains_known_idempotency_key;
 pub use report_evidence::evidence_from_reports_or_events;
 pub use to_refund::ChargeToRefund;
 
@@ -177,6 +176,8 @@ pub struct OrderBalance {
     pub is_declined: bool,
     /// The charge that pays an order which was charged twice.
     pub keep: Option<ProviderRef>,
+    /// The status of the payment that the balance has found for each charge.
+    pub payment_statuses: Vec<(ProviderRef, PaymentStatus)>,
     /// What has to be stored before a refund of the order is passed on.
     pub choices: Vec<Choice>,
 }

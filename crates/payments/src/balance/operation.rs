@@ -20,7 +20,7 @@ impl Balance {
     /// Judges an operation's purchase by one lookup. The first row is the operation's own, and the others are the
     /// other payments of its order. The entries are the lookup's charges, in their order.
     pub fn of_operation(detail: &RecordDetail, look_up: &Evidence, now: Instant) -> Self {
-        let mut own = own_row(detail);
+        let mut own = ReadRow::of_operation(detail);
         if own.record == RecordState::Open && detail.record.lease.is_live(now) {
             own.record = RecordState::Leased;
         }
@@ -44,8 +44,13 @@ impl ObservedCharge {
             basis: None,
             doubts: Vec::new(),
         };
-        Owners::new(&purchase_around(own_row(detail), detail, &[], coverage))
-            .owner_for_first_row(self)
+        Owners::new(&purchase_around(
+            ReadRow::of_operation(detail),
+            detail,
+            &[],
+            coverage,
+        ))
+        .owner_for_first_row(self)
     }
 }
 
@@ -71,7 +76,7 @@ fn purchase_around(
     rows.extend(
         payments
             .chain(records.map(stand_in_for_sibling))
-            .map(not_looked_up),
+            .map(ReadRow::unread),
     );
     let read = ReadCharges {
         order: detail.record.order.clone(),
@@ -86,44 +91,49 @@ fn purchase_around(
     Purchase::new(rows, read, &stored.decisions, terms)
 }
 
-fn not_looked_up(stored: StoredRow) -> ReadRow {
-    ReadRow {
-        stored,
-        reading: RowReading::Unread,
-        record: RecordState::Closed,
-        attempt: None,
-        provider_key: None,
-        ref_owner: None,
+impl ReadRow {
+    /// Returns a row about whose attempt nothing has been learned.
+    pub fn unread(stored: StoredRow) -> Self {
+        Self {
+            stored,
+            reading: RowReading::Unread,
+            record: RecordState::Closed,
+            attempt: None,
+            provider_key: None,
+            ref_owner: None,
+        }
     }
-}
 
-fn own_row(detail: &RecordDetail) -> ReadRow {
-    let record = &detail.record;
-    let with_id = detail
-        .terms
-        .rows
-        .purchases
-        .rows
-        .iter()
-        .filter(|row| row.payment == record.payment);
-    let payment = with_id.min_by_key(|row| row.order != record.order);
-    ReadRow {
-        // The idempotency record may hold an id or an amount that its payment row still lacks.
-        stored: StoredRow {
-            operation: Some(record.id.clone()),
-            provider_ref: record.provider_ref.clone(),
-            money: record.money.clone(),
-            ..payment.cloned().unwrap_or_else(|| stand_in_for_own(detail))
-        },
-        reading: RowReading::Unread,
-        record: if record.status == RecordStatus::Done {
-            RecordState::Closed
-        } else {
-            RecordState::Open
-        },
-        attempt: None,
-        provider_key: detail.provider_key.clone(),
-        ref_owner: detail.ref_owner.clone(),
+    /// Returns an operation's own row, before any lookup.
+    pub fn of_operation(detail: &RecordDetail) -> Self {
+        let record = &detail.record;
+        let with_id = detail
+            .terms
+            .rows
+            .purchases
+            .rows
+            .iter()
+            .filter(|row| row.payment == record.payment);
+        let payment = with_id.min_by_key(|row| row.order != record.order);
+        Self {
+            // The idempotency record may hold an id or an amount that its payment row still lacks.
+            stored: StoredRow {
+                order: record.order.clone(),
+                operation: Some(record.id.clone()),
+                provider_ref: record.provider_ref.clone(),
+                money: record.money.clone(),
+                ..payment.cloned().unwrap_or_else(|| stand_in_for_own(detail))
+            },
+            reading: RowReading::Unread,
+            record: if record.status == RecordStatus::Done {
+                RecordState::Closed
+            } else {
+                RecordState::Open
+            },
+            attempt: None,
+            provider_key: detail.provider_key.clone(),
+            ref_owner: detail.ref_owner.clone(),
+        }
     }
 }
 

@@ -65,6 +65,13 @@ pub(super) struct Owners<'a> {
     are_payments_named: bool,
 }
 
+impl Purchase {
+    /// Returns whose a charge is. [`Self::judge`] gives its own charges the same owners.
+    pub fn owner_of(&self, charge: &ObservedCharge) -> Owner {
+        Owners::new(self).owner_of(charge)
+    }
+}
+
 impl Tie {
     fn id_on(self, row: &Row) -> Option<&str> {
         match self {

@@ -143,6 +143,7 @@ impl From<&ObservedCharge> for Charge {
             dashboard: seen.details.dashboard.clone(),
             provider: None,
             original: Original::default(),
+            owner: Original::default(),
         }
     }
 }

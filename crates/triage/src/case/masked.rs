@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
-use super::Original;
-use super::SupportCase;
+use super::{Charge, SupportCase};
 use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::ChargeExtras;
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope};
 use payments::live::FindingAcknowledgementKey;
 use payments::mask::SensitiveDataMasker;
@@ -119,10 +119,7 @@ impl SupportCase {
             *message = masks.mask_text(message).into_owned();
         }
         for id in self.found.iter_mut().chain(&mut self.not_asked) {
-            *id = RecordId::new(
-                masks.mask_personal_data_in_id(id.scope.as_str()),
-                masks.mask_personal_data_in_id(id.key.as_str()),
-            );
+            mask_record_id(id, masks);
         }
         for row in self.requests.iter_mut().flatten() {
             hide_ids!(masks: Scope row.scope, Key row.key, OrderId row.order, Scope row.answered_scope,
@@ -139,9 +136,14 @@ impl SupportCase {
         }
         let nearby = self.nearby.iter_mut().map(|nearby| &mut nearby.payment);
         for row in self.payments.iter_mut().flatten().chain(nearby) {
-            row.original = Original::default();
             hide_ids!(masks: PaymentId row.id, OrderId row.order, OrderId row.order_code,
                 Scope row.scope, Key row.key, ProviderRef row.provider_ref);
+            if let Some(stored) = row.original.get_mut() {
+                hide_ids!(masks: PaymentId stored.payment, OrderId stored.order, ProviderRef stored.provider_ref);
+                if let Some(operation) = &mut stored.operation {
+                    mask_record_id(operation, masks);
+                }
+            }
         }
         for row in self.transitions.iter_mut().flatten() {
             hide_ids!(masks: PaymentId row.payment);
@@ -155,7 +157,6 @@ impl SupportCase {
         {
             hide_ids!(masks: ProviderRef row.provider_ref, ProviderKey row.provider_key, OrderId row.order,
                 ProviderRef row.refund_by, ProviderRef row.subscription);
-            row.original = Original::default();
             row.warning = row
                 .warning
                 .take()
@@ -166,6 +167,7 @@ impl SupportCase {
             {
                 *text = masks.mask_personal_data_in_id(text).into_owned();
             }
+            mask_originals(row, masks);
         }
         for row in self.webhooks.iter_mut().flatten() {
             hide_ids!(masks: ProviderRef row.provider_ref);
@@ -213,6 +215,29 @@ impl SupportCase {
         if let Some(LookUpCalibrationResult::Failed { why }) = &mut self.calibration {
             *why = masks.mask_text(why).into_owned();
         }
+    }
+}
+
+fn mask_record_id(id: &mut RecordId, masks: &mut SensitiveDataMasker) {
+    *id = RecordId::new(
+        masks.mask_personal_data_in_id(id.scope.as_str()),
+        masks.mask_personal_data_in_id(id.key.as_str()),
+    );
+}
+
+/// Masks what a live ticket keeps beside a masked row. The balance never gets the original's own ids or its payer.
+fn mask_originals(row: &mut Charge, masks: &mut SensitiveDataMasker) {
+    if let Some(owner) = row.owner.get_mut() {
+        hide_ids!(masks: PaymentId owner.payment);
+        mask_record_id(&mut owner.operation, masks);
+    }
+    if let Some(original) = row.original.get_mut() {
+        let details = &mut original.details;
+        details.refund_by.clone_from(&row.refund_by);
+        details.subscription.clone_from(&row.subscription);
+        details.dashboard.clone_from(&row.dashboard);
+        details.email = None;
+        details.extras = ChargeExtras::default();
     }
 }
 

@@ -1,7 +1,8 @@
 //! Keeps what a live ticket has read beside the bundle's rows, which show and export it.
 
 use super::{Charge, SupportCase};
-use payments::balance::{StoredPurchases, UncapturedOrderState};
+use payments::balance::{Row, StoredPurchases, UncapturedOrderState};
+use payments::ids::{PaymentId, RecordId};
 
 /// The value from the database or the provider that a row of the case describes. The balance judges this value, so a
 /// field that bundles lack still reaches it. A case from a file has none.
@@ -15,6 +16,10 @@ impl<T> Original<T> {
 
     pub(crate) fn get(&self) -> Option<&T> {
         self.0.as_deref()
+    }
+
+    pub(super) fn get_mut(&mut self) -> Option<&mut T> {
+        self.0.as_deref_mut()
     }
 }
 
@@ -32,6 +37,46 @@ impl<T> PartialEq for Original<T> {
 }
 
 impl<T> Eq for Original<T> {}
+
+/// The row or the order whose charge it is, according to the balance.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SettledOwner {
+    pub(crate) operation: RecordId,
+    pub(crate) payment: Option<PaymentId>,
+    reach: Reach,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Reach {
+    Row,
+    /// The charge names only the row's order.
+    Order,
+}
+
+impl SettledOwner {
+    pub(crate) fn row(row: &Row) -> Option<Self> {
+        Some(Self {
+            operation: row.operation.clone()?,
+            payment: row.payment.clone(),
+            reach: Reach::Row,
+        })
+    }
+
+    pub(crate) fn order_of(row: &Row) -> Option<Self> {
+        Some(Self {
+            reach: Reach::Order,
+            ..Self::row(row)?
+        })
+    }
+
+    pub(crate) fn own_operation(&self) -> Option<&RecordId> {
+        (self.reach == Reach::Row).then_some(&self.operation)
+    }
+
+    pub(crate) fn own_payment(&self) -> Option<&PaymentId> {
+        self.own_operation().and(self.payment.as_ref())
+    }
+}
 
 impl SupportCase {
     pub fn add_stored_purchases(&mut self, purchases: StoredPurchases) {

@@ -1,7 +1,7 @@
 //! The charges of a purchase as the customer sees them, each with what is to be done about it.
 
 use payments::evidence::{ChargeStatusClass, DisputeState, RefundState};
-use payments::ids::{PaymentId, ProviderRef};
+use payments::ids::ProviderRef;
 
 use super::summary::Tone;
 use crate::case::{Charge, PaymentRow, SupportCase, money_if_known};
@@ -46,7 +46,7 @@ pub(super) fn charge_rows(
     verdict: &SupportCaseVerdict,
 ) -> Option<Vec<ChargeRow>> {
     let own = case.charges.as_ref()?.iter();
-    let own = own.map(|charge| (charge, charge_status_in_our_database(case, charge)));
+    let own = own.map(|charge| (charge, status_of_payment(case, verdict, charge)));
     let possible = (case.unattributed.iter()).map(|charge| (charge, "unattributed".to_owned()));
     let zone = case.zone.as_ref();
     let row = |(charge, ours): (&Charge, String)| {
@@ -126,25 +126,17 @@ fn describe_charge_state(charge: &Charge, zone: Option<&ShopTimeZone>) -> (Tone,
     (tone, word.to_owned())
 }
 
-fn charge_status_in_our_database(case: &SupportCase, charge: &Charge) -> String {
+fn status_of_payment(case: &SupportCase, verdict: &SupportCaseVerdict, charge: &Charge) -> String {
     let Some(payments) = &case.payments else {
         return NOT_KNOWN.to_owned();
     };
-    let same = |payment: &&PaymentRow| {
-        let by_ref = payment
-            .provider_ref
-            .as_ref()
-            .is_some_and(|stored| charge.has_id(stored));
-        let by_name = |ours: Option<&str>| ours.is_some() && ours == charge.reference.as_deref();
-        // Our provider keys end with our own.
-        let by_key = payment.provider_ref.is_none()
-            && matches!((&charge.provider_key, &payment.key), (Some(theirs), Some(ours))
-                if !ours.as_str().is_empty() && theirs.as_str().ends_with(ours.as_str()));
-        by_ref || by_name(payment.id.as_ref().map(PaymentId::as_str)) || by_key
-    };
-    let ours = payments
-        .iter()
-        .find(same)
-        .and_then(|payment| payment.status.as_ref());
-    ours.map_or_else(|| "no payment".to_owned(), ToString::to_string)
+    let mut judged = (verdict.orders.iter()).flat_map(|order| &order.balance.payment_statuses);
+    if let Some((_, status)) = judged.find(|(id, _)| charge.has_id(id)) {
+        return status.to_string();
+    }
+    // The verdict may not be about this charge's order.
+    let stores_charge = |row: &&PaymentRow| row.provider_ref.iter().any(|id| charge.has_id(id));
+    let row = payments.iter().find(stores_charge);
+    row.and_then(|row| row.status.as_ref())
+        .map_or_else(|| "no payment".to_owned(), ToString::to_string)
 }

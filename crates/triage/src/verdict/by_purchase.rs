@@ -154,7 +154,7 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
             payment,
             claimed_by,
             warning,
-        } = index.attribute_charge_to_purchase(&one);
+        } = attribute_charge(&index, &purchases, &one);
         one.warning = one.warning.or(warning);
         claims.extend(claimed_by.into_iter().map(|payment| {
             (
@@ -243,6 +243,25 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
         purchase.set_balance(balance);
     }
     evidence
+}
+
+fn attribute_charge<'a>(
+    index: &CaseRowIndex<'a>,
+    purchases: &BTreeMap<PurchaseGroupingKey, Purchase<'a>>,
+    seen: &MergedCharge<'a>,
+) -> ChargeAttribution<'a> {
+    let Some(owner) = seen.settled_owner() else {
+        return index.attribute_charge_to_purchase(seen);
+    };
+    // One key may have been used for several orders.
+    let place = purchases
+        .iter()
+        .filter(|(_, purchase)| purchase.keys.contains(&owner.operation))
+        .max_by_key(|(_, purchase)| purchase.payments.iter().any(|row| row.id == owner.payment));
+    match place {
+        Some((place, _)) => index.attribute_settled_charge(seen, owner, place.clone()),
+        None => index.attribute_charge_to_purchase(seen),
+    }
 }
 
 /// Assigns the purchase's only idempotency key to the charges that name none.

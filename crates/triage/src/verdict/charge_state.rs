@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::super::case::{Charge, SettlementLine, SupportCase, Webhook};
+use super::super::case::{Charge, SettledOwner, SettlementLine, SupportCase, Webhook};
 use super::names::{
     ChargeAliases, IdPrefixMatch, SettlementMatchCandidate, compare_id_prefixes,
     non_empty_provider_ref,
@@ -95,6 +95,10 @@ impl MergedCharge<'_> {
         self.charge.money.amount = amount.unwrap_or(0);
         self.charge.money.currency = amount.and(currency.cloned()).unwrap_or_default();
         self
+    }
+
+    pub(super) fn settled_owner(&self) -> Option<&SettledOwner> {
+        self.row?.owner.get()
     }
 
     pub(super) fn status(&self) -> ChargeStatusClass {

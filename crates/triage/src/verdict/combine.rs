@@ -183,6 +183,12 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
             choices: purchase
                 .balance
                 .choices(purchase.order.as_deref().unwrap_or_default()),
+            payment_statuses: (purchase.charges.iter())
+                .filter_map(|linked| {
+                    let status = linked.payment?.status.clone()?;
+                    Some((linked.seen.charge.provider_ref.clone(), status))
+                })
+                .collect(),
             due: purchase.balance.due.clone(),
             booked: purchase.balance.booked.clone(),
             keep: (purchase.balance.charge_to_keep()).map(|one| one.charge.id_for_refund().clone()),

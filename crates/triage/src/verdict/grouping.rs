@@ -1,11 +1,11 @@
-//! Sorts the rows and charges of a case into purchases, and finds our ids in the free text that a bundle may have for
-//! them. The balance then decides which row accounts for which charge.
+//! Sorts the rows and charges of a case into purchases. A looked-up charge goes to the owner that the balance has
+//! settled. For the others, such as a bundle's, our ids are looked for in free text.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::charge_state::MergedCharge;
 use super::names::{ChargeAliases, non_empty_provider_ref};
-use crate::case::{PaymentRow, SupportCase, is_keyless_payment_id};
+use crate::case::{PaymentRow, SettledOwner, SupportCase};
 use payments::ids::{Key, OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
@@ -211,16 +211,44 @@ impl<'a> CaseRowIndex<'a> {
         )
     }
 
+    /// Attributes a charge to its settled owner, which is in the purchase `place`. The text of its provider key only helps
+    /// to explain the cause.
+    pub(super) fn attribute_settled_charge(
+        &self,
+        seen: &MergedCharge<'a>,
+        owner: &SettledOwner,
+        place: PurchaseGroupingKey,
+    ) -> ChargeAttribution<'a> {
+        let (_, named) = self.find_purchase_by_ids_on_charge(seen);
+        let claims = self.payments_storing(seen);
+        let records_charge = |row: &&PaymentRow| {
+            row.provider_ref.is_none() || claims.iter().any(|claim| std::ptr::eq(*claim, *row))
+        };
+        let payment = (owner.own_payment()).and_then(|id| self.by_id.get(id.as_str()).copied());
+        let mut claimed_by = claims.to_vec();
+        claimed_by.retain(|row| self.purchase_of_payment(row) != place);
+        ChargeAttribution {
+            place: Some(place),
+            key: named.key.or_else(|| owner.own_operation().cloned()),
+            payment: payment.filter(records_charge),
+            claimed_by,
+            warning: named.warning.filter(|_| owner.own_operation().is_none()),
+        }
+    }
+
+    fn payments_storing(&self, seen: &MergedCharge<'a>) -> &[&'a PaymentRow] {
+        self.by_ref
+            .get(seen.name.as_str())
+            .map_or(&[], Vec::as_slice)
+    }
+
     /// Attributes a charge to a purchase and a payment. The ids on the charge take precedence over a payment that
     /// merely stores its provider id.
     pub(super) fn attribute_charge_to_purchase(
         &self,
         seen: &MergedCharge<'a>,
     ) -> ChargeAttribution<'a> {
-        let claims = self
-            .by_ref
-            .get(seen.name.as_str())
-            .map_or(&[][..], Vec::as_slice);
+        let claims = self.payments_storing(seen);
         let (sure, named) = self.find_purchase_by_ids_on_charge(seen);
         // If several payments store the charge, prefer the one that it names, then one of the same
         // order, then one that is marked as paid.
@@ -379,16 +407,6 @@ impl<'a> CaseRowIndex<'a> {
             .filter(|(last, part)| *last || part.len() >= 3)
             .find_map(|(_, part)| whole(part))
     }
-}
-
-/// Whether `sent`, an idempotency key that was sent to the provider, contains one of our own idempotency keys from the
-/// support case.
-pub(crate) fn contains_known_idempotency_key(case: &SupportCase, sent: &str) -> bool {
-    let payments: Vec<&PaymentRow> = case.payments.iter().flatten().collect();
-    let index = CaseRowIndex::new(case, &ChargeAliases::new(case), &payments);
-    index
-        .extract_our_idempotency_key(sent)
-        .is_some_and(|id| !is_keyless_payment_id(&id))
 }
 
 /// Returns the idempotency key that was sent to the provider for a charge, if it is not empty.

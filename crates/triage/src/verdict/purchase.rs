@@ -1,15 +1,15 @@
 //! Gives the balance the evidence that a ticket has about one purchase.
 
 use super::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
+use super::doubts;
 use super::instalments::all_keys_name_order_and_purpose;
-use super::{bundle_rows, doubts};
 use crate::case::{
     Charge, IdempotencyKeyRecord, PaymentRow, PaymentsAllowedPerOrder, ProviderNotQueryableReason,
     SupportCase,
 };
 use payments::balance::{
     self, Balance, Books, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow, RecordState,
-    RowReading, ShortPayment, StoredRow, Terms,
+    RefundBooking, RowReading, ShortPayment, StoredRow, Terms,
 };
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, ProviderKey, ProviderRef, RecordId};
@@ -28,7 +28,7 @@ pub(super) fn balance_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<
         .iter()
         .map(|linked| tied_charge(evidence, linked, &order));
     let payments = purchase.payments.iter().chain(&purchase.other_methods);
-    let books = bundle_rows::assumed_books(case, purchase);
+    let books = assumed_books(case, purchase);
     let mut rows: Vec<ReadRow> = payments
         .map(|row| read_row(evidence, purchase, row, &books))
         .collect();
@@ -61,6 +61,21 @@ pub(super) fn balance_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<
     balance::Purchase::new(rows, read, &case.decisions, terms).judge(case.now)
 }
 
+/// Returns the books of a bundle that does not describe them. Its shop books the refund of a whole purchase, by a
+/// status or by importing a settlement report.
+fn assumed_books(case: &SupportCase, purchase: &Purchase<'_>) -> Books {
+    let mut lines = case.settlements.iter().flatten();
+    let is_imported = lines.any(|line| line.kind.as_deref() == Some("refund"));
+    Books {
+        refund_booking: if is_imported || purchase.unrefunded_charges().next().is_some() {
+            RefundBooking::None
+        } else {
+            RefundBooking::Whole
+        },
+        ..Books::default()
+    }
+}
+
 fn provider_key(operation: &RecordId) -> ProviderKey {
     ProviderKey::new(operation.to_string())
 }
@@ -79,8 +94,13 @@ fn tied_charge(
             .cloned(),
     );
     charge.order = Some(order.clone());
-    charge.reference = linked.payment.and_then(|row| row.id.clone());
-    charge.provider_key = linked.key.as_ref().map(provider_key);
+    if let Some(owner) = linked.seen.settled_owner() {
+        charge.reference = owner.own_payment().cloned();
+        charge.provider_key = owner.own_operation().map(provider_key);
+    } else {
+        charge.reference = linked.payment.and_then(|row| row.id.clone());
+        charge.provider_key = linked.key.as_ref().map(provider_key);
+    }
     charge.details.customer = Some(OWN_PAYER.to_owned());
     charge
 }
@@ -98,10 +118,10 @@ fn read_row(
     assumed: &Books,
 ) -> ReadRow {
     let case = evidence.case;
-    let mut stored = match row.original.get() {
-        Some(stored) => stored.clone(),
-        None => bundle_rows::stored_row(row, assumed),
-    };
+    let mut stored = row.to_stored();
+    if row.books.is_none() {
+        stored.books = assumed.clone();
+    }
     stored.provider_ref = stored
         .provider_ref
         .map(|id| ProviderRef::new(evidence.names.main(id.as_str())));
