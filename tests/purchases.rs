@@ -283,6 +283,52 @@ async fn a_coffee_shop_stays_quiet_until_a_billing_run_is_repeated() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_attempt_that_was_left_does_not_hide_an_unrecorded_charge() {
+    let mut shop = Shop::open().await;
+    let attempts = format!(
+        "INSERT INTO shop.payments SELECT name, 'cart', 'cus_ann', {PRICE}, 'open', NULL, now() - interval '5 h'
+         FROM unnest(ARRAY['pay_first', 'pay_second']) name"
+    );
+    shop.ground.run(&attempts).await;
+    shop.charge(sale("ann", 5 * HOUR), &json!({"order_id": "cart"}));
+    let ticket = shop.ticket("cart");
+    assert_eq!(ticket["verdict"], "paid_not_recorded", "{ticket}");
+    assert_ne!(ticket["next"], "resume", "{ticket}");
+
+    shop.ground
+        .run("UPDATE shop.payments SET made = now() - interval '10 min' WHERE id = 'pay_second'")
+        .await;
+    assert_eq!(shop.ticket("cart")["verdict"], "latent_double");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_masked_ticket_names_no_address_that_is_part_of_an_id() {
+    let mut shop = Shop::open().await;
+    let order = "ann@example.com";
+    let first = Sale {
+        order,
+        ..sale("first", 5 * HOUR)
+    };
+    shop.sell(first).await;
+    shop.charge(
+        Sale {
+            name: "again",
+            ..first
+        },
+        &json!({"order_id": order}),
+    );
+    shop.ground
+        .run("UPDATE shop.payments SET id = 'pay ann@example.com' WHERE id = 'pay_first'")
+        .await;
+    let ticket = shop.ticket("pi_first");
+    assert_eq!(
+        [&ticket["verdict"], &ticket["next"]],
+        ["charged_twice", "refund_one"]
+    );
+    assert!(!ticket.to_string().contains("ann@"), "{ticket}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_renewal_without_a_row_is_found_by_its_customer() {
     let mut shop = Shop::open().await;
     shop.sell(Sale {

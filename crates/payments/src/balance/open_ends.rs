@@ -119,6 +119,19 @@ impl Ledger<'_> {
             && !rows().any(may_go_on)
     }
 
+    /// Whether the customer has left an open row long ago, and a proof shows that the order has no charge but those seen.
+    fn was_left(&self, row: &Row) -> bool {
+        let coverage = &self.purchase.coverage;
+        let times = row.changed_at.zip(self.now);
+        times.is_some_and(|(at, now)| CHECKOUT_ABANDONED_AFTER.after(at) < now)
+            && row.state == PaymentRowState::Unfinished
+            && row.reading == RowReading::Read
+            && row.record == RecordState::Closed
+            && matches!(coverage.basis, Some(Basis::Proof(_)))
+            && coverage.doubts.is_empty()
+            && self.has_paying_charge()
+    }
+
     fn open_ends_of_rows(&self) -> Vec<OpenEnd> {
         let rows = &self.purchase.rows;
         let mut has_outcome: Vec<bool> = rows.iter().map(|row| row.attempt.is_some()).collect();
@@ -150,7 +163,7 @@ impl Ledger<'_> {
             if row.record == RecordState::Leased {
                 ends.push(OpenEnd::Worker(index));
             }
-            if row.is_open() && !has_outcome {
+            if row.is_open() && !has_outcome && !self.was_left(row) {
                 ends.push(OpenEnd::Attempt(index));
             } else if !has_money && (row.is_open() || row.record != RecordState::Closed) {
                 ends.push(OpenEnd::Unclosed(index));
