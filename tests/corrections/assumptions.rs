@@ -29,9 +29,9 @@ async fn an_order_with_a_listed_status_waits() {
 async fn a_paid_payment_is_not_announced_again_where_events_are_pruned() {
     let mut shop = Shop::open().await;
     shop.charged("a", "paid", "unpaid").await;
-    // The relay has left one event behind.
+    // One missing event shows that the table loses rows.
     shop.ground
-        .run("DELETE FROM shop.events WHERE payment <> 'pay_sale1'")
+        .run("DELETE FROM shop.events WHERE payment = 'pay_sale1'")
         .await;
     shop.correct(&shop.plan_one("a"));
     assert_eq!(shop.rows("a").await, "paid pi_a | paid | done 201 |");

@@ -482,8 +482,8 @@ fn insert_if_missing_sql(
     lines
 }
 
-/// Returns the SQL lines that count the missing row of a paid payment as written if the table is pruned. It is pruned
-/// unless most of the payments before this one still have their rows, which the condition `exists` finds by `columns`.
+/// Returns the SQL lines that count the missing row of a paid payment as written if the table may be pruned. That is so
+/// if any of the payments before this one lacks its row, which the condition `exists` finds by `columns`.
 fn pruning_check_sql(
     schema: &Schema,
     statement: &WriteStatement,
@@ -493,7 +493,7 @@ fn pruning_check_sql(
     let variable = PLACEHOLDER_VALUES_VARIABLE;
     let mut lines = vec![
         "IF unstuck_rows = 0 AND p_target.payment_status = 'succeeded' THEN".to_owned(),
-        format!("  DECLARE unstuck_own jsonb := {variable}; unstuck_own_row record := unstuck_new; unstuck_earlier jsonb; unstuck_kept integer;"),
+        format!("  DECLARE unstuck_own jsonb := {variable}; unstuck_own_row record := unstuck_new; unstuck_earlier jsonb;"),
         "  BEGIN".to_owned(),
         "    FOR unstuck_earlier IN SELECT jsonb_array_elements(unstuck.service_earlier_paid(p_target)) LOOP".to_owned(),
         format!("      {variable} := unstuck_own || unstuck_earlier;"),
@@ -508,10 +508,9 @@ fn pruning_check_sql(
         }
     }
     lines.extend([
-        format!("      unstuck_kept := coalesce(unstuck_kept, 0) + CASE WHEN {exists} THEN 1 ELSE -1 END;"),
+        format!("      IF NOT {exists} THEN unstuck_rows := 1; END IF;"),
         "    END LOOP;".to_owned(),
         format!("    {variable} := unstuck_own; unstuck_new := unstuck_own_row;"),
-        "    IF unstuck_kept <= 0 THEN unstuck_rows := 1; END IF;".to_owned(),
         "  END;".to_owned(),
         "END IF;".to_owned(),
     ]);
