@@ -257,6 +257,7 @@ async fn init_chooses_the_only_endpoint_and_never_declares_its_handler_idempoten
         text.contains("\nresend = \"we_shop\"") && !text.contains("\nidempotent_handler"),
         "{ran:?}"
     );
+    assert!(text.contains("\nresend_at_once = 1\n"), "{text}");
     shop.add_endpoint("we_books", &["*"]);
     let (text, ran) = init();
     assert!(!text.contains("\nresend") && ran.code == 1, "{ran:?}");

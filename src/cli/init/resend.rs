@@ -3,7 +3,7 @@
 use config::settings::Settings;
 use discover::commented::resume_config_heading;
 use mapping::Relation;
-use payments::application::{SecondDelivery, WebhookEndpoint, is_stripe_id};
+use payments::application::{CONCURRENT_RESENDS, SecondDelivery, WebhookEndpoint, is_stripe_id};
 use pgconnect::EnvVarReader;
 use provider::ListNotRead;
 
@@ -13,6 +13,15 @@ use crate::cli::out::Out;
 pub struct ResendChoice {
     pub endpoint: String,
     pub second_delivery: SecondDelivery,
+    pub deliveries: Deliveries,
+}
+
+/// Whether the handler may get the events of different payments at the same time. No row shows that, so only a person
+/// can allow it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Deliveries {
+    Overlapping,
+    OneAtATime,
 }
 
 impl ResendChoice {
@@ -32,6 +41,7 @@ impl ResendChoice {
         Some(Self {
             endpoint: only.id.clone(),
             second_delivery: SecondDelivery::MayRepeatWork,
+            deliveries: Deliveries::OneAtATime,
         })
     }
 
@@ -41,12 +51,16 @@ impl ResendChoice {
             SecondDelivery::ChangesNothing => "",
             SecondDelivery::MayRepeatWork => "# ",
         };
+        let at_once = match self.deliveries {
+            Deliveries::Overlapping => CONCURRENT_RESENDS,
+            Deliveries::OneAtATime => 1,
+        };
         format!(
             "{}]\n## A resume has Stripe's CLI send the missed events to this endpoint again.\nresend = \"{}\"\n\
              ## Only if a second delivery changes nothing. Without it, a resume waits until Stripe's own retries are over.\n\
              {off}idempotent_handler = true\n\
-             ## Several deliveries overlap. Send one at a time if your handler changes stock or a balance without a lock.\n\
-             # resend_at_once = 1\n",
+             ## Up to {CONCURRENT_RESENDS} deliveries may overlap, unless your handler changes stock or a balance without a lock.\n\
+             resend_at_once = {at_once}\n",
             resume_config_heading(schema),
             self.endpoint
         )
