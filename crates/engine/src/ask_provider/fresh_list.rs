@@ -25,7 +25,7 @@ const MAX_CONCURRENT_LISTS: usize = 10;
 const SLICE_TENTHS_OF_PAGE: u64 = 54;
 
 /// Providers filter by whole seconds, so each slice reads up to one second more than it needs.
-const SHORTEST_SLICE: Seconds = Seconds(11);
+const SHORTEST_SLICE: Seconds = Seconds(8);
 
 /// A charge as this process has read it.
 #[derive(Debug, Clone)]
