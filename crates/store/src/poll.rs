@@ -47,7 +47,7 @@ const IDLE_REFRESH_DELAY: Duration = Duration::from_secs(5);
 const OFF_SCREEN_REFRESH_DELAY: Duration = Duration::from_secs(50);
 /// The extra delay of the slow panels while the operator is idle and the checksum stays the same. The checksum covers the
 /// audit log, so no request for approval waits for this.
-const UNCHANGED_REFRESH_DELAY: Duration = Duration::from_secs(15);
+const UNCHANGED_REFRESH_DELAY: Duration = Duration::from_secs(25);
 
 /// How far back the provider statistics go. `SERVICE_CHANGES_WINDOW` is the same limit for the service's changes.
 const PROVIDER_STATS_WINDOW: Seconds = Seconds(600);

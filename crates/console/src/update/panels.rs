@@ -10,7 +10,7 @@ use monitor::traffic::TrafficRequest;
 use payments::time::{Instant, Now, Seconds, age};
 
 const TRAFFIC_INTERVAL: Seconds = Seconds(4);
-const IDLE_TRAFFIC_INTERVAL: Seconds = Seconds(20);
+const IDLE_TRAFFIC_INTERVAL: Seconds = Seconds(30);
 /// The pause after a read that has failed or has not answered.
 const RETRY_DELAY: Seconds = Seconds(30);
 /// After a read of the traffic, the next one waits this many times as long. That matters where an index is missing.
