@@ -132,7 +132,7 @@ fn add_summary(
     page.add_labelled_value("When", summary.when);
     page.add_labelled_value("Customers and money", summary.affected);
     page.add_labelled_value("Cause", masks.mask_text(&summary.cause));
-    page.add_labelled_value("Still open", summary.open);
+    page.add_labelled_value("Status", summary.open);
 }
 
 fn add_customers_section(page: &mut ExportDocument, report: &IncidentReport) {

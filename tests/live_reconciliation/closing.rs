@@ -39,7 +39,12 @@ async fn only_a_given_period_sets_old_money_aside_and_the_first_lines_say_so() {
     assert_eq!(report(&place, 1)["open"].as_array().unwrap().len(), 2);
     run(&place, &["report", "--until", "1h"], 1);
     let recent = run(&place, &["report", "--since", "2h"], 0).output;
-    assert!(recent.contains("Still open: Closed for this period only. The period that you gave leaves out 2 open items."), "{recent}");
+    assert!(
+        recent.contains(
+            "Status: Closed for this period only. The period that you gave leaves out 2 open items."
+        ),
+        "{recent}"
+    );
 
     acknowledge(&place, "pi_11");
     run(&place, &["report", "--ticket", "INC-7"], 1);
