@@ -128,7 +128,7 @@ fn attribute(case: &SupportCase, purchases: &[Purchase], charge: &Charge) -> Att
                 of_rows.extend(purchase.rows.get(index).and_then(SettledOwner::row));
             }
             Owner::Order => {
-                of_orders.extend(purchase.rows.first().and_then(SettledOwner::order_of))
+                of_orders.extend(purchase.rows.first().and_then(SettledOwner::order_of));
             }
             Owner::Contested { .. } => return Attribution::Unsettled,
             Owner::Another { .. } => is_foreign = true,
