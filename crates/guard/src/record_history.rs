@@ -7,6 +7,7 @@ use payments::answer::DatabaseQueryOutcome;
 use payments::balance::Balance;
 use payments::evidence::Evidence;
 use payments::evidence::reported::{ReportedChargeChange, apply_webhook_and_settlement_changes};
+use payments::ids::EvidenceId;
 use payments::record::RecordDetail;
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
@@ -29,6 +30,9 @@ pub struct RecordWithHistory {
     /// The database's time at which this record was read.
     pub at: Instant,
 }
+
+/// The id given to a provider lookup that is not stored. A plan's hash does not cover this id, and no row has it.
+pub(crate) const UNSTORED_LOOK_UP_ID: EvidenceId = EvidenceId(i64::MAX);
 
 impl RecordWithHistory {
     /// Returns the changes to the record's charges that events and settlement reports show.

@@ -3,7 +3,7 @@
 use super::super::action::{GuardedChange, NoChargeProof, ProviderKeyLimits, RequestedAction};
 use super::super::approval::request::approval_needed;
 use super::super::plan_line::{CorrectionNotice, PlanLine};
-use super::super::record_history::RecordWithHistory;
+use super::super::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use super::binding::{mapping_version_for_change, plan_hash_inputs_for_mapping_and_order};
 use super::{
     ConfirmationPhrase, Plan, StepRefusal, hash_plan_parts, plan_hash_part_for_external_command,
@@ -731,10 +731,11 @@ fn describe_assumptions(
         record.version.short_version_hash()
     )];
     if let Some(evidence) = record_facts.newest_provider_look_up() {
-        let name = evidence.id.map_or_else(
-            || "a lookup that is not stored".to_owned(),
-            |id| id.to_string(),
-        );
+        let name = match evidence.id {
+            Some(UNSTORED_LOOK_UP_ID) => "this plan's lookup".to_owned(),
+            Some(id) => id.to_string(),
+            None => "a lookup that is not stored".to_owned(),
+        };
         let age = time::format_duration(time::age(evidence.started_at, record_facts.at));
         relies_on.push(format!("{name} ({}, {age} old)", evidence.outcome.as_str()));
     }

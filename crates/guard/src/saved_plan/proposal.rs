@@ -8,19 +8,16 @@ use crate::approval::{ApprovalProgress, ApprovalRequirement};
 use crate::payment_state::PaymentState;
 use crate::plan::{Plan, PlanAssumptions, current_recovery_decision, plan_requested_action};
 use crate::plan_line::PlanLine;
-use crate::record_history::RecordWithHistory;
+use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
 use payments::evidence::{Evidence, LookupOutcome};
-use payments::ids::{EvidenceId, OrderId, ProviderRef, Tenant};
+use payments::ids::{OrderId, ProviderRef, Tenant};
 use payments::next_step::{NextStep, ResumeKind};
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{Correction, Decision, RecoveryStep};
 use payments::terms::{ClientRetry, ResumeExecutor};
 use payments::time::{self, Instant, Now};
-
-/// The id given to a provider lookup that is not stored. A plan's hash does not cover this id, and no row has it.
-const UNSTORED_LOOK_UP_ID: EvidenceId = EvidenceId(i64::MAX);
 
 /// The number of the last recovery rule that is decided by our database alone, whatever the provider would report.
 const LAST_RULE_DECIDED_WITHOUT_PROVIDER: u8 = 3;
