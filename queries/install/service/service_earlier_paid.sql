@@ -1,5 +1,5 @@
 -- The ids of the last five payments that the service completed before an operation's payment, by the names of their placeholders.
--- A table that has no rows of these payments is pruned, so a missing row there may have been written.
+-- A table that lacks the row of any of them counts as pruned, so a missing row there may have been written.
 -- $1 unstuck.target.
 -- roles: payments.finished_here
 WITH own AS MATERIALIZED (
