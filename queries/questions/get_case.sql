@@ -7,8 +7,8 @@
 -- retention: how long keys are actually kept, from the latest config event ("keys are kept for 5
 -- seconds"). The promised time may be longer.
 -- A line of a loaded report counts unless the service has imported the same line.
--- NULL marks a source that exists, whether or not it has rows. Only this scope is read, plus
--- requests of other scopes whose response contained this scope's data.
+-- NULL marks a source that exists, whether or not it has rows. Only `purchases` has the order's payments of other scopes.
+-- The requests of other scopes are read if their response contained this scope's data.
 -- roles: payments or idempotency_keys
 WITH
 {own_rows}

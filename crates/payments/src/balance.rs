@@ -171,10 +171,7 @@ impl Purchase {
 impl Entry {
     /// Whether the charge counts towards the purchase.
     pub fn is_counted(&self) -> bool {
-        match self.owner {
-            Owner::Row { .. } | Owner::Order | Owner::Contested { .. } => true,
-            Owner::Another { .. } | Owner::Unattributed => false,
-        }
+        self.owner.is_counted()
     }
 }
 

@@ -7,14 +7,12 @@
 
 use std::collections::BTreeSet;
 
-use payments::balance::{Decisions, StoredRow};
-use payments::evidence::ObservedCharge;
 use serde::{Deserialize, Serialize};
 
 use crate::next::SupportNextStep;
 use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict};
 use crate::zone::ShopTimeZone;
-use payments::balance::{Books, UnpaidAttemptState};
+use payments::balance::{Books, Decisions, UnpaidAttemptState};
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{ChargeStatusClass, DisputeState, Refund, RefundVisibility};
 use payments::ids::{
@@ -27,11 +25,11 @@ use payments::time::{Instant, Seconds};
 mod bundle_rows;
 mod evidence;
 pub mod file;
+mod live;
 mod masked;
 mod serde_names;
-mod stored;
 
-pub use stored::{Original, SettledOwner};
+pub use live::LiveReading;
 
 /// The default time for which idempotency keys are kept, in hours.
 const DEFAULT_KEY_RETENTION_HOURS: u32 = 24;
@@ -104,6 +102,8 @@ pub struct SupportCase {
     /// The acknowledgements, and the charges that earlier answers said to keep.
     #[serde(skip_serializing_if = "Decisions::is_empty")]
     pub decisions: Decisions,
+    #[serde(skip)]
+    pub live: LiveReading,
 }
 
 /// What the provider lists for the customer who paid. It is empty where the provider cannot list by customer.
@@ -270,8 +270,6 @@ pub struct PaymentRow {
     /// lack this.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub books: Option<Books>,
-    #[serde(skip)]
-    pub original: Original<StoredRow>,
 }
 
 /// What became of an order that is not in the state `paid` although its payment has succeeded. The
@@ -395,10 +393,6 @@ pub struct Charge {
     /// The provider whose lookup returned the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub provider: Option<ProviderName>,
-    #[serde(skip)]
-    pub original: Original<ObservedCharge>,
-    #[serde(skip)]
-    pub owner: Original<SettledOwner>,
 }
 
 impl Charge {
@@ -647,6 +641,7 @@ impl SupportCase {
         self.cut.extend(other.cut);
         self.decisions.merge(other.decisions);
         self.nearby.extend(other.nearby);
+        self.live.merge(other.live);
     }
 
     /// Returns the payer's charges that no row stores, if the question names the customer and not one purchase.

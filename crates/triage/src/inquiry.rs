@@ -11,6 +11,7 @@ mod attribution;
 mod coverage;
 mod lookup_summary;
 mod nearby;
+mod outdated;
 
 pub use lookup_summary::summarise_provider_lookups;
 
@@ -32,7 +33,6 @@ use payments::evidence::{
 };
 use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::next_step::{NextStep, check_resumable};
-use payments::payment::PaymentStatus;
 use payments::policy::{OperatorContext, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::{
@@ -85,11 +85,13 @@ pub fn answer_support_question(
         .cloned()
         .collect();
     case.calibration = worst_calibration_of_latest_lookups(keys).or(case.calibration);
-    for key in keys {
-        let mut lookups: Vec<&Evidence> = key.evidence.iter().collect();
-        lookups.retain(|lookup| !is_empty_and_outdated(lookup, key, now));
-        lookups.sort_by_key(|lookup| (lookup.started_at, lookup.id));
-        for lookup in lookups {
+    let current = outdated::drop_outdated_lookups(&mut case, keys, now);
+    for (key, evidence) in keys.iter().zip(&current) {
+        let key = &IdempotencyKeyEvidence { evidence, ..*key };
+        if let Some(detail) = key.detail {
+            case.live.add_operation(detail);
+        }
+        for lookup in evidence {
             case.add_provider_lookup_for_key(key.id, lookup);
         }
         if may_have_missed_another_charge(&case, key, context) && !case.not_asked.contains(key.id) {
@@ -100,7 +102,7 @@ pub fn answer_support_question(
         case.steps.push(step);
     }
     flag_charges_of_uncertain_owner(&mut case, keys);
-    attribution::settle_owners(&mut case, keys);
+    attribution::sort_charges(&mut case);
     if context.policy.unique_orders == Some(false) {
         flag_charges_matched_by_order_only(&mut case, keys);
     }
@@ -125,22 +127,6 @@ pub fn application_recovery_instructions<'c>(
     steps
         .filter_map(|step| step.instruction.as_deref())
         .collect()
-}
-
-/// Whether a lookup found nothing, and the payment has been paid since, for example by a retry. A time of change in the
-/// future comes from a wrong clock or time zone, and outdates nothing.
-fn is_empty_and_outdated(
-    lookup: &Evidence,
-    key: &IdempotencyKeyEvidence<'_>,
-    now: Instant,
-) -> bool {
-    let Some(RecordDetail { record, .. }) = key.detail else {
-        return false;
-    };
-    matches!(lookup.outcome, LookupOutcome::NotFound { .. })
-        && record.payment_status == Some(PaymentStatus::Succeeded)
-        && lookup.started_at < record.changed_at
-        && record.changed_at <= now
 }
 
 /// Returns the latest provider lookup of an idempotency key that got a response.

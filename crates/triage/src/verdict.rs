@@ -35,6 +35,7 @@ mod not_queried;
 mod note;
 mod order;
 mod other_method;
+mod owners;
 mod payer;
 mod proof;
 mod purchase;
@@ -47,6 +48,7 @@ mod unattributed;
 
 pub use crate::next::SupportNextStep;
 pub use cause::DoubleChargeCause;
+pub(crate) use owners::{CaseOwners, Claim};
 pub use report_evidence::evidence_from_reports_or_events;
 pub use to_refund::ChargeToRefund;
 

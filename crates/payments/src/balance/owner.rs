@@ -65,6 +65,25 @@ pub(super) struct Owners<'a> {
     are_payments_named: bool,
 }
 
+impl Owner {
+    /// Whether the charge counts towards the purchase.
+    pub fn is_counted(&self) -> bool {
+        match self {
+            Self::Row { .. } | Self::Order | Self::Contested { .. } => true,
+            Self::Another { .. } | Self::Unattributed => false,
+        }
+    }
+
+    /// Returns the index of the row that the charge names.
+    pub fn row(&self) -> Option<usize> {
+        match self {
+            Self::Row { index, .. } => Some(*index),
+            Self::Contested { row, .. } => *row,
+            Self::Order | Self::Another { .. } | Self::Unattributed => None,
+        }
+    }
+}
+
 impl Purchase {
     /// Returns whose a charge is. [`Self::judge`] gives its own charges the same owners.
     pub fn owner_of(&self, charge: &ObservedCharge) -> Owner {

@@ -15,11 +15,7 @@ pub(super) fn pair_charges_with_rows(purchase: &Purchase) -> Vec<Entry> {
     let mut entries = Vec::with_capacity(purchase.charges.len());
     for (index, charge) in purchase.charges.iter().enumerate() {
         let owner = owners.owner_of(charge);
-        let row = match owner {
-            Owner::Row { index, .. } => Some(index),
-            Owner::Contested { row, .. } => row,
-            Owner::Order | Owner::Another { .. } | Owner::Unattributed => None,
-        };
+        let row = owner.row();
         let own_row = row.and_then(|row| purchase.rows.get(row));
         let is_recorded = own_row.is_some_and(|row| is_paid_with_id_of(row, charge));
         entries.push(Entry {

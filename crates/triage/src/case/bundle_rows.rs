@@ -1,16 +1,12 @@
-//! Reads the rows of a bundle as if a database held them.
+//! Reads the rows of a bundle as if a database and a provider had returned them.
 
-use super::{OrderStateAfterSuccessfulPayment, PaymentRow, money_if_known};
+use super::{Charge, OrderStateAfterSuccessfulPayment, PaymentRow, money_if_known};
 use payments::balance::{OrderState, PaymentRowState, StoredRow, UncapturedOrderState};
+use payments::evidence::{ChargeAmounts, ChargeDetails, ChargeStatusClass, ObservedCharge};
+use payments::ids::ProviderRef;
 
 impl PaymentRow {
-    /// Returns the row as the balance takes it. Only a bundle's row has to be converted.
     pub(crate) fn to_stored(&self) -> StoredRow {
-        let original = self.original.get().cloned();
-        original.unwrap_or_else(|| self.read_from_bundle())
-    }
-
-    fn read_from_bundle(&self) -> StoredRow {
         StoredRow {
             tenant: None,
             payment: self.id.clone(),
@@ -42,6 +38,43 @@ impl PaymentRow {
                 UncapturedOrderState::None
             },
             books: self.books.clone().unwrap_or_default(),
+        }
+    }
+}
+
+impl Charge {
+    /// Returns the charge under the id `name`. A bundle's ids are matched as text, so the others are left out.
+    pub(crate) fn to_observed(&self, name: &str) -> ObservedCharge {
+        let class = self.class.unwrap_or(ChargeStatusClass::Unrecognised);
+        let amount = self.amount.or(self.captured);
+        ObservedCharge {
+            raw: self
+                .declined_because
+                .clone()
+                .unwrap_or_else(|| class.display_label().to_lowercase()),
+            money: ChargeAmounts {
+                amount: amount.unwrap_or(0),
+                captured: self.captured,
+                refunded: self.refunded,
+                currency: amount.and(self.currency.clone()).unwrap_or_default(),
+            },
+            created_at: self.created_at,
+            details: ChargeDetails {
+                subtotal: self.subtotal,
+                paid_at: self.paid_at,
+                hold_expires_at: self.hold_expires_at,
+                declined_because: self.declined_because.clone(),
+                refunds: self.refunds.clone(),
+                dispute: self.dispute,
+                caveats: self.caveats.clone(),
+                refund_visibility: self.refund_visibility,
+                refund_by: self.refund_by.clone(),
+                subscription: self.subscription.clone(),
+                is_payout: self.payout,
+                dashboard: self.dashboard.clone(),
+                ..ChargeDetails::default()
+            },
+            ..ObservedCharge::with_id_only(ProviderRef::new(name), class)
         }
     }
 }

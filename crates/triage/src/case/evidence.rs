@@ -1,13 +1,11 @@
 //! Adds the results of lookups to a case.
 
-use super::Original;
 use super::file::MAX_LIST_ITEMS_PER_ROW;
 use super::{Charge, SupportCase};
 use payments::evidence::{
-    AbsenceCertainty, ChargeAmounts, ChargeDetails, ChargeStatusClass, Evidence, LookupOutcome,
-    ObservedCharge,
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
 };
-use payments::ids::{ProviderRef, RecordId};
+use payments::ids::RecordId;
 
 impl SupportCase {
     /// Adds the result of a provider lookup for one of the support case's idempotency keys. The charges are added with
@@ -47,7 +45,6 @@ impl SupportCase {
                     let charge = Charge {
                         asked_at: Some(evidence.started_at),
                         provider: Some(evidence.provider.clone()),
-                        original: Original::new(one.clone()),
                         ..Charge::from(one)
                     };
                     let position = charges
@@ -61,10 +58,12 @@ impl SupportCase {
                     match position.and_then(|position| charges.get_mut(position)) {
                         // Lookups for two keys of one order may both have found the charge. Keep
                         // the newer result.
-                        Some(known) if known.asked_at > charge.asked_at => {}
+                        Some(known) if known.asked_at > charge.asked_at => continue,
                         Some(known) => *known = charge,
                         None => charges.push(charge),
                     }
+                    let id = one.provider_ref.clone();
+                    self.live.charges.insert(id, one.clone());
                 }
             }
             LookupOutcome::NotFound {
@@ -142,66 +141,6 @@ impl From<&ObservedCharge> for Charge {
             payout: seen.details.is_payout,
             dashboard: seen.details.dashboard.clone(),
             provider: None,
-            original: Original::default(),
-            owner: Original::default(),
-        }
-    }
-}
-
-impl Charge {
-    /// Returns the charge under the id `name`. Whose it is has been settled for the whole case, so its other ids and its
-    /// payer are left out.
-    pub(crate) fn to_observed(&self, name: &str) -> ObservedCharge {
-        let Some(original) = self.original.get() else {
-            return self.read_from_bundle(name);
-        };
-        ObservedCharge {
-            provider_ref: ProviderRef::new(name),
-            aliases: Vec::new(),
-            reference: None,
-            order: None,
-            provider_key: None,
-            details: ChargeDetails {
-                stored_by: Vec::new(),
-                customer: None,
-                card: None,
-                ..original.details.clone()
-            },
-            ..original.clone()
-        }
-    }
-
-    fn read_from_bundle(&self, name: &str) -> ObservedCharge {
-        let class = self.class.unwrap_or(ChargeStatusClass::Unrecognised);
-        let amount = self.amount.or(self.captured);
-        ObservedCharge {
-            raw: self
-                .declined_because
-                .clone()
-                .unwrap_or_else(|| class.display_label().to_lowercase()),
-            money: ChargeAmounts {
-                amount: amount.unwrap_or(0),
-                captured: self.captured,
-                refunded: self.refunded,
-                currency: amount.and(self.currency.clone()).unwrap_or_default(),
-            },
-            created_at: self.created_at,
-            details: ChargeDetails {
-                subtotal: self.subtotal,
-                paid_at: self.paid_at,
-                hold_expires_at: self.hold_expires_at,
-                declined_because: self.declined_because.clone(),
-                refunds: self.refunds.clone(),
-                dispute: self.dispute,
-                caveats: self.caveats.clone(),
-                refund_visibility: self.refund_visibility,
-                refund_by: self.refund_by.clone(),
-                subscription: self.subscription.clone(),
-                is_payout: self.payout,
-                dashboard: self.dashboard.clone(),
-                ..ChargeDetails::default()
-            },
-            ..ObservedCharge::with_id_only(ProviderRef::new(name), class)
         }
     }
 }

@@ -2,9 +2,10 @@
 
 use std::borrow::Cow;
 
-use super::{Charge, SupportCase};
+use super::{Charge, LiveReading, SupportCase};
+use payments::balance::StoredRow;
 use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::ChargeExtras;
+use payments::evidence::{ChargeExtras, ObservedCharge};
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope};
 use payments::live::FindingAcknowledgementKey;
 use payments::mask::SensitiveDataMasker;
@@ -138,12 +139,6 @@ impl SupportCase {
         for row in self.payments.iter_mut().flatten().chain(nearby) {
             hide_ids!(masks: PaymentId row.id, OrderId row.order, OrderId row.order_code,
                 Scope row.scope, Key row.key, ProviderRef row.provider_ref);
-            if let Some(stored) = row.original.get_mut() {
-                hide_ids!(masks: PaymentId stored.payment, OrderId stored.order, ProviderRef stored.provider_ref);
-                if let Some(operation) = &mut stored.operation {
-                    mask_record_id(operation, masks);
-                }
-            }
         }
         for row in self.transitions.iter_mut().flatten() {
             hide_ids!(masks: PaymentId row.payment);
@@ -167,7 +162,6 @@ impl SupportCase {
             {
                 *text = masks.mask_personal_data_in_id(text).into_owned();
             }
-            mask_originals(row, masks);
         }
         for row in self.webhooks.iter_mut().flatten() {
             hide_ids!(masks: ProviderRef row.provider_ref);
@@ -215,6 +209,20 @@ impl SupportCase {
         if let Some(LookUpCalibrationResult::Failed { why }) = &mut self.calibration {
             *why = masks.mask_text(why).into_owned();
         }
+        mask_live_reading(&mut self.live, masks);
+    }
+
+    /// Drops the decisions about other customers' purchases, once the charges are known.
+    fn drop_unrelated_decisions(&mut self) {
+        let rows = || self.payments.iter().flatten();
+        self.decisions = self.decisions.naming(
+            |id| rows().flat_map(|row| &row.id).any(|own| own.as_str() == id),
+            |id| {
+                let stored = rows().flat_map(|row| &row.provider_ref);
+                let seen = self.charges.iter().flatten().flat_map(Charge::ids);
+                stored.chain(seen).any(|own| own.as_str() == id)
+            },
+        );
     }
 }
 
@@ -225,20 +233,51 @@ fn mask_record_id(id: &mut RecordId, masks: &mut SensitiveDataMasker) {
     );
 }
 
-/// Masks what a live ticket keeps beside a masked row. The balance never gets the original's own ids or its payer.
-fn mask_originals(row: &mut Charge, masks: &mut SensitiveDataMasker) {
-    if let Some(owner) = row.owner.get_mut() {
-        hide_ids!(masks: PaymentId owner.payment);
-        mask_record_id(&mut owner.operation, masks);
+/// Masks the ids that the balance compares and names, so that they still match each other and the rows of the case.
+fn mask_live_reading(live: &mut LiveReading, masks: &mut SensitiveDataMasker) {
+    for row in &mut live.rows {
+        mask_stored_row(row, masks);
     }
-    if let Some(original) = row.original.get_mut() {
-        let details = &mut original.details;
-        details.refund_by.clone_from(&row.refund_by);
-        details.subscription.clone_from(&row.subscription);
-        details.dashboard.clone_from(&row.dashboard);
-        details.email = None;
-        details.extras = ChargeExtras::default();
+    for row in &mut live.operations {
+        mask_stored_row(&mut row.stored, masks);
+        hide_ids!(masks: ProviderKey row.provider_key, PaymentId row.ref_owner);
     }
+    for owner in &mut live.key_owners {
+        mask_record_id(&mut owner.id, masks);
+        hide_ids!(masks: OrderId owner.order);
+        let key = masks.mask_personal_data_in_id(owner.provider_key.as_str());
+        owner.provider_key = ProviderKey::new(key);
+    }
+    for mut charge in std::mem::take(&mut live.charges).into_values() {
+        mask_charge(&mut charge, masks);
+        live.charges.insert(charge.provider_ref.clone(), charge);
+    }
+}
+
+fn mask_stored_row(row: &mut StoredRow, masks: &mut SensitiveDataMasker) {
+    hide_ids!(masks: PaymentId row.payment, OrderId row.order, ProviderRef row.provider_ref);
+    if let Some(operation) = &mut row.operation {
+        mask_record_id(operation, masks);
+    }
+}
+
+fn mask_charge(charge: &mut ObservedCharge, masks: &mut SensitiveDataMasker) {
+    let details = &mut charge.details;
+    let ids = charge.aliases.iter_mut().chain(&mut details.checkouts);
+    for id in ids.chain([&mut charge.provider_ref]) {
+        *id = ProviderRef::new(masks.mask_personal_data_in_id(id.as_str()));
+    }
+    hide_ids!(masks: PaymentId charge.reference, OrderId charge.order, ProviderKey charge.provider_key,
+        ProviderRef details.refund_by, ProviderRef details.subscription);
+    for row in &mut details.stored_by {
+        row.payment = PaymentId::new(masks.mask_personal_data_in_id(row.payment.as_str()));
+        hide_ids!(masks: OrderId row.order);
+    }
+    if let Some(address) = &mut details.dashboard {
+        *address = masks.mask_personal_data_in_id(address).into_owned();
+    }
+    details.email = None;
+    details.extras = ChargeExtras::default();
 }
 
 /// Replaces customer ids with their masks. An id of one or two characters is replaced only as a

@@ -6,6 +6,7 @@ use super::charge_state::{self, ChargeStateSource, Contradiction, MergedCharge};
 use super::grouping::{CaseRowIndex, ChargeAttribution, PurchaseGroupingKey};
 use super::instalments::split_into_lowercase_words;
 use super::names::{ChargeAliases, IdPrefixMatch, compare_id_prefixes};
+use super::owners::{CaseOwners, Claim};
 use super::purchase::balance_of;
 use crate::case::{
     Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
@@ -88,9 +89,117 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
         &mut contradictions,
     );
     let index = CaseRowIndex::new(case, &names, &payments);
-    let mut purchases: BTreeMap<PurchaseGroupingKey, Purchase<'_>> = BTreeMap::new();
+    let mut purchases = group_rows(case, &index, &payments);
+    let owners = CaseOwners::new(case, &purchases);
+    let only = match (purchases.keys().next(), purchases.len()) {
+        (Some(only), 1) => Some(only.clone()),
+        _ => None,
+    };
+    let mut claims = Vec::new();
+    for (nth, mut one) in seen.into_iter().enumerate() {
+        let ChargeAttribution {
+            place: at,
+            key,
+            payment,
+            claimed_by,
+            warning,
+        } = attribute_charge(case, &index, &owners, &one);
+        one.warning = one.warning.or(warning);
+        claims.extend(claimed_by.into_iter().map(|payment| {
+            (
+                index.purchase_of_payment(payment),
+                payment,
+                one.name.clone(),
+            )
+        }));
+        // A charge with none of our ids is assigned to the case's purchase, if there is only one.
+        if at.is_none() && one.source == ChargeStateSource::Reported && case.charges.is_some() {
+            one.warning = one.warning.or(Some(
+                "a charge in a settlement report or a provider event has none of our ids",
+            ));
+        }
+        let at = at
+            .or_else(|| only.clone())
+            .unwrap_or_else(|| match one.name.as_str() {
+                "" => PurchaseGroupingKey::Charge(format!("without a provider id ({nth})")),
+                name => PurchaseGroupingKey::Charge(name.to_owned()),
+            });
+        purchases.entry(at).or_default().charges.push(LinkedCharge {
+            seen: one,
+            key,
+            payment,
+        });
+    }
+    for (at, payment, charge) in claims {
+        purchases
+            .entry(at)
+            .or_default()
+            .claims
+            .push((payment, charge));
+    }
+    for (at, purchase) in &mut purchases {
+        purchase.name = purchase
+            .order_code
+            .map_or_else(|| at.name(), |code| format!("order {code}"));
+        if let Some(id) = purchase.order.as_ref().filter(|_| purchase.is_orderless()) {
+            purchase.name = format!("payment {id}");
+        }
+        purchase.attempts = purchase
+            .recovery_steps(case)
+            .filter_map(|step| step.record_id().zip(step.attempt))
+            .collect();
+        purchase.order = match at {
+            PurchaseGroupingKey::Order(_, order) => Some(order.clone()),
+            PurchaseGroupingKey::Key(..)
+            | PurchaseGroupingKey::Payment(_)
+            | PurchaseGroupingKey::Charge(_) => None,
+        };
+        purchase.charges.sort_by(|a, b| {
+            (a.seen.at.is_none(), a.seen.at, &a.seen.name).cmp(&(
+                b.seen.at.is_none(),
+                b.seen.at,
+                &b.seen.name,
+            ))
+        });
+        assign_only_key(case, purchase, &index);
+        merge_authorisation_into_capture(purchase);
+        purchase.index_charges();
+    }
+    contradictions.sort();
+    contradictions.dedup();
+    let mut evidence = EvidenceByPurchase {
+        case,
+        purchases: purchases.into_values().collect(),
+        names,
+        transitions: status_changes_by_payment(case),
+        contradictions,
+        loose_events,
+    };
+    let balances: Vec<Balance> = (evidence.purchases.iter())
+        .map(|purchase| balance_of(&evidence, purchase))
+        .collect();
+    for (purchase, balance) in evidence.purchases.iter_mut().zip(balances) {
+        purchase.set_balance(balance, &evidence.names);
+    }
+    evidence
+}
 
-    for payment in &payments {
+/// Returns the purchases of a case without their charges.
+pub(super) fn group_rows_alone(case: &SupportCase) -> BTreeMap<PurchaseGroupingKey, Purchase<'_>> {
+    let rows = case.payments.as_deref().unwrap_or_default();
+    let payments = latest_payment_versions(rows, &mut Vec::new());
+    let index = CaseRowIndex::new(case, &ChargeAliases::new(case), &payments);
+    group_rows(case, &index, &payments)
+}
+
+fn group_rows<'a>(
+    case: &'a SupportCase,
+    index: &CaseRowIndex<'a>,
+    payments: &[&'a PaymentRow],
+) -> BTreeMap<PurchaseGroupingKey, Purchase<'a>> {
+    let mut purchases: BTreeMap<PurchaseGroupingKey, Purchase<'a>> = BTreeMap::new();
+
+    for payment in payments {
         let purchase = purchases
             .entry(index.purchase_of_payment(payment))
             .or_default();
@@ -142,69 +251,7 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
         purchase.keys.insert(id);
         purchase.records.push(record);
     }
-    let only = match (purchases.keys().next(), purchases.len()) {
-        (Some(only), 1) => Some(only.clone()),
-        _ => None,
-    };
-    let mut claims = Vec::new();
-    for (nth, mut one) in seen.into_iter().enumerate() {
-        let ChargeAttribution {
-            place: at,
-            key,
-            payment,
-            claimed_by,
-            warning,
-        } = attribute_charge(&index, &purchases, &one);
-        one.warning = one.warning.or(warning);
-        claims.extend(claimed_by.into_iter().map(|payment| {
-            (
-                index.purchase_of_payment(payment),
-                payment,
-                one.name.clone(),
-            )
-        }));
-        // A charge with none of our ids is assigned to the case's purchase, if there is only one.
-        if at.is_none() && one.source == ChargeStateSource::Reported && case.charges.is_some() {
-            one.warning = one.warning.or(Some(
-                "a charge in a settlement report or a provider event has none of our ids",
-            ));
-        }
-        let at = at
-            .or_else(|| only.clone())
-            .unwrap_or_else(|| match one.name.as_str() {
-                "" => PurchaseGroupingKey::Charge(format!("without a provider id ({nth})")),
-                name => PurchaseGroupingKey::Charge(name.to_owned()),
-            });
-        purchases.entry(at).or_default().charges.push(LinkedCharge {
-            seen: one,
-            key,
-            payment,
-        });
-    }
-    for (at, payment, charge) in claims {
-        purchases
-            .entry(at)
-            .or_default()
-            .claims
-            .push((payment, charge));
-    }
-    for (at, purchase) in &mut purchases {
-        purchase.name = purchase
-            .order_code
-            .map_or_else(|| at.name(), |code| format!("order {code}"));
-        if let Some(id) = purchase.order.as_ref().filter(|_| purchase.is_orderless()) {
-            purchase.name = format!("payment {id}");
-        }
-        purchase.attempts = purchase
-            .recovery_steps(case)
-            .filter_map(|step| step.record_id().zip(step.attempt))
-            .collect();
-        purchase.order = match at {
-            PurchaseGroupingKey::Order(_, order) => Some(order.clone()),
-            PurchaseGroupingKey::Key(..)
-            | PurchaseGroupingKey::Payment(_)
-            | PurchaseGroupingKey::Charge(_) => None,
-        };
+    for purchase in purchases.values_mut() {
         purchase
             .payments
             .sort_by_key(|row| (row.created_at, row.id.clone(), row.key.clone()));
@@ -215,52 +262,22 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
             .requests
             .sort_by_key(|row| (row.at, row.key.clone(), row.status));
         purchase.requests.dedup();
-        purchase.charges.sort_by(|a, b| {
-            (a.seen.at.is_none(), a.seen.at, &a.seen.name).cmp(&(
-                b.seen.at.is_none(),
-                b.seen.at,
-                &b.seen.name,
-            ))
-        });
-        assign_only_key(case, purchase, &index);
-        merge_authorisation_into_capture(purchase);
-        purchase.index_charges();
     }
-    contradictions.sort();
-    contradictions.dedup();
-    let mut evidence = EvidenceByPurchase {
-        case,
-        purchases: purchases.into_values().collect(),
-        names,
-        transitions: status_changes_by_payment(case),
-        contradictions,
-        loose_events,
-    };
-    let balances: Vec<Balance> = (evidence.purchases.iter())
-        .map(|purchase| balance_of(&evidence, purchase))
-        .collect();
-    for (purchase, balance) in evidence.purchases.iter_mut().zip(balances) {
-        purchase.set_balance(balance);
-    }
-    evidence
+    purchases
 }
 
 fn attribute_charge<'a>(
+    case: &SupportCase,
     index: &CaseRowIndex<'a>,
-    purchases: &BTreeMap<PurchaseGroupingKey, Purchase<'a>>,
+    owners: &CaseOwners<'a>,
     seen: &MergedCharge<'a>,
 ) -> ChargeAttribution<'a> {
-    let Some(owner) = seen.settled_owner() else {
-        return index.attribute_charge_to_purchase(seen);
-    };
-    // One key may have been used for several orders.
-    let place = purchases
-        .iter()
-        .filter(|(_, purchase)| purchase.keys.contains(&owner.operation))
-        .max_by_key(|(_, purchase)| purchase.payments.iter().any(|row| row.id == owner.payment));
-    match place {
-        Some((place, _)) => index.attribute_settled_charge(seen, owner, place.clone()),
-        None => index.attribute_charge_to_purchase(seen),
+    let looked_up = seen.row.and_then(|row| case.live.charge_shown_by(row));
+    match looked_up.map(|charge| owners.claim_on(charge)) {
+        Some(Claim::Owned(owner)) => index.attribute_charge_to_owner(seen, owner),
+        Some(Claim::Contested | Claim::Foreign | Claim::Nobody) | None => {
+            index.attribute_charge_to_purchase(seen)
+        }
     }
 }
 
@@ -451,13 +468,18 @@ impl<'a> Purchase<'a> {
     }
 
     /// Stores the balance, and gives each charge the payment that the balance has found for it.
-    fn set_balance(&mut self, balance: Balance) {
+    fn set_balance(&mut self, balance: Balance, names: &ChargeAliases<'a>) {
         for (charge, entry) in self.charges.iter_mut().zip(&balance.entries) {
-            // A payment that stores another charge does not record this one.
+            // A payment that stores another charge does not record this one, even if both are of one checkout.
             let row = entry
                 .row
                 .and_then(|index| self.payments.get(index).copied());
-            charge.payment = row.filter(|row| row.provider_ref.is_none() || entry.is_stored());
+            charge.payment = row.filter(|row| {
+                let Some(stored) = &row.provider_ref else {
+                    return true;
+                };
+                self.by_name.get(names.main(stored.as_str())) == Some(&entry.index)
+            });
         }
         self.balance = balance;
         self.by_payment.clear();
@@ -466,9 +488,12 @@ impl<'a> Purchase<'a> {
 
     /// Indexes the purchase's charges by provider id and by payment, because there may be a hundred thousand of them.
     fn index_charges(&mut self) {
+        // The charges of one checkout share an alias, which must not hide the charge that is named by it.
         for (nth, charge) in self.charges.iter().enumerate() {
-            let known = &charge.seen.charge;
-            for id in known.aliases.iter().chain([&known.provider_ref]) {
+            self.by_name.entry(charge.seen.name.clone()).or_insert(nth);
+        }
+        for (nth, charge) in self.charges.iter().enumerate() {
+            for id in &charge.seen.charge.aliases {
                 self.by_name.entry(id.to_string()).or_insert(nth);
             }
             if let Some(payment) = charge.payment {

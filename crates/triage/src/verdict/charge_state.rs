@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::super::case::{Charge, SettledOwner, SettlementLine, SupportCase, Webhook};
+use super::super::case::{Charge, SettlementLine, SupportCase, Webhook};
 use super::names::{
     ChargeAliases, IdPrefixMatch, SettlementMatchCandidate, compare_id_prefixes,
     non_empty_provider_ref,
@@ -97,10 +97,6 @@ impl MergedCharge<'_> {
         self
     }
 
-    pub(super) fn settled_owner(&self) -> Option<&SettledOwner> {
-        self.row?.owner.get()
-    }
-
     pub(super) fn status(&self) -> ChargeStatusClass {
         self.charge.status()
     }
@@ -144,7 +140,7 @@ pub(super) fn merge_case_charges<'a>(
     }
     let mut all: BTreeMap<&'a str, MergedCharge<'a>> = BTreeMap::new();
     for (name, rows) in &rows {
-        if let Some(seen) = merge_rows::merge_charge_rows(name, rows, contradictions) {
+        if let Some(seen) = merge_rows::merge_charge_rows(name, rows, &case.live, contradictions) {
             all.insert(name, seen);
         }
     }
@@ -196,7 +192,9 @@ fn add_charges_from_database<'a>(
             });
         }
     }
-    for record in case.records.iter().flatten() {
+    let mut records: Vec<_> = case.records.iter().flatten().collect();
+    records.sort_by_key(|record| record.created_at);
+    for record in records {
         let good = record
             .response_code
             .is_some_and(|code| (200..300).contains(&code));

@@ -1,11 +1,12 @@
 //! Sorts the rows and charges of a case into purchases. A looked-up charge goes to the owner that the balance has
-//! settled. For the others, such as a bundle's, our ids are looked for in free text.
+//! found. For the others, such as a bundle's, our ids are looked for in free text.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::charge_state::MergedCharge;
 use super::names::{ChargeAliases, non_empty_provider_ref};
-use crate::case::{PaymentRow, SettledOwner, SupportCase};
+use super::owners::CaseOwner;
+use crate::case::{PaymentRow, SupportCase};
 use payments::ids::{Key, OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
@@ -211,28 +212,27 @@ impl<'a> CaseRowIndex<'a> {
         )
     }
 
-    /// Attributes a charge to its settled owner, which is in the purchase `place`. The text of its provider key only helps
-    /// to explain the cause.
-    pub(super) fn attribute_settled_charge(
+    /// Attributes a charge to the owner that the balance has found. The text of its provider key only helps to explain
+    /// the cause.
+    pub(super) fn attribute_charge_to_owner(
         &self,
         seen: &MergedCharge<'a>,
-        owner: &SettledOwner,
-        place: PurchaseGroupingKey,
+        owner: CaseOwner<'a>,
     ) -> ChargeAttribution<'a> {
         let (_, named) = self.find_purchase_by_ids_on_charge(seen);
         let claims = self.payments_storing(seen);
         let records_charge = |row: &&PaymentRow| {
             row.provider_ref.is_none() || claims.iter().any(|claim| std::ptr::eq(*claim, *row))
         };
-        let payment = (owner.own_payment()).and_then(|id| self.by_id.get(id.as_str()).copied());
         let mut claimed_by = claims.to_vec();
-        claimed_by.retain(|row| self.purchase_of_payment(row) != place);
+        claimed_by.retain(|row| self.purchase_of_payment(row) != owner.place);
+        let names_row = owner.key.is_some();
         ChargeAttribution {
-            place: Some(place),
-            key: named.key.or_else(|| owner.own_operation().cloned()),
-            payment: payment.filter(records_charge),
+            place: Some(owner.place),
+            key: named.key.or(owner.key),
+            payment: owner.payment.filter(records_charge),
             claimed_by,
-            warning: named.warning.filter(|_| owner.own_operation().is_none()),
+            warning: if names_row { None } else { named.warning },
         }
     }
 

@@ -7,13 +7,15 @@ use std::collections::BTreeSet;
 
 use super::super::case::Charge;
 use super::charge_state::{ChargeStateSource, Contradiction, MergedCharge};
-use crate::case::Original;
-use payments::evidence::ChargeStatusClass;
+use crate::case::LiveReading;
+use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::ids::ProviderRef;
 
 /// Merges the provider's rows about one charge, and records where they contradict each other.
 pub(super) fn merge_charge_rows<'a>(
     name: &str,
     rows: &[&'a Charge],
+    live: &LiveReading,
     contradictions: &mut Vec<Contradiction>,
 ) -> Option<MergedCharge<'a>> {
     let main = *rows.iter().max_by_key(|row| row_completeness_rank(row))?;
@@ -68,14 +70,12 @@ pub(super) fn merge_charge_rows<'a>(
             .or_else(|| currencies().min())
             .cloned(),
         created_at: rows.iter().filter_map(|row| row.created_at).min(),
-        original: if rows.len() == 1 {
-            main.original.clone()
-        } else {
-            Original::default()
-        },
         ..main.clone()
     };
-    let mut charge = merged.to_observed(name);
+    let mut charge = match live.charge_shown_by(main) {
+        Some(seen) if live.has_rows() => with_latest_state(seen, name, &merged),
+        Some(_) | None => merged.to_observed(name),
+    };
     let taken = charge
         .captured_minor()
         .filter(|_| class.has_ever_moved_money() || captured.is_some());
@@ -103,6 +103,20 @@ pub(super) fn merge_charge_rows<'a>(
         warning: rows.iter().find_map(|row| row.warning.as_deref()),
         ..MergedCharge::new(name, ChargeStateSource::Provider, merged.created_at)
     })
+}
+
+/// Returns a looked-up charge under the id `name`, in the furthest state that any lookup has seen under any of its ids.
+fn with_latest_state(seen: &ObservedCharge, name: &str, merged: &Charge) -> ObservedCharge {
+    let mut charge = seen.clone();
+    if seen.provider_ref.as_str() != name {
+        charge.provider_ref = ProviderRef::new(name);
+        charge.aliases.push(seen.provider_ref.clone());
+    }
+    charge.class = merged.class.unwrap_or(seen.class);
+    charge.money.captured = merged.captured;
+    charge.money.refunded = merged.refunded;
+    charge.created_at = merged.created_at;
+    charge
 }
 
 /// Ranks one of the provider's rows for a charge by how many of our ids it carries. The row's other fields only break

@@ -11,6 +11,8 @@ mod caveats;
 #[cfg(test)]
 mod lanes;
 #[cfg(test)]
+mod live;
+#[cfg(test)]
 mod not_queried;
 #[cfg(test)]
 mod order_number;

@@ -75,6 +75,9 @@ fn an_empty_lookup_from_before_the_payment_does_not_contradict_it() {
             detail: Some(&detail),
             evidence: &[samples::empty_lookup(seconds_ago)],
         };
+        // The store adds the stored lookups when it reads a case.
+        let mut rows = rows.clone();
+        rows.add_provider_lookup_for_key(key.id, &key.evidence[0]);
         let context = samples::sample_operator_context();
         answer_support_question(&rows, &[key], &context, samples::sample_now())
     };

@@ -1,0 +1,131 @@
+//! Reads a purchase from a bundle. Its charges were matched as text, so they get ids by which the balance ties them in
+//! the same way.
+
+use super::{Input, record_state, with_attempt};
+use crate::case::{Charge, IdempotencyKeyRecord, PaymentRow, SupportCase};
+use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
+use payments::balance::{
+    Books, PaymentRowState, ReadRow, RecordState, RefundBooking, RowReading, StoredRow,
+};
+use payments::evidence::ObservedCharge;
+use payments::ids::{OrderId, ProviderKey, ProviderRef, RecordId};
+
+/// A bundle does not keep who paid, but only whether an unattributed charge has another payer than the purchase's own.
+const OWN_PAYER: &str = "this payer";
+const OTHER_PAYER: &str = "another payer";
+
+pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Input {
+    let case = evidence.case;
+    // The case has been sorted into purchases, so the name stands for the order even where there is none.
+    let order = OrderId::new(&purchase.name);
+    let books = assumed_books(case, purchase);
+    let payments = purchase.payments.iter().chain(&purchase.other_methods);
+    let mut rows: Vec<ReadRow> = payments
+        .map(|row| read_row(evidence, purchase, row, &books))
+        .collect();
+    rows.extend(rows_of_lone_records(case, purchase));
+    let own = (purchase.charges.iter()).map(|linked| tied_charge(evidence, linked, &order));
+    let unattributed = case.unattributed.iter().map(unattributed_charge);
+    Input {
+        charges: own.chain(unattributed).collect(),
+        order,
+        rows,
+    }
+}
+
+/// Returns the books of a bundle that does not describe them. Its shop books the refund of a whole purchase, by a
+/// status or by importing a settlement report.
+pub(super) fn assumed_books(case: &SupportCase, purchase: &Purchase<'_>) -> Books {
+    let mut lines = case.settlements.iter().flatten();
+    let is_imported = lines.any(|line| line.kind.as_deref() == Some("refund"));
+    Books {
+        refund_booking: if is_imported || purchase.unrefunded_charges().next().is_some() {
+            RefundBooking::None
+        } else {
+            RefundBooking::Whole
+        },
+        ..Books::default()
+    }
+}
+
+pub(super) fn stored_row(row: &PaymentRow, assumed: &Books) -> StoredRow {
+    let mut stored = row.to_stored();
+    if row.books.is_none() {
+        stored.books = assumed.clone();
+    }
+    stored
+}
+
+fn provider_key(operation: &RecordId) -> ProviderKey {
+    ProviderKey::new(operation.to_string())
+}
+
+fn tied_charge(
+    evidence: &EvidenceByPurchase<'_>,
+    linked: &LinkedCharge<'_>,
+    order: &OrderId,
+) -> ObservedCharge {
+    let mut charge = linked.seen.charge.clone();
+    // A decision may name the charge by any of its ids.
+    let ids = linked.seen.row.into_iter().flat_map(Charge::ids);
+    let name = linked.seen.name.as_str();
+    charge.aliases.extend(
+        ids.filter(|id| id.as_str() != name && evidence.names.main(id.as_str()) == name)
+            .cloned(),
+    );
+    charge.order = Some(order.clone());
+    charge.reference = linked.payment.and_then(|row| row.id.clone());
+    charge.provider_key = linked.key.as_ref().map(provider_key);
+    charge.details.customer = Some(OWN_PAYER.to_owned());
+    charge
+}
+
+pub(super) fn unattributed_charge(row: &Charge) -> ObservedCharge {
+    let mut charge = row.to_observed(row.provider_ref.as_ref().map_or("", ProviderRef::as_str));
+    charge.details.customer = row.other_payer.then(|| OTHER_PAYER.to_owned());
+    charge
+}
+
+fn read_row(
+    evidence: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+    shown: &PaymentRow,
+    assumed: &Books,
+) -> ReadRow {
+    let mut row = ReadRow::unread(stored_row(shown, assumed));
+    if let Some(id) = &mut row.stored.provider_ref {
+        *id = ProviderRef::new(evidence.names.main(id.as_str()));
+    }
+    row.provider_key = shown.record_id().as_ref().map(provider_key);
+    with_attempt(evidence, purchase, shown, row)
+}
+
+/// Returns a row for each unfinished record that has no payment. A charge without a key may be any record's, so such a
+/// record is no attempt of its own.
+fn rows_of_lone_records(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<ReadRow> {
+    if purchase
+        .unrefunded_charges()
+        .any(|one| one.key.is_none() && one.payment.is_some())
+    {
+        return Vec::new();
+    }
+    let keys: std::collections::HashSet<_> = purchase
+        .payments
+        .iter()
+        .chain(&purchase.other_methods)
+        .map(|row| &row.key)
+        .collect();
+    let row = |record: &&IdempotencyKeyRecord| {
+        let state = record_state(record, case.now);
+        let operation = record.record_id()?;
+        (state != RecordState::Closed && !keys.contains(&record.key)).then(|| ReadRow {
+            provider_key: Some(provider_key(&operation)),
+            record: state,
+            attempt: purchase.attempts.get(&operation).copied(),
+            reading: RowReading::Read,
+            ref_owner: None,
+            stored: StoredRow::of_record(operation, PaymentRowState::Unfinished),
+        })
+    };
+    purchase.records.iter().filter_map(row).collect()
+}

@@ -1,0 +1,256 @@
+//! Reads a live ticket's purchase from the rows of `purchases.sql` and the charges of its lookups. Both keep their own
+//! ids, so the balance ties them as it does for a plan.
+
+use super::{Input, bundle, record_state, with_attempt};
+use crate::case::{IdempotencyKeyRecord, PaymentRow, SupportCase};
+use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
+use payments::balance::{
+    self, Coverage, Decisions, Owner, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow,
+    RecordState, RowReading, StoredRow, Terms,
+};
+use payments::evidence::ObservedCharge;
+use payments::ids::{OrderId, RecordId};
+
+/// Stands for the order of a purchase that has none, so that a report line can still be tied to the purchase.
+const NO_ORDER: &str = "this purchase";
+
+/// How a ticket shows a row of one purchase.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::verdict) enum Shown<'a> {
+    Payment(&'a PaymentRow),
+    /// The row stands for an idempotency record that has no payment.
+    Record(&'a IdempotencyKeyRecord),
+    /// The row pays the same order in another scope, so only the balance sees it.
+    OtherScope,
+}
+
+struct LiveRow<'a> {
+    read: ReadRow,
+    shown: Shown<'a>,
+}
+
+/// All rows of a purchase, before anything is known about their attempts.
+pub(in crate::verdict) struct LiveRows<'a> {
+    rows: Vec<LiveRow<'a>>,
+}
+
+pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Input {
+    let case = evidence.case;
+    let mut rows = LiveRows::of(case, purchase);
+    let stored = rows.without_charges(case);
+    let mut charges: Vec<ObservedCharge> = (purchase.charges.iter())
+        .map(|linked| rows.tied_charge(evidence, &stored, linked))
+        .collect();
+    for shown in &case.unattributed {
+        let mut charge = match case.live.charge_shown_by(shown) {
+            Some(seen) => seen.clone(),
+            None => bundle::unattributed_charge(shown),
+        };
+        // Only a purchase without an order leaves a charge unattributed that names one.
+        charge.order = None;
+        charges.push(charge);
+    }
+    rows.drop_other_buyers(&stored, &charges);
+    let read = |row: LiveRow<'_>| row.with_attempt(evidence, purchase);
+    Input {
+        order: stored.order.unwrap_or_else(|| OrderId::new(NO_ORDER)),
+        rows: rows.rows.into_iter().map(read).collect(),
+        charges,
+    }
+}
+
+impl<'a> LiveRows<'a> {
+    pub(in crate::verdict) fn of(case: &SupportCase, purchase: &Purchase<'a>) -> Self {
+        let mut all = Self { rows: Vec::new() };
+        all.add_payments(case, purchase);
+        all.add_records_without_payment(case, purchase);
+        all.add_operations(case, purchase);
+        all.add_other_scopes(case);
+        all
+    }
+
+    pub(in crate::verdict) fn is_empty(&self) -> bool {
+        self.rows.is_empty()
+    }
+
+    pub(in crate::verdict) fn shown(&self) -> impl Iterator<Item = Shown<'a>> {
+        self.rows.iter().map(|row| row.shown)
+    }
+
+    /// Returns the purchase as far as is needed to tell whose a charge is.
+    pub(in crate::verdict) fn without_charges(&self, case: &SupportCase) -> balance::Purchase {
+        let read = ReadCharges {
+            order: self.stored().find_map(|row| row.order.clone()),
+            charges: Vec::new(),
+            key_owners: case.live.key_owners.clone(),
+            coverage: Coverage {
+                basis: None,
+                doubts: Vec::new(),
+            },
+        };
+        let rows = self.rows.iter().map(|row| row.read.clone()).collect();
+        let terms = Terms::mapped(PaymentsPerOrder::Once);
+        balance::Purchase::new(rows, read, &Decisions::default(), terms)
+    }
+
+    fn stored(&self) -> impl Iterator<Item = &StoredRow> {
+        self.rows.iter().map(|row| &row.read.stored)
+    }
+
+    fn push(&mut self, stored: StoredRow, shown: Shown<'a>) {
+        let read = ReadRow::unread(stored);
+        self.rows.push(LiveRow { read, shown });
+    }
+
+    fn add_payments(&mut self, case: &SupportCase, purchase: &Purchase<'a>) {
+        for &shown in purchase.payments.iter().chain(&purchase.other_methods) {
+            let stored = match case.live.row_shown_by(shown) {
+                Some(stored) => stored.clone(),
+                // A team's own copy of the query may not return the stored rows.
+                None => bundle::stored_row(shown, &bundle::assumed_books(case, purchase)),
+            };
+            self.push(stored, Shown::Payment(shown));
+        }
+    }
+
+    /// A finished record books no money, so the charge of one without a payment counts as not recorded.
+    fn add_records_without_payment(&mut self, case: &SupportCase, purchase: &Purchase<'a>) {
+        for &record in &purchase.records {
+            let Some(operation) = record.record_id() else {
+                continue;
+            };
+            if self.rows.iter().any(|row| row.has_key(&operation)) {
+                continue;
+            }
+            let state = match record_state(record, case.now) {
+                RecordState::Closed => PaymentRowState::Failed,
+                RecordState::Open | RecordState::Leased => PaymentRowState::Unfinished,
+            };
+            let mut stored = StoredRow::of_record(operation, state);
+            let id = &record.provider_ref;
+            if self.stored().all(|row| row.provider_ref != *id) {
+                stored.provider_ref.clone_from(id);
+            }
+            self.push(stored, Shown::Record(record));
+        }
+    }
+
+    /// Gives each operation's row the ids that only its idempotency record has.
+    fn add_operations(&mut self, case: &SupportCase, purchase: &Purchase<'a>) {
+        for operation in &case.live.operations {
+            let known = &operation.stored;
+            let Some(key) = known.operation.as_ref() else {
+                continue;
+            };
+            if !purchase.keys.contains(key) {
+                continue;
+            }
+            let is_its_payment = |row: &LiveRow<'_>| {
+                known.payment.is_some() && row.read.stored.payment == known.payment
+            };
+            let index = (self.rows.iter().position(is_its_payment))
+                .or_else(|| self.rows.iter().rposition(|row| row.has_key(key)));
+            let Some(LiveRow { read, .. }) = index.and_then(|index| self.rows.get_mut(index))
+            else {
+                continue;
+            };
+            read.provider_key.clone_from(&operation.provider_key);
+            read.ref_owner.clone_from(&operation.ref_owner);
+            if read.stored.provider_ref.is_none() {
+                read.stored.provider_ref.clone_from(&known.provider_ref);
+            }
+            if read.stored.order.is_none() {
+                read.stored.order.clone_from(&known.order);
+            }
+        }
+    }
+
+    fn add_other_scopes(&mut self, case: &SupportCase) {
+        let Some(first) = self.stored().find(|row| row.order.is_some()).cloned() else {
+            return;
+        };
+        for row in &case.live.rows {
+            let has_tenant = first.payment.is_none() || row.tenant == first.tenant;
+            let is_new = self.stored().all(|known| known.payment != row.payment);
+            if row.order == first.order && has_tenant && is_new {
+                self.push(row.clone(), Shown::OtherScope);
+            }
+        }
+    }
+
+    /// Drops the rows of other customers whose order has the same id, unless a lookup has returned one of their charges.
+    fn drop_other_buyers(&mut self, stored: &balance::Purchase, charges: &[ObservedCharge]) {
+        let is_shown = |row: &LiveRow<'_>| !matches!(row.shown, Shown::OtherScope);
+        let buyer = |row: &LiveRow<'_>| row.read.stored.books.buyer;
+        let shown = self.rows.iter().filter(|row| is_shown(row));
+        let buyers: Vec<u32> = shown.filter_map(buyer).collect();
+        let owners: Vec<Owner> = charges.iter().map(|one| stored.owner_of(one)).collect();
+        for (index, row) in std::mem::take(&mut self.rows).into_iter().enumerate() {
+            let is_own = is_shown(&row) || buyer(&row).is_none_or(|one| buyers.contains(&one));
+            if is_own || owners.iter().any(|owner| owner.row() == Some(index)) {
+                self.rows.push(row);
+            }
+        }
+    }
+
+    /// Returns one of the purchase's charges with its own ids. If those do not tie it, a report or an event has done
+    /// so, and it gets the ids of what that names.
+    fn tied_charge(
+        &self,
+        evidence: &EvidenceByPurchase<'_>,
+        stored: &balance::Purchase,
+        linked: &LinkedCharge<'_>,
+    ) -> ObservedCharge {
+        let mut charge = linked.seen.charge.clone();
+        // A report may show that a stored id names this charge.
+        for id in self.stored().filter_map(|row| row.provider_ref.as_ref()) {
+            if evidence.names.main(id.as_str()) == linked.seen.name && !charge.is_known_by_id(id) {
+                charge.aliases.push(id.clone());
+            }
+        }
+        if stored.order.is_none() {
+            charge.order = None;
+        }
+        if stored.owner_of(&charge).is_counted() {
+            return charge;
+        }
+        let of_key = (linked.key.as_ref())
+            .and_then(|key| self.rows.iter().find(|row| row.has_key(key)))
+            .map(|row| &row.read);
+        charge.order = Some((stored.order.clone()).unwrap_or_else(|| OrderId::new(NO_ORDER)));
+        charge.provider_key = of_key.and_then(|row| row.provider_key.clone());
+        charge.reference = match linked.payment {
+            Some(shown) => shown.id.clone(),
+            None => of_key.and_then(|row| row.stored.payment.clone()),
+        };
+        charge
+    }
+}
+
+impl LiveRow<'_> {
+    /// Whether the ticket looks the row up under this key.
+    fn has_key(&self, key: &RecordId) -> bool {
+        match self.shown {
+            Shown::Payment(row) => row.belongs_to_record(key),
+            Shown::Record(record) => record.belongs_to_record(key),
+            Shown::OtherScope => false,
+        }
+    }
+
+    fn with_attempt(self, evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> ReadRow {
+        let Self { mut read, shown } = self;
+        match shown {
+            Shown::Payment(row) => with_attempt(evidence, purchase, row, read),
+            Shown::Record(record) => {
+                read.record = record_state(record, evidence.case.now);
+                if read.record != RecordState::Closed {
+                    read.reading = RowReading::Read;
+                    let operation = read.stored.operation.as_ref();
+                    read.attempt = operation.and_then(|id| purchase.attempts.get(id).copied());
+                }
+                read
+            }
+            Shown::OtherScope => read,
+        }
+    }
+}
