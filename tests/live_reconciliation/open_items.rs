@@ -148,6 +148,22 @@ async fn a_restore_that_loses_a_paid_row_has_its_period_listed_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_old_paid_row_that_is_set_back_and_loses_its_id_is_not_abandoned() {
+    let mut shop = Shop::open().await;
+    // This checkout has the older charges listed, while the sale is still recorded.
+    shop.row(39, "", "open", 400 * HOUR).await;
+    shop.sell(40, 200 * HOUR).await;
+    let directory = tempfile::tempdir().unwrap();
+    let before = found(&mut shop.process(directory.path()), 0).await;
+    assert!(before.is_empty(), "{before:?}");
+    shop.set(40, "state = 'open', intent = NULL").await;
+    assert_eq!(
+        found(&mut shop.process(directory.path()), 600).await,
+        ["pi_40 not_recorded"]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_laptop_with_its_own_key_sees_the_items_of_the_monitor() {
     let mut shop = Shop::open().await;
     shop.pay("old", None, 30 * HOUR);

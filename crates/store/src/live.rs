@@ -1,6 +1,6 @@
 //! The database's side of live reconciliation: the rows to compare, and acknowledgements.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chrono::SecondsFormat;
@@ -54,6 +54,25 @@ struct ChargeIdsForRowMatching<'c> {
 struct Booked {
     ties: Vec<ChargeTie>,
     purchases: StoredPurchases,
+}
+
+impl Field for PaymentMethodGroup {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
+        // A team's copy of an earlier query lacks this column.
+        let open_days = match reader.get_if_present::<serde_json::Value>("open_days")? {
+            Some(_) => reader.read_json_column("open_days")?,
+            None => BTreeMap::new(),
+        };
+        Ok(Self {
+            method: reader.get("method")?,
+            account: reader.get("account")?,
+            is_recent: reader.get("is_recent")?,
+            oldest_unfinished: reader.get("oldest_unfinished")?,
+            newest: reader.get("newest")?,
+            oldest_paid: reader.get("oldest_paid")?,
+            open_days,
+        })
+    }
 }
 
 impl Field for Booked {

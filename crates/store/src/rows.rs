@@ -18,7 +18,7 @@ use monitor::snapshot::{
 };
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
-use payments::live::{BookedRefund, PaymentMethodGroup, PaymentRow};
+use payments::live::{BookedRefund, PaymentRow};
 use payments::rates::ResponseCounts;
 use payments::record::{Lease, Record};
 use payments::rule::RuleViolation;
@@ -57,7 +57,6 @@ rows! {
     Lease { until: "lease_until", holder: "lease_holder" }
     PaymentRow { id: "key", payment: "payment_id", order: "order_id", method, account, provider_ref, state, money: "amount", created_at }
     BookedRefund { row, at }
-    PaymentMethodGroup { method, account, is_recent, oldest_unfinished, newest, oldest_paid }
     Environment { name, kind }
     ResponseCounts { requests, ok, conflict, mismatch, replayed, unavailable, failed }
     RequestsPerMinuteRow { minute, counts, next_id }

@@ -129,6 +129,12 @@ impl Periods {
         found.filter(|one| one.window.from <= at)
     }
 
+    /// Whether a checksum would show that a paid row of this time was lost. The first period's loss may count as archiving.
+    pub fn would_notice_lost_row(&self, at: Instant) -> bool {
+        let is_after_first = self.all.first().is_some_and(|one| one.window.to <= at);
+        is_after_first && self.containing(at).is_some()
+    }
+
     fn overlapping(&self, window: TimeWindow) -> impl Iterator<Item = &Period> {
         let first = self.all.partition_point(|one| one.window.to <= window.from);
         let rest = self.all.iter().skip(first);

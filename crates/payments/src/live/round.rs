@@ -308,6 +308,9 @@ impl<'r> ReconciliationRound<'r> {
             );
         }
         self.state.groups = groups;
+        if is_complete {
+            self.state.forget_reopened_days(self.scope, self.now);
+        }
         let in_use: BTreeSet<&str> = (self.state.groups.iter())
             .map(|group| super::accounts::account_name(group.account.as_ref()))
             .collect();

@@ -222,4 +222,7 @@ pub struct PaymentMethodGroup {
     /// The time of the database's oldest paid payment, in the group that has it.
     #[serde(default)]
     pub oldest_paid: Option<Instant>,
+    /// The number of unfinished payments without a provider id, by their day since 1970.
+    #[serde(skip)]
+    pub open_days: BTreeMap<i64, u64>,
 }

@@ -7,6 +7,7 @@
 
 mod abandoned;
 mod items;
+mod reopened;
 mod saved;
 mod wanted;
 
@@ -234,6 +235,8 @@ pub struct ReconciliationState {
     /// its charges.
     pub(super) learned_methods: BTreeSet<String>,
     pub(super) groups: Vec<PaymentMethodGroup>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    open_days: Option<reopened::OpenDays>,
     pub(super) filter_check: ChargeFilterValidity,
     #[serde(default)]
     pub(super) evidence: ProviderChargeCache,
@@ -329,6 +332,7 @@ impl ReconciliationState {
                 oldest_unfinished: None,
                 newest: None,
                 oldest_paid: None,
+                open_days: BTreeMap::new(),
             }],
             ..Self::new(scope)
         }
