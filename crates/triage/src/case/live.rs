@@ -1,4 +1,4 @@
-//! Keeps what a live ticket has read, in the types that the balance takes. The rows of the case only show and export it.
+//! Keeps what a live ticket has read, in the types that the balance takes. The rows of the case group, show and export it.
 
 use std::collections::BTreeMap;
 
