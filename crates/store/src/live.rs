@@ -59,7 +59,7 @@ struct Booked {
 impl Field for PaymentMethodGroup {
     fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
         // The column is NULL where the group has no such payment.
-        let open_days = match reader.get_if_present::<serde_json::Value>("open_days")? {
+        let open_days = match reader.get::<Option<serde_json::Value>>("open_days")? {
             Some(_) => reader.read_json_column("open_days")?,
             None => BTreeMap::new(),
         };

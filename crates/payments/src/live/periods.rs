@@ -79,7 +79,7 @@ impl Period {
     }
 
     fn paid_rows(&self) -> u64 {
-        self.rows.iter().map(|one| one.count).sum()
+        self.rows.iter().map(|rows| rows.count).sum()
     }
 
     /// Joins the following period to this one, unless that would delay a later listing or make it costly.
@@ -125,20 +125,25 @@ impl Periods {
     pub fn containing(&self, at: Instant) -> Option<&Period> {
         let found = self
             .all
-            .get(self.all.partition_point(|one| one.window.to <= at));
-        found.filter(|one| one.window.from <= at)
+            .get(self.all.partition_point(|period| period.window.to <= at));
+        found.filter(|period| period.window.from <= at)
     }
 
     /// Whether a checksum would show that a paid row of this time was lost. The first period's loss may count as archiving.
     pub fn would_notice_lost_row(&self, at: Instant) -> bool {
-        let is_after_first = self.all.first().is_some_and(|one| one.window.to <= at);
+        let is_after_first = self
+            .all
+            .first()
+            .is_some_and(|period| period.window.to <= at);
         is_after_first && self.containing(at).is_some()
     }
 
     fn overlapping(&self, window: TimeWindow) -> impl Iterator<Item = &Period> {
-        let first = self.all.partition_point(|one| one.window.to <= window.from);
+        let first = self
+            .all
+            .partition_point(|period| period.window.to <= window.from);
         let rest = self.all.iter().skip(first);
-        rest.take_while(move |one| one.window.from < window.to)
+        rest.take_while(move |period| period.window.from < window.to)
     }
 
     /// Returns the number of charges in the periods that overlap the `length` before the newest one ends.
@@ -149,37 +154,43 @@ impl Periods {
         let to = newest.window.to;
         let from = length.before(to);
         let recent = self.overlapping(TimeWindow { from, to });
-        recent.map(|one| one.charges).sum()
+        recent.map(|period| period.charges).sum()
     }
 
     /// Returns the parts of `window` that no period of at most this standing covers, oldest first.
     pub fn gaps(&self, window: TimeWindow, worst: Standing) -> Vec<TimeWindow> {
         let mut gaps = Vec::new();
         let mut from = window.from;
-        for one in self.overlapping(window).filter(|one| one.standing <= worst) {
-            let to = one.window.from;
+        for period in self
+            .overlapping(window)
+            .filter(|period| period.standing <= worst)
+        {
+            let to = period.window.from;
             gaps.extend((from < to).then_some(TimeWindow { from, to }));
-            from = one.window.to;
+            from = period.window.to;
         }
         gaps.extend((from < window.to).then_some(TimeWindow { from, ..window }));
         gaps
     }
 
     pub fn with_standing(&self, standing: Standing) -> impl Iterator<Item = TimeWindow> {
-        let all = self.all.iter().filter(move |one| one.standing == standing);
-        all.map(|one| one.window)
+        let all = self
+            .all
+            .iter()
+            .filter(move |period| period.standing == standing);
+        all.map(|period| period.window)
     }
 
     pub fn mark_due(&mut self, is_due: impl Fn(&Period) -> bool) {
-        for one in self.all.iter_mut().filter(|one| is_due(one)) {
-            one.standing = one.standing.max(Standing::Due);
+        for period in self.all.iter_mut().filter(|period| is_due(period)) {
+            period.standing = period.standing.max(Standing::Due);
         }
     }
 
     pub fn mark_later_listings_due(&mut self, now: Instant) {
-        self.mark_due(|one| {
-            let next = LATER_LISTINGS.get(one.later_listings);
-            next.is_some_and(|age| age.after(one.window.to) <= now)
+        self.mark_due(|period| {
+            let next = LATER_LISTINGS.get(period.later_listings);
+            next.is_some_and(|age| age.after(period.window.to) <= now)
         });
     }
 
@@ -205,22 +216,23 @@ impl Periods {
     pub fn add(&mut self, added: Period) {
         let first = self
             .all
-            .partition_point(|one| one.window.to <= added.window.from);
+            .partition_point(|period| period.window.to <= added.window.from);
         let end = self
             .all
-            .partition_point(|one| one.window.from < added.window.to);
+            .partition_point(|period| period.window.from < added.window.to);
         let replaced = self.all.get(first..end).unwrap_or_default();
-        let rest = |one: &Period, from, to| {
+        let rest = |period: &Period, from, to| {
             (from < to).then(|| Period {
                 window: TimeWindow { from, to },
-                charges: one.charges.saturating_sub(added.charges),
+                charges: period.charges.saturating_sub(added.charges),
                 rows: Vec::new(),
-                ..one.clone()
+                ..period.clone()
             })
         };
-        let before =
-            (replaced.first()).and_then(|one| rest(one, one.window.from, added.window.from));
-        let after = (replaced.last()).and_then(|one| rest(one, added.window.to, one.window.to));
+        let before = (replaced.first())
+            .and_then(|period| rest(period, period.window.from, added.window.from));
+        let after =
+            (replaced.last()).and_then(|period| rest(period, added.window.to, period.window.to));
         let new = before.into_iter().chain([added]).chain(after);
         self.all.splice(first..end.max(first), new);
     }
@@ -234,20 +246,25 @@ impl Periods {
 
     pub fn late_charges_of(&self, rows: TimeWindow) -> impl Iterator<Item = &LateCharge> {
         let all = self.late.iter();
-        all.filter(move |one| (rows.from..rows.to).contains(&one.row_at))
+        all.filter(move |late| (rows.from..rows.to).contains(&late.row_at))
     }
 
     /// Returns adjacent periods that end at or before `end`, oldest first, as many as one query should verify.
     fn run_ending_at(&self, end: Instant) -> Vec<TimeWindow> {
         let mut run: Vec<TimeWindow> = Vec::new();
         let mut rows = 0;
-        for one in self.all.iter().rev().skip_while(|one| one.window.to > end) {
-            let is_adjacent = run.last().is_none_or(|next| next.from == one.window.to);
+        for period in self
+            .all
+            .iter()
+            .rev()
+            .skip_while(|period| period.window.to > end)
+        {
+            let is_adjacent = run.last().is_none_or(|next| next.from == period.window.to);
             if !is_adjacent || rows >= ROWS_PER_VERIFICATION {
                 break;
             }
-            rows += one.paid_rows();
-            run.push(one.window);
+            rows += period.paid_rows();
+            run.push(period.window);
         }
         run.reverse();
         run
@@ -256,14 +273,14 @@ impl Periods {
     /// Returns the periods to verify now: the newest ones, where a restore strikes, and the next of the older ones.
     pub fn next_verifications(&mut self) -> Vec<Vec<TimeWindow>> {
         let newest = self.run_ending_at(Instant::MAX_UTC);
-        let Some(start) = newest.first().map(|one| one.from) else {
+        let Some(start) = newest.first().map(|window| window.from) else {
             return Vec::new();
         };
         let mut older = self.run_ending_at(self.verified_back_to.map_or(start, |at| at.min(start)));
         if older.is_empty() {
             older = self.run_ending_at(start);
         }
-        self.verified_back_to = older.first().map(|one| one.from);
+        self.verified_back_to = older.first().map(|window| window.from);
         let runs = [older, newest].into_iter();
         runs.filter(|run| !run.is_empty()).collect()
     }
@@ -275,11 +292,11 @@ impl Periods {
             from: at,
             to: Instant::MAX_UTC,
         });
-        let fitting = all.take_while(|one| {
-            rows += one.paid_rows();
+        let fitting = all.take_while(|period| {
+            rows += period.paid_rows();
             rows <= ROWS_PER_VERIFICATION
         });
-        fitting.map(|one| one.window).collect()
+        fitting.map(|period| period.window).collect()
     }
 
     /// Whether a period has more paid rows in a database than when it was compared.
@@ -291,7 +308,7 @@ impl Periods {
     ) -> bool {
         let known = self
             .containing(window.from)
-            .and_then(|one| one.rows.get(database));
+            .and_then(|period| period.rows.get(database));
         known.is_some_and(|known| found.count > known.count)
     }
 
@@ -308,7 +325,7 @@ impl Periods {
         for (window, found) in run.iter().zip(found) {
             let place = self
                 .all
-                .binary_search_by_key(&window.from, |one| one.window.from);
+                .binary_search_by_key(&window.from, |period| period.window.from);
             let Some((place, period)) = place.ok().and_then(|at| Some((at, self.all.get_mut(at)?)))
             else {
                 continue;
@@ -329,21 +346,21 @@ impl Periods {
 
     /// Forgets the periods that end after `end`, as they do when the clock was set back.
     pub fn forget_after(&mut self, end: Instant) {
-        self.all.retain(|one| one.window.to <= end);
+        self.all.retain(|period| period.window.to <= end);
     }
 
     /// Joins small periods and forgets old ones, so that the state does not grow with time.
     pub fn compact(&mut self, wanted: TimeWindow) {
         self.all.dedup_by(|next, earlier| earlier.absorb(next));
-        let ending_before = |at| self.all.partition_point(|one| one.window.to <= at);
+        let ending_before = |at| self.all.partition_point(|period| period.window.to <= at);
         let too_many = ending_before(wanted.from).saturating_sub(MAX_PERIODS_BEFORE_WINDOW);
         let too_old = ending_before(PERIOD_RETENTION.before(wanted.to).min(wanted.from));
         self.all.drain(..too_many.max(too_old));
         let oldest = self
             .all
             .first()
-            .map_or(wanted.from, |one| one.window.from.min(wanted.from));
-        self.late.retain(|one| one.row_at >= oldest);
+            .map_or(wanted.from, |period| period.window.from.min(wanted.from));
+        self.late.retain(|late| late.row_at >= oldest);
     }
 }
 

@@ -57,7 +57,8 @@ impl ReconciliationState {
         let counted = self.count_open_days(scope, now);
         let earlier = self.open_days.take();
         let window_from = scope.comparison_window(now).from;
-        for (account, from) in earlier.map_or_else(Vec::new, |one| counted.grown_since(&one)) {
+        for (account, from) in earlier.map_or_else(Vec::new, |before| counted.grown_since(&before))
+        {
             let to = RELISTED.after(from).min(window_from);
             if from >= to || self.periods.would_notice_lost_row(from) {
                 continue;
