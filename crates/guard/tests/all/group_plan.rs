@@ -340,3 +340,17 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_lookup_that_was_made_for_the_plan_is_shown_without_a_number() {
+    let mut record = facts(0, &Money::new(100, "EUR"));
+    let mut look_up = record.evidence.remove(0);
+    look_up.id = None;
+    let context = sample_operator_context();
+    let proposal = ProposedRecoveryStep::new(record, look_up, &context, Now(sample_now()));
+    let relies_on = proposal.assumptions.unwrap().relies_on;
+    assert!(
+        relies_on[1].starts_with("this plan's lookup ("),
+        "{relies_on:?}"
+    );
+}
