@@ -53,11 +53,13 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
             return Err(Failure::problem_or_refusal(why));
         }
     };
-    let decision = plan::current_recovery_decision(&record_facts, &settings.safety_check_context());
+    let context = settings.safety_check_context();
+    let decision = plan::current_recovery_decision(&record_facts, &context);
     if args.json {
         out.print_json(&record_json(
             &record_facts,
             &decision,
+            record_facts.next_step(&context, record_facts.at),
             answer.as_ref().map(|(_, verdict)| verdict),
         ));
     } else {
@@ -125,6 +127,7 @@ async fn read_record_and_verdict(
 fn record_json(
     record_facts: &RecordWithHistory,
     decision: &Decision,
+    next: NextStep,
     triage: Option<&SupportCaseVerdict>,
 ) -> Value {
     json!({
@@ -153,7 +156,7 @@ fn record_json(
         })),
         "next_step": {
             "row": decision.row,
-            "word": NextStep::choose(&record_facts.detail, decision, None).list_name(),
+            "word": next.list_name(),
             "title": action::recovery_step_title(&decision.step),
             "says": text::describe_next_step(&decision.step),
             "step": decision.step,

@@ -10,6 +10,7 @@ use payments::evidence::Evidence;
 use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
 use payments::ids::{Operator, ProviderName, ProviderRef};
+use payments::next_step::Pending;
 use payments::policy::OperatorContext;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::record::RecordStatus;
@@ -98,11 +99,7 @@ impl SupportCaseData {
             .keys
             .iter()
             .zip(&evidence)
-            .map(|(key, evidence)| IdempotencyKeyEvidence {
-                id: &key.id,
-                detail: key.record.as_ref().map(|record| &record.detail),
-                evidence,
-            })
+            .map(|(key, evidence)| key.with_evidence(evidence))
             .collect();
         inquiry::answer_support_question(&self.case, &keys, context, self.latest_observation_time())
     }
@@ -125,6 +122,17 @@ impl SupportCaseData {
 }
 
 impl SupportCaseIdempotencyKey {
+    /// Returns what a ticket needs to know about this key, given these lookups.
+    pub fn with_evidence<'a>(&'a self, evidence: &'a [Evidence]) -> IdempotencyKeyEvidence<'a> {
+        let record = self.record.as_ref();
+        IdempotencyKeyEvidence {
+            id: &self.id,
+            detail: record.map(|record| &record.detail),
+            evidence,
+            pending: record.map_or(Pending::Nothing, RecordWithHistory::pending),
+        }
+    }
+
     fn all_provider_look_up_results(&self) -> Vec<Evidence> {
         let stored = self.record.iter().flat_map(|record| &record.evidence);
         self.asked.iter().chain(stored).cloned().collect()

@@ -16,7 +16,7 @@ use payments::application::FinishViaApplicationConfig;
 use payments::policy::RuleParameters;
 use payments::rule::RuleMetadata;
 use payments::terms::{
-    ColumnWriteOnResume, Corrections, FinishValues, IdempotencyRecordWriteOnResume,
+    BookedIn, ColumnWriteOnResume, Corrections, FinishValues, IdempotencyRecordWriteOnResume,
     NonProductionChargeModes, OrderPaymentModel, PaymentRowInsertTiming, ServiceRowWriteSupport,
     TableMappingVersion,
 };
@@ -129,6 +129,7 @@ pub struct WriteCapabilities {
     pub hold: Option<Relation>,
     pub orders: OrderPaymentModel,
     pub payment_row: PaymentRowInsertTiming,
+    pub booked_in: BookedIn,
     pub worker_life: Option<Seconds>,
     pub staging_charges: NonProductionChargeModes,
 }

@@ -42,7 +42,7 @@ pub use purchase::{
 };
 pub use refund_obstacle::RefundObstacle;
 pub use state::State;
-pub use stored::{ReadCharges, ReadRow, StoredPurchases, StoredRow};
+pub use stored::{ReadCharges, ReadRow, Relevance, StoredPurchases, StoredRow};
 pub use total::TotalFit;
 
 use crate::evidence::ObservedCharge;
@@ -78,7 +78,7 @@ pub enum Role {
     Possible,
 }
 
-/// The result of judging a purchase. Indexes refer to `rows` and `entries`, which keep the order of the input.
+/// The result of judging a purchase. Indexes refer to `rows` and `entries`, which keep the order of the purchase.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Balance {
     pub state: State,

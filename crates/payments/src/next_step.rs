@@ -62,6 +62,27 @@ pub enum ResumeKind {
     LetRetry,
 }
 
+/// What an operator has already begun for a payment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pending {
+    Nothing,
+    /// A decision or a retry waits for the service, and no plan can be made beside it.
+    Request,
+    /// The service is retrying, or an operator holds the record. Only a further retry has to wait for that.
+    RetryOrHold,
+}
+
+impl Pending {
+    /// Whether the step has to wait until what was begun has ended.
+    pub fn holds_up(self, step: &RecoveryStep) -> bool {
+        match self {
+            Self::Nothing => false,
+            Self::Request => *step != RecoveryStep::NothingToDo,
+            Self::RetryOrHold => *step == RecoveryStep::LetRetry,
+        }
+    }
+}
+
 impl ResumeKind {
     /// Whether the resume only records a charge that the provider has reported. The other kinds rest on finding no
     /// charge, and are planned, approved and started for one payment at a time.
@@ -72,7 +93,15 @@ impl ResumeKind {
 
 impl NextStep {
     /// Derives the next step from the recovery table's decision, and from the balance if there is one.
-    pub fn choose(detail: &RecordDetail, decision: &Decision, balance: Option<&Balance>) -> Self {
+    pub fn choose(
+        detail: &RecordDetail,
+        decision: &Decision,
+        pending: Pending,
+        balance: Option<&Balance>,
+    ) -> Self {
+        if pending.holds_up(&decision.step) {
+            return Self::Wait;
+        }
         if check_resumable(detail, &decision.step).is_err() {
             return Self::Escalate;
         }

@@ -37,6 +37,8 @@ pub struct PaymentMappingDetails {
     pub hold: OperatorHoldKind,
     pub orders: OrderPaymentModel,
     pub payment_row: PaymentRowInsertTiming,
+    #[serde(default, skip_serializing_if = "BookedIn::is_record")]
+    pub booked_in: BookedIn,
     /// The time after a lease has expired during which its worker may still overwrite a resumed payment. It is `None`
     /// if the worker's final write is guarded against that.
     pub worker_life: Option<Seconds>,
@@ -219,6 +221,22 @@ pub enum PaymentRowInsertTiming {
     LastOrNever,
 }
 
+/// The row that says whether an operation was paid.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BookedIn {
+    /// No payment row can be found for an idempotency record, so only its stored response tells.
+    #[default]
+    Record,
+    PaymentRow,
+}
+
+impl BookedIn {
+    pub fn is_record(&self) -> bool {
+        *self == Self::Record
+    }
+}
+
 /// The payment operation that sends a given idempotency key to the provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderIdempotencyKeyOwner {
@@ -247,6 +265,7 @@ impl Default for PaymentMappingDetails {
             hold: OperatorHoldKind::Lease,
             orders: OrderPaymentModel::default(),
             payment_row: PaymentRowInsertTiming::default(),
+            booked_in: BookedIn::default(),
             worker_life: None,
             staging_charges: NonProductionChargeModes::Test,
             corrections: Corrections::Off,

@@ -196,6 +196,7 @@ impl IdempotencyRecordRow {
             } else {
                 terms.payment_row
             },
+            booked_in: terms.booked_in,
             worker_life: terms.worker_life,
             staging_charges: terms.staging_charges,
             corrections: profile.corrections.clone(),

@@ -16,7 +16,7 @@ use payments::balance::{Books, Decisions, UnpaidAttemptState};
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{ChargeStatusClass, DisputeState, Refund, RefundVisibility};
 use payments::ids::{
-    Key, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId, Scope,
+    Key, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId, Scope, Tenant,
 };
 use payments::money::Money;
 use payments::payment::PaymentStatus;
@@ -28,8 +28,10 @@ pub mod file;
 mod live;
 mod masked;
 mod serde_names;
+mod warning;
 
 pub use live::LiveReading;
+pub use warning::ChargeWarning;
 
 /// The default time for which idempotency keys are kept, in hours.
 const DEFAULT_KEY_RETENTION_HOURS: u32 = 24;
@@ -58,6 +60,13 @@ pub struct SupportCase {
     pub records: Option<Vec<IdempotencyKeyRecord>>,
     #[serde(rename = "payment", skip_serializing_if = "Option::is_none")]
     pub payments: Option<Vec<PaymentRow>>,
+    /// The payments that the same orders have in other scopes. Only the balance uses them. A case that has this source
+    /// has read its orders across scopes, so a scope alone does not tell two orders apart.
+    #[serde(
+        rename = "other_scope_payment",
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub other_scope_payments: Option<Vec<PaymentRow>>,
     /// The logged status changes of the support case's payments.
     #[serde(rename = "transition", skip_serializing_if = "Option::is_none")]
     pub transitions: Option<Vec<PaymentStatusChange>>,
@@ -241,6 +250,9 @@ pub struct PaymentRow {
     /// Whether the payment has no order, so that `order` repeats its own id.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub orderless: bool,
+    /// The tenant within which the order's id is unique, if one is mapped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tenant: Option<Tenant>,
     /// The scope, or namespace, of the payment's idempotency key.
     pub scope: Option<Scope>,
     /// The idempotency key under which the payment was made.
@@ -353,7 +365,7 @@ pub struct Charge {
     /// The reason why the charge may not be ours, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[serde(rename = "doubt")]
-    pub warning: Option<String>,
+    pub warning: Option<ChargeWarning>,
     /// The time of the lookup, if it was recorded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub asked_at: Option<Instant>,
@@ -632,6 +644,7 @@ impl SupportCase {
         merge_evidence_rows(&mut self.requests, other.requests);
         merge_evidence_rows(&mut self.records, other.records);
         merge_evidence_rows(&mut self.payments, other.payments);
+        merge_evidence_rows(&mut self.other_scope_payments, other.other_scope_payments);
         merge_evidence_rows(&mut self.transitions, other.transitions);
         merge_evidence_rows(&mut self.charges, other.charges);
         merge_evidence_rows(&mut self.webhooks, other.webhooks);
@@ -674,11 +687,3 @@ pub fn money_if_known(amount: Option<i64>, currency: Option<&String>) -> Option<
 pub fn is_keyless_payment_id(id: &RecordId) -> bool {
     id.scope.as_str() == "payment"
 }
-
-/// The note on a charge that may belong to another database. It prevents any verdict on the
-/// purchase.
-///
-/// Bundles store this text and the verdict compares it, so it must not change.
-pub const OTHER_DATABASE_CHARGE_WARNING: &str = "a charge names only the order, and another database that uses this provider may have an \
- order with the same id. Look for the charge in that database. If order ids are unique \
- across databases, set unique_orders in [policy]";

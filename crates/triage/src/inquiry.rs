@@ -16,7 +16,7 @@ mod outdated;
 pub use lookup_summary::summarise_provider_lookups;
 
 use super::case::{
-    OTHER_DATABASE_CHARGE_WARNING, OrderStateAfterSuccessfulPayment, PayerCharges, PaymentRow,
+    ChargeWarning, OrderStateAfterSuccessfulPayment, PayerCharges, PaymentRow,
     RecommendedRecoveryStep, SupportCase,
 };
 use crate::verdict::{
@@ -32,7 +32,7 @@ use payments::evidence::{
     UnknownIdReason,
 };
 use payments::ids::{ProviderName, ProviderRef, RecordId};
-use payments::next_step::{NextStep, check_resumable};
+use payments::next_step::{NextStep, Pending, check_resumable};
 use payments::policy::{OperatorContext, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::{
@@ -59,6 +59,7 @@ pub struct IdempotencyKeyEvidence<'a> {
     pub detail: Option<&'a RecordDetail>,
     /// The provider lookups for this idempotency key, in any order.
     pub evidence: &'a [Evidence],
+    pub pending: Pending,
 }
 
 /// Adds the provider lookups and the next recovery step of each idempotency record to a support case, and returns the
@@ -201,7 +202,8 @@ fn flag_charges_of_uncertain_owner(case: &mut SupportCase, keys: &[IdempotencyKe
             .provider_ref
             .as_ref()
             .and_then(|of| warnings.remove(of))
-            .flatten();
+            .flatten()
+            .map(ChargeWarning::Other);
     }
 }
 
@@ -227,7 +229,7 @@ fn flag_charges_matched_by_order_only(case: &mut SupportCase, keys: &[Idempotenc
     };
     for row in case.charges.iter_mut().flatten() {
         if !hits().any(|hit| row.provider_ref.as_ref() == Some(&hit.provider_ref) && is_ours(hit)) {
-            row.warning = Some(OTHER_DATABASE_CHARGE_WARNING.to_owned());
+            row.warning = Some(ChargeWarning::OtherDatabase);
         }
     }
 }
@@ -270,7 +272,7 @@ fn recovery_step_for_record(
     if let Some((detail, decision)) = key.detail.zip(decision.as_ref()) {
         step.instruction = FinishViaAppInstruction::for_recovery_step(detail, &decision.step)
             .map(|own| own.text_including_command());
-        recommend_next_step(detail, decision, &mut step);
+        recommend_next_step(detail, decision, key.pending, &mut step);
         let is_done = (key.detail).is_some_and(|detail| detail.record.status == RecordStatus::Done);
         if is_done && step.instruction.is_none() && step.next != Some(SupportNextStep::Wait) {
             step.instruction = order_completion_instruction(case, key);
@@ -399,14 +401,20 @@ pub fn reported_charge_changes(case: &SupportCase) -> Vec<ReportedChargeChange> 
         .collect()
 }
 
-/// Sets a payment's next step and its reason. The verdict judges the whole purchase afterwards, and adds a refund.
+/// Sets a payment's next step and its reason. The steps are evidence for the ticket's balance, so the verdict adds what
+/// that balance asks for, such as a refund.
 fn recommend_next_step(
     detail: &RecordDetail,
     decision: &Decision,
+    pending: Pending,
     step: &mut RecommendedRecoveryStep,
 ) {
-    let next = NextStep::choose(detail, decision, None);
+    let next = NextStep::choose(detail, decision, pending, None);
     step.next = (next != NextStep::Nothing).then_some(next.into());
+    if pending.holds_up(&decision.step) {
+        step.why = Some("An operator has already begun to finish this payment.".to_owned());
+        return;
+    }
     if let RecoveryStep::Refuse(StepRefusal { why, .. })
     | RecoveryStep::LookUpFirst { why }
     | RecoveryStep::Wait { why, .. } = &decision.step

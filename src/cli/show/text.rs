@@ -9,7 +9,6 @@ use payments::evidence::{
     RefundState,
 };
 use payments::money::Money;
-use payments::next_step::NextStep;
 use payments::record::{Lease, RecordDetail};
 use payments::recovery::{Decision, RecoveryStep};
 use payments::text::page::ExportDocument;
@@ -129,9 +128,8 @@ pub fn build_record_details_page(
     add_timeline_section(record_facts, &mut page);
     let next = record_facts.resume_request_awaiting_service().map_or_else(
         || {
-            let own = NextStep::choose(&record_facts.detail, decision, None);
             triage
-                .filter(|verdict| !verdict.yields_to(own))
+                .filter(|verdict| !verdict.yields_to(&decision.step))
                 .and_then(describe_purchase_step)
                 .unwrap_or_else(|| describe_next_step(&decision.step))
         },

@@ -17,7 +17,7 @@ use payments::policy::OperatorContext;
 use pgconnect::EnvVarReader;
 use store::postgres::PgStore;
 use triage::case::{ProviderLookupSummary, SupportCase};
-use triage::inquiry::{IdempotencyKeyEvidence, summarise_provider_lookups};
+use triage::inquiry::summarise_provider_lookups;
 use triage::verdict::{SupportCaseVerdict, decide_support_case_verdict};
 
 /// A support case with its triage verdict, and the database and provider connections that it came from.
@@ -197,10 +197,6 @@ fn summarise_new_lookups(
     case: &SupportCase,
     context: &OperatorContext,
 ) -> ProviderLookupSummary {
-    let keys = inquiry.keys.iter().map(|key| IdempotencyKeyEvidence {
-        id: &key.id,
-        detail: key.record.as_ref().map(|record| &record.detail),
-        evidence: &key.asked,
-    });
+    let keys = inquiry.keys.iter().map(|key| key.with_evidence(&key.asked));
     summarise_provider_lookups(case, &keys.collect::<Vec<_>>(), context)
 }

@@ -11,7 +11,9 @@ use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use store::postgres::PgStore;
 use triage::candidates::PaymentSearchMatch;
-use triage::case::{Charge, ProviderLookupResult, ProviderLookupSummary, SupportCase};
+use triage::case::{
+    Charge, ChargeWarning, ProviderLookupResult, ProviderLookupSummary, SupportCase,
+};
 use triage::search_term::{SearchTermQueue, extract_provider_ids};
 
 /// Returns the first charge in the text that a provider knows, or else the charge without a row that the text names.
@@ -106,7 +108,7 @@ pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> Supp
     };
     if is_kept && warning.is_some() {
         case.charges = Some(vec![Charge {
-            warning,
+            warning: warning.map(ChargeWarning::Other),
             ..provider_charge_to_case_charge(found)
         }]);
     } else {

@@ -16,7 +16,7 @@ use payments::environment::EnvironmentKind;
 use payments::evidence::LiveOrTestMode;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{EvidenceId, Holder};
-use payments::next_step::{NextStep, check_resumable};
+use payments::next_step::{NextStep, Pending, check_resumable};
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
@@ -72,21 +72,29 @@ pub fn decide_recovery_for_lease_holder(
 impl RecordWithHistory {
     /// Returns this operator's next step at the database's time `at`. It is a resume only if a plan can be made for it.
     pub fn next_step(&self, context: &OperatorContext, at: Instant) -> NextStep {
-        if check_no_unclaimed_resume_request(self).is_err() {
-            return NextStep::Wait;
-        }
         let decision = decide_recovery_for_lease_holder(
             self,
             context,
             &context.operator_as_lease_holder(),
             at,
         );
-        if decision.step == RecoveryStep::LetRetry
-            && check_no_open_retry_or_operator_hold(self).is_err()
-        {
-            return NextStep::Wait;
+        NextStep::choose(
+            &self.detail,
+            &decision,
+            self.pending(),
+            self.balance().as_ref(),
+        )
+    }
+
+    /// Returns what has been begun, by the checks that a plan makes.
+    pub fn pending(&self) -> Pending {
+        if check_no_unclaimed_resume_request(self).is_err() {
+            return Pending::Request;
         }
-        NextStep::choose(&self.detail, &decision, self.balance().as_ref())
+        if check_no_open_retry_or_operator_hold(self).is_err() {
+            return Pending::RetryOrHold;
+        }
+        Pending::Nothing
     }
 }
 

@@ -14,7 +14,7 @@ use crate::{ColumnRoleSource, Mapping, Relation, RelationMapping, Schema};
 use monitor::snapshot::Signal;
 use payments::application::FinishViaApplicationConfig;
 use payments::rule::PAYMENT_VS_ORDER_RULE_IDS;
-use payments::terms::{OrderPaymentModel, ServiceRowWriteSupport, TableMappingVersion};
+use payments::terms::{BookedIn, OrderPaymentModel, ServiceRowWriteSupport, TableMappingVersion};
 use payments::time::Seconds;
 use triage::case::PaymentsAllowedPerOrder;
 
@@ -163,6 +163,11 @@ fn direct_write_capabilities(schema: &Schema) -> WriteCapabilities {
         }),
         orders,
         payment_row: finish::payment_row_insert_timing(schema),
+        booked_in: if schema.require_mapped("payments.record").is_ok() {
+            BookedIn::PaymentRow
+        } else {
+            BookedIn::Record
+        },
         staging_charges: schema.charge_modes_allowed_in_staging(),
         worker_life: Some(Seconds(schema.max_worker_seconds_past_lease()))
             .filter(|life| life.0 > 0),

@@ -3,7 +3,8 @@
 use super::owner::Owners;
 use super::{
     Balance, Basis, Books, Coverage, Doubt, DoubtKind, OrderState, PaymentRowState,
-    PaymentsPerOrder, Purchase, ReadCharges, ReadRow, RecordState, RowReading, StoredRow, Terms,
+    PaymentsPerOrder, Purchase, ReadCharges, ReadRow, RecordState, Relevance, RowReading,
+    StoredRow, Terms,
 };
 use crate::calibration::LookUpCalibrationResult;
 use crate::evidence::{
@@ -13,7 +14,7 @@ use crate::evidence::{
 use crate::ids::RecordId;
 use crate::payment::PaymentStatus;
 use crate::record::{RecordDetail, RecordStatus, SiblingPayment};
-use crate::terms::{OrderPaymentModel, OrderStatusCategory};
+use crate::terms::{BookedIn, OrderPaymentModel, OrderStatusCategory};
 use crate::time::Instant;
 
 impl Balance {
@@ -76,7 +77,7 @@ fn purchase_around(
     rows.extend(
         payments
             .chain(records.map(stand_in_for_sibling))
-            .map(ReadRow::unread),
+            .map(ReadRow::with_same_order_id),
     );
     let read = ReadCharges {
         order: detail.record.order.clone(),
@@ -96,11 +97,20 @@ impl ReadRow {
     pub fn unread(stored: StoredRow) -> Self {
         Self {
             stored,
+            relevance: Relevance::AskedAbout,
             reading: RowReading::Unread,
             record: RecordState::Closed,
             attempt: None,
             provider_key: None,
             ref_owner: None,
+        }
+    }
+
+    /// Returns a row that was read only because of its order id.
+    pub fn with_same_order_id(stored: StoredRow) -> Self {
+        Self {
+            relevance: Relevance::SameOrderId,
+            ..Self::unread(stored)
         }
     }
 
@@ -124,6 +134,7 @@ impl ReadRow {
                 money: record.money.clone(),
                 ..payment.cloned().unwrap_or_else(|| stand_in_for_own(detail))
             },
+            relevance: Relevance::AskedAbout,
             reading: RowReading::Unread,
             record: if record.status == RecordStatus::Done {
                 RecordState::Closed
@@ -140,14 +151,10 @@ impl ReadRow {
 /// Describes an operation that has no stored payment row: the service writes that last, or a rehearsal hides it.
 fn stand_in_for_own(detail: &RecordDetail) -> StoredRow {
     let record = &detail.record;
-    let is_success = detail
-        .response_code
-        .is_none_or(|code| (200..300).contains(&code));
     let state = match &record.payment_status {
         Some(status) => status.into(),
         None if record.status != RecordStatus::Done => PaymentRowState::Unfinished,
-        None if is_success => PaymentRowState::Paid,
-        None => PaymentRowState::Failed,
+        None => PaymentRowState::of_finished_record(detail.response_code, detail.terms.booked_in),
     };
     let mut row = StoredRow::of_record(record.id.clone(), state);
     if record.payment.is_some() {
@@ -233,6 +240,19 @@ impl Coverage {
         Self {
             basis: if is_enough { basis } else { None },
             doubts,
+        }
+    }
+}
+
+impl PaymentRowState {
+    /// Returns the state that stands in for the payment row of a finished record which has none. Where payment rows
+    /// book the money, such a record books nothing, so its charge counts as not recorded.
+    pub fn of_finished_record(response_code: Option<i32>, booked_in: BookedIn) -> Self {
+        let is_success = response_code.is_none_or(|code| (200..300).contains(&code));
+        if is_success && booked_in == BookedIn::Record {
+            Self::Paid
+        } else {
+            Self::Failed
         }
     }
 }

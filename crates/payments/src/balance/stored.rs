@@ -3,8 +3,11 @@
 //! `queries/questions/parts/purchases.sql` gives every reader the same [`StoredPurchases`]. Readers differ only in their
 //! evidence: the charges that they have seen, and how far those can be trusted.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::owner::Owners;
 use super::{
     Books, Coverage, Decisions, Doubt, DoubtKind, OrderState, PaymentRowState, PaymentsPerOrder,
     Purchase, RecordState, RefundBooking, Row, RowReading, Terms, UncapturedOrderState,
@@ -89,6 +92,7 @@ fn time_if_valid<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Instant>, 
 #[derive(Debug, Clone)]
 pub struct ReadRow {
     pub stored: StoredRow,
+    pub relevance: Relevance,
     pub reading: RowReading,
     pub record: RecordState,
     pub attempt: Option<UnpaidAttemptState>,
@@ -96,6 +100,14 @@ pub struct ReadRow {
     pub provider_key: Option<ProviderKey>,
     /// A payment of any order that stores the same id.
     pub ref_owner: Option<PaymentId>,
+}
+
+/// Says why a reader has a row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Relevance {
+    AskedAbout,
+    /// The row only has the same order id as one that was asked about, so it may be another customer's.
+    SameOrderId,
 }
 
 /// The charges that one reader has seen, at all providers.
@@ -109,7 +121,44 @@ pub struct ReadCharges {
 }
 
 impl Purchase {
-    pub fn new(rows: Vec<ReadRow>, read: ReadCharges, decisions: &Decisions, terms: Terms) -> Self {
+    /// Builds the input of the balance. The rows keep their order, but those of other customers' orders are left out.
+    pub fn new(
+        mut rows: Vec<ReadRow>,
+        read: ReadCharges,
+        decisions: &Decisions,
+        terms: Terms,
+    ) -> Self {
+        let has_buyer = |relevance| {
+            rows.iter()
+                .any(|row| row.relevance == relevance && row.buyer().is_some())
+        };
+        // If it is not known who was asked about, any row may be theirs.
+        if has_buyer(Relevance::AskedAbout) && has_buyer(Relevance::SameOrderId) {
+            let with_all = Self::with_rows(rows.clone(), read.clone(), decisions, terms);
+            let buyers = with_all.buyers_concerned(&rows);
+            rows.retain(|row| row.buyer().is_none_or(|buyer| buyers.contains(&buyer)));
+        }
+        Self::with_rows(rows, read, decisions, terms)
+    }
+
+    /// Returns the customers who were asked about, and those whose charges the reader has seen.
+    fn buyers_concerned(&self, rows: &[ReadRow]) -> BTreeSet<u32> {
+        let owners = Owners::new(self);
+        let charges = self.charges.iter();
+        let charged = charges.filter_map(|charge| rows.get(owners.owner_of(charge).row()?));
+        rows.iter()
+            .filter(|row| row.relevance == Relevance::AskedAbout)
+            .chain(charged)
+            .filter_map(ReadRow::buyer)
+            .collect()
+    }
+
+    fn with_rows(
+        rows: Vec<ReadRow>,
+        read: ReadCharges,
+        decisions: &Decisions,
+        terms: Terms,
+    ) -> Self {
         let ReadCharges {
             order,
             charges,
@@ -139,6 +188,12 @@ impl Purchase {
     }
 }
 
+impl ReadRow {
+    fn buyer(&self) -> Option<u32> {
+        self.stored.books.buyer
+    }
+}
+
 /// Returns the state of the order. A paid row knows best, because its refunds may explain a cancellation.
 fn order_state(rows: &[ReadRow]) -> OrderState {
     let has_paid_row = rows.iter().any(|row| row.stored.state.was_paid());
@@ -165,6 +220,7 @@ impl From<ReadRow> for Row {
     fn from(read: ReadRow) -> Self {
         let ReadRow {
             stored,
+            relevance: _,
             mut reading,
             record,
             attempt,

@@ -1,14 +1,45 @@
-//! Reads the rows of a bundle as if a database and a provider had returned them.
+//! Reads the rows of a bundle as if a database and a provider had returned them, and writes stored rows into one.
 
 use super::{Charge, OrderStateAfterSuccessfulPayment, PaymentRow, money_if_known};
 use payments::balance::{OrderState, PaymentRowState, StoredRow, UncapturedOrderState};
 use payments::evidence::{ChargeAmounts, ChargeDetails, ChargeStatusClass, ObservedCharge};
-use payments::ids::ProviderRef;
+use payments::ids::{ProviderName, ProviderRef};
+use payments::payment::PaymentStatus;
 
 impl PaymentRow {
+    pub(super) fn from_stored(stored: &StoredRow) -> Self {
+        let operation = stored.operation.as_ref();
+        let money = stored.money.as_ref();
+        let mut row = Self {
+            id: stored.payment.clone(),
+            order: stored.order.clone(),
+            order_state: bundled_order_state(stored.order_state),
+            scope: operation.map(|id| id.scope.clone()),
+            key: operation.map(|id| id.key.clone()),
+            status: bundled_status(stored.state),
+            amount: money.map(|money| money.minor),
+            currency: money.map(|money| money.currency.code().to_owned()),
+            provider: (!stored.method.is_empty()).then(|| ProviderName::new(&stored.method)),
+            provider_ref: stored.provider_ref.clone(),
+            created_at: stored.created_at,
+            updated_at: stored.changed_at,
+            ..Self::default()
+        };
+        row.add_stored_facts(stored);
+        row
+    }
+
+    /// Adds what only `purchases.sql` reads about a payment.
+    pub(super) fn add_stored_facts(&mut self, stored: &StoredRow) {
+        self.tenant.clone_from(&stored.tenant);
+        self.books = Some(stored.books.clone());
+        self.holds_order = stored.placement == UncapturedOrderState::HoldRecorded;
+        self.order_placed = stored.placement == UncapturedOrderState::OrderPlaced;
+    }
+
     pub(crate) fn to_stored(&self) -> StoredRow {
         StoredRow {
-            tenant: None,
+            tenant: self.tenant.clone(),
             payment: self.id.clone(),
             operation: self.record_id(),
             order: self.order.clone(),
@@ -90,5 +121,25 @@ fn order_state(state: OrderStateAfterSuccessfulPayment) -> OrderState {
         | Bundled::Refunded
         | Bundled::PartlyPaid
         | Bundled::LaterStatus => OrderState::Served,
+    }
+}
+
+fn bundled_order_state(state: OrderState) -> Option<OrderStateAfterSuccessfulPayment> {
+    use OrderStateAfterSuccessfulPayment as Bundled;
+    match state {
+        OrderState::Served => None,
+        OrderState::Waiting => Some(Bundled::Unpaid),
+        OrderState::Cancelled => Some(Bundled::Cancelled),
+        OrderState::Missing => Some(Bundled::Missing),
+    }
+}
+
+fn bundled_status(state: PaymentRowState) -> Option<PaymentStatus> {
+    match state {
+        PaymentRowState::Paid => Some(PaymentStatus::Succeeded),
+        PaymentRowState::Refunded => Some(PaymentStatus::Unrecognised("refunded".to_owned())),
+        PaymentRowState::Unfinished => Some(PaymentStatus::Pending),
+        PaymentRowState::Failed => Some(PaymentStatus::Failed),
+        PaymentRowState::Unrecognised => None,
     }
 }

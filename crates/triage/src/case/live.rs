@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Charge, PaymentRow, SupportCase};
-use payments::balance::{ReadRow, StoredPurchases, StoredRow, UncapturedOrderState};
+use payments::balance::{ReadRow, StoredPurchases, StoredRow};
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderRef;
 use payments::record::RecordDetail;
@@ -77,7 +77,7 @@ impl PaymentRow {
 }
 
 impl SupportCase {
-    /// Adds what the balance judges. The payment rows get the facts without which an exported bundle would be judged
+    /// Adds what the balance judges. The case also gets the facts and rows without which its export would be judged
     /// differently.
     pub fn add_stored_purchases(&mut self, purchases: StoredPurchases) {
         self.live.add_rows(&purchases.rows);
@@ -86,9 +86,13 @@ impl SupportCase {
             let Some(stored) = self.live.row_shown_by(row) else {
                 continue;
             };
-            row.books = Some(stored.books.clone());
-            row.holds_order = stored.placement == UncapturedOrderState::HoldRecorded;
-            row.order_placed = stored.placement == UncapturedOrderState::OrderPlaced;
+            row.add_stored_facts(stored);
         }
+        let shown = self.payments.as_deref().unwrap_or_default();
+        let unshown = purchases
+            .rows
+            .iter()
+            .filter(|stored| !shown.iter().any(|row| row.shows(stored)));
+        self.other_scope_payments = Some(unshown.map(PaymentRow::from_stored).collect());
     }
 }

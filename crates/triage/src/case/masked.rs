@@ -2,11 +2,11 @@
 
 use std::borrow::Cow;
 
-use super::{Charge, LiveReading, SupportCase};
+use super::{Charge, ChargeWarning, LiveReading, PaymentRow, SupportCase};
 use payments::balance::StoredRow;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{ChargeExtras, ObservedCharge};
-use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope};
+use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope, Tenant};
 use payments::live::FindingAcknowledgementKey;
 use payments::mask::SensitiveDataMasker;
 
@@ -33,6 +33,7 @@ impl SupportCase {
         for customer in self
             .payments
             .iter_mut()
+            .chain(&mut self.other_scope_payments)
             .flatten()
             .filter_map(|row| row.customer.as_mut())
         {
@@ -70,12 +71,17 @@ impl SupportCase {
         self
     }
 
+    fn all_payments(&self) -> impl Iterator<Item = &PaymentRow> {
+        self.payments
+            .iter()
+            .chain(&self.other_scope_payments)
+            .flatten()
+    }
+
     /// Returns every text of the support case that may already contain a placeholder for masked data.
     fn texts_that_may_contain_masks(&self) -> impl Iterator<Item = &str> {
         let customers = self
-            .payments
-            .iter()
-            .flatten()
+            .all_payments()
             .filter_map(|row| row.customer.as_deref());
         let message = self
             .transitions
@@ -87,7 +93,7 @@ impl SupportCase {
             .iter()
             .flatten()
             .filter_map(|request| request.path.as_deref());
-        let ids = self.payments.iter().flatten().flat_map(|row| {
+        let ids = self.all_payments().flat_map(|row| {
             let id = row.id.as_ref().map(PaymentId::as_str);
             [
                 id,
@@ -136,8 +142,15 @@ impl SupportCase {
             }
         }
         let nearby = self.nearby.iter_mut().map(|nearby| &mut nearby.payment);
-        for row in self.payments.iter_mut().flatten().chain(nearby) {
-            hide_ids!(masks: PaymentId row.id, OrderId row.order, OrderId row.order_code,
+        let other_scopes = self.other_scope_payments.iter_mut().flatten();
+        for row in self
+            .payments
+            .iter_mut()
+            .flatten()
+            .chain(nearby)
+            .chain(other_scopes)
+        {
+            hide_ids!(masks: PaymentId row.id, OrderId row.order, OrderId row.order_code, Tenant row.tenant,
                 Scope row.scope, Key row.key, ProviderRef row.provider_ref);
         }
         for row in self.transitions.iter_mut().flatten() {
@@ -152,10 +165,9 @@ impl SupportCase {
         {
             hide_ids!(masks: ProviderRef row.provider_ref, ProviderKey row.provider_key, OrderId row.order,
                 ProviderRef row.refund_by, ProviderRef row.subscription);
-            row.warning = row
-                .warning
-                .take()
-                .map(|warning| masks.mask_text(&warning).into_owned());
+            if let Some(ChargeWarning::Other(why)) = &mut row.warning {
+                *why = masks.mask_text(why).into_owned();
+            }
             for text in [&mut row.reference, &mut row.dashboard]
                 .into_iter()
                 .flatten()
@@ -214,7 +226,7 @@ impl SupportCase {
 
     /// Drops the decisions about other customers' purchases, once the charges are known.
     fn drop_unrelated_decisions(&mut self) {
-        let rows = || self.payments.iter().flatten();
+        let rows = || self.all_payments();
         self.decisions = self.decisions.naming(
             |id| rows().flat_map(|row| &row.id).any(|own| own.as_str() == id),
             |id| {

@@ -4,7 +4,7 @@
 
 use payments::balance::State;
 use payments::money::Totals;
-use payments::next_step::NextStep;
+use payments::recovery::RecoveryStep;
 
 use super::charges::{ChargeRow, charge_rows};
 use crate::case::SupportCase;
@@ -67,14 +67,14 @@ impl SupportCaseVerdict {
         self.next
     }
 
-    /// Whether the page shows the step of the payment that was opened, and not that of the whole purchase.
-    pub fn yields_to(&self, own: NextStep) -> bool {
-        !matches!(
-            (self.next, own),
-            (SupportNextStep::RefundOne, _)
-                | (SupportNextStep::TellCustomer, NextStep::LookUp)
-                | (_, NextStep::Nothing)
-        )
+    /// Whether the page explains the next step in the recovery table's words about the payment that was opened. They
+    /// say more than those about the whole purchase, unless a refund is due or the table has nothing to add.
+    pub fn yields_to(&self, own: &RecoveryStep) -> bool {
+        if self.next == SupportNextStep::RefundOne || *own == RecoveryStep::NothingToDo {
+            return false;
+        }
+        let only_lacks_look_up = matches!(own, RecoveryStep::LookUpFirst { .. });
+        !(only_lacks_look_up && self.next == SupportNextStep::TellCustomer)
     }
 }
 

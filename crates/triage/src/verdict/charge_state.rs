@@ -71,6 +71,8 @@ pub(super) struct MergedCharge<'a> {
     pub asked_at: Option<Instant>,
     /// A warning that something about the charge is uncertain, although its sources do not contradict each other.
     pub warning: Option<&'a str>,
+    /// Whether the charge may pay an order of another database.
+    pub may_be_foreign: bool,
 }
 
 impl MergedCharge<'_> {
@@ -88,6 +90,7 @@ impl MergedCharge<'_> {
             at,
             asked_at: None,
             warning: None,
+            may_be_foreign: false,
         }
     }
 

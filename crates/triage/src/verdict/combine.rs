@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::conclude::{self, PurchaseVerdict};
-use super::next::{SupportFollowUpAction, next};
+use super::next::{Need, next};
 use super::remark::Remark;
 use super::selection::{SelectedCasePurchases, select_purchases_named_in_case};
 use super::to_refund::charges_to_refund;
@@ -108,7 +108,7 @@ fn several_paid_purchases(paid: &[&Purchase<'_>], each: PurchaseVerdict) -> Purc
     }
     let duplicate = explain_possible_duplicate_order(paid).map(|why| {
         Remark::lead(why)
-            .needs(SupportFollowUpAction::Person)
+            .needs(Need::Person)
             .at_most(Confidence::Medium)
             .only_about(LooseEnd::RepeatedOrder)
     });
@@ -229,7 +229,7 @@ fn judge_case_without_purchase(case_facts: &EvidenceByPurchase<'_>) -> PurchaseV
         let charges = case.unattributed.iter().take(MAX_REASON_SENTENCES);
         let remark = |charge| {
             let text = unattributed::describe(charge);
-            (Remark::detail(text).needs(SupportFollowUpAction::Person)).at_most(Confidence::Medium)
+            (Remark::detail(text).needs(Need::Person)).at_most(Confidence::Medium)
         };
         PurchaseVerdict::new(DoubleChargeVerdict::NotKnown, charges.map(remark).collect())
     } else if case.charges.is_some() && case.payments.is_some() {

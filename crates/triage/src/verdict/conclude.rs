@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::by_purchase::{EvidenceByPurchase, Purchase};
 use super::cause::{self, DoubleChargedPurchase};
-use super::next::SupportFollowUpAction;
+use super::next::Need;
 use super::remark::{Place, Remark, sentence};
 use super::{
     ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, caveats, exits,
@@ -38,7 +38,7 @@ impl PurchaseVerdict {
     }
 
     pub(super) fn not_known(why: String) -> Self {
-        let remark = Remark::lead(why).needs(SupportFollowUpAction::Person);
+        let remark = Remark::lead(why).needs(Need::Person);
         Self::new(
             DoubleChargeVerdict::NotKnown,
             vec![remark.at_most(Confidence::Low)],
@@ -50,7 +50,7 @@ impl PurchaseVerdict {
         limits.max().unwrap_or(Confidence::High)
     }
 
-    pub(super) fn needs(&self) -> BTreeSet<SupportFollowUpAction> {
+    pub(super) fn needs(&self) -> BTreeSet<Need> {
         self.remarks
             .iter()
             .filter_map(|remark| remark.need)

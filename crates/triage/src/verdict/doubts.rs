@@ -3,7 +3,7 @@
 use super::by_purchase::{EvidenceByPurchase, Purchase};
 use super::charge_state::ChargeStateSource;
 use super::{contradictions, other_method};
-use crate::case::{OTHER_DATABASE_CHARGE_WARNING, RecommendedRecoveryStep, SupportCase};
+use crate::case::{ChargeWarning, RecommendedRecoveryStep, SupportCase};
 use crate::next::SupportNextStep;
 use payments::balance::{Basis, Coverage, Doubt, DoubtKind};
 use payments::calibration::LookUpCalibrationResult;
@@ -77,9 +77,18 @@ pub(super) fn order_searches<'c>(
 }
 
 fn foreign_charge(purchase: &Purchase<'_>) -> Option<String> {
-    let mut warnings = purchase.charges.iter().map(|charge| charge.seen.warning);
-    (warnings.any(|warning| warning == Some(OTHER_DATABASE_CHARGE_WARNING)))
-        .then(|| format!("The verdict is not certain, because {OTHER_DATABASE_CHARGE_WARNING}."))
+    if !purchase
+        .charges
+        .iter()
+        .any(|charge| charge.seen.may_be_foreign)
+    {
+        return None;
+    }
+    let warning = ChargeWarning::OtherDatabase;
+    Some(format!(
+        "The verdict is not certain, because {}.",
+        warning.as_str()
+    ))
 }
 
 fn unreadable(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Vec<String> {

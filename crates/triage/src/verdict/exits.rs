@@ -3,7 +3,7 @@
 use super::charge_state::ChargeStateSource;
 use super::conclude::Ticket;
 use super::doubts::{self, MAX_FRESH_LOOKUP_AGE};
-use super::next::SupportFollowUpAction as Need;
+use super::next::Need;
 use super::remark::Remark;
 use super::{
     Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportNextStep, contradictions, declined,

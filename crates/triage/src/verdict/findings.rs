@@ -4,7 +4,7 @@ use super::by_purchase::{EvidenceByPurchase, LinkedCharge};
 use super::cause::format_optional_time;
 use super::charge_state::ChargeStateSource;
 use super::conclude::Ticket;
-use super::next::SupportFollowUpAction as Need;
+use super::next::Need;
 use super::remark::{Place, Remark, sentence};
 use super::{Confidence, DoubleChargeVerdict, LooseEnd, contradictions};
 use crate::case::PaymentRow;

@@ -7,7 +7,7 @@ use super::charge_state::MergedCharge;
 use super::names::{ChargeAliases, non_empty_provider_ref};
 use super::owners::CaseOwner;
 use crate::case::{PaymentRow, SupportCase};
-use payments::ids::{Key, OrderId, RecordId, Scope};
+use payments::ids::{Key, OrderId, RecordId, Scope, Tenant};
 use payments::payment::PaymentStatus;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
@@ -444,6 +444,26 @@ fn substrings_between_separators(text: &str) -> impl Iterator<Item = (bool, &str
     })
 }
 
+/// Whose an order is according to `purchases.sql`, which reads it across scopes.
+#[derive(PartialEq, Eq, Hash)]
+struct StoredOwner<'a> {
+    tenant: Option<&'a Tenant>,
+    buyer: Option<u32>,
+}
+
+impl<'a> StoredOwner<'a> {
+    fn of(case: &SupportCase, row: &'a PaymentRow) -> Option<Self> {
+        // Bundles of earlier releases were not read across scopes.
+        if case.other_scope_payments.is_none() || row.orderless {
+            return None;
+        }
+        Some(Self {
+            tenant: row.tenant.as_ref(),
+            buyer: row.books.as_ref()?.buyer,
+        })
+    }
+}
+
 /// Returns the scope that each order belongs to. A row without a scope gets its order's only scope,
 /// and one customer's order is one order even if it was paid through several scopes.
 fn resolve_order_scopes<'a>(
@@ -452,6 +472,7 @@ fn resolve_order_scopes<'a>(
 ) -> HashMap<(&'a str, Option<&'a str>), Option<&'a str>> {
     let mut scopes: BTreeMap<&str, BTreeSet<Option<&str>>> = BTreeMap::new();
     let mut customers: HashMap<(&str, &str), BTreeSet<&str>> = HashMap::new();
+    let mut stored_orders: HashMap<(&str, StoredOwner<'a>), BTreeSet<&str>> = HashMap::new();
     let mut note = |order: Option<&'a OrderId>, scope: Option<&'a Scope>| {
         if let Some(order) = order {
             scopes
@@ -472,6 +493,14 @@ fn resolve_order_scopes<'a>(
                 .or_default()
                 .insert(scope.as_str());
         }
+        if let (Some(order), Some(owner), Some(scope)) =
+            (&row.order, StoredOwner::of(case, row), &row.scope)
+        {
+            stored_orders
+                .entry((order.as_str(), owner))
+                .or_default()
+                .insert(scope.as_str());
+        }
     }
     let mut homes = HashMap::new();
     for (order, scopes) in scopes {
@@ -480,7 +509,13 @@ fn resolve_order_scopes<'a>(
             homes.insert((order, None), Some(*only));
         }
     }
-    for ((order, _), scopes) in customers {
+    let of_customers = customers
+        .into_iter()
+        .map(|((order, _), scopes)| (order, scopes));
+    let of_owners = stored_orders
+        .into_iter()
+        .map(|((order, _), scopes)| (order, scopes));
+    for (order, scopes) in of_customers.chain(of_owners) {
         let first = scopes.first().copied();
         for scope in scopes {
             homes

@@ -5,9 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use super::super::case::Charge;
 use super::charge_state::{ChargeStateSource, Contradiction, MergedCharge};
-use crate::case::LiveReading;
+use crate::case::{Charge, ChargeWarning, LiveReading};
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::ProviderRef;
 
@@ -96,11 +95,13 @@ pub(super) fn merge_charge_rows<'a>(
     } else {
         charge.status()
     };
+    let warnings = || rows.iter().filter_map(|row| row.warning.as_ref());
     Some(MergedCharge {
         charge,
         row: Some(main),
         asked_at: rows.iter().filter_map(|row| row.asked_at).max(),
-        warning: rows.iter().find_map(|row| row.warning.as_deref()),
+        warning: warnings().map(ChargeWarning::as_str).next(),
+        may_be_foreign: warnings().any(|warning| *warning == ChargeWarning::OtherDatabase),
         ..MergedCharge::new(name, ChargeStateSource::Provider, merged.created_at)
     })
 }

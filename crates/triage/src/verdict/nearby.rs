@@ -4,7 +4,7 @@
 
 use super::cause::format_optional_time;
 use super::conclude::PurchaseVerdict;
-use super::next::SupportFollowUpAction;
+use super::next::Need;
 use super::remark::Remark;
 use super::{ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd};
 use crate::case::{NearbyCustomerOrder, SupportCase};
@@ -49,15 +49,15 @@ pub(super) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> 
                     charges.join(", "),
                     verdict.as_str().replace('_', " ")
                 ),
-                Some(SupportFollowUpAction::Person),
+                Some(Need::Person),
             ),
             Some(_) => (
                 format!("It is not known whether that {unit} was charged."),
-                Some(SupportFollowUpAction::Person),
+                Some(Need::Person),
             ),
             None => (
                 format!("That {unit} was not looked up at the provider."),
-                Some(SupportFollowUpAction::Lookup),
+                Some(Need::Lookup),
             ),
         };
         let sentence = format!("{opening} {finding}");

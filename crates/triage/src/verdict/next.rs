@@ -7,7 +7,7 @@ use super::SupportNextStep;
 /// A follow-up action that the evidence of a support case calls for. If several apply, the variant that is declared
 /// first decides what support should do next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum SupportFollowUpAction {
+pub(super) enum Need {
     /// A refund is in progress. Another one would pay the customer twice.
     RefundOnItsWay,
     /// A charge is disputed or was charged back: the bank decides, and a refund on top would pay twice.
@@ -26,17 +26,13 @@ pub(super) enum SupportFollowUpAction {
 }
 
 /// Chooses the next action for support staff, according to the most urgent of the case's follow-up needs.
-pub(super) fn next(needs: &BTreeSet<SupportFollowUpAction>) -> SupportNextStep {
+pub(super) fn next(needs: &BTreeSet<Need>) -> SupportNextStep {
     match needs.first() {
-        Some(SupportFollowUpAction::RefundOnItsWay | SupportFollowUpAction::Time) => {
-            SupportNextStep::Wait
-        }
-        Some(SupportFollowUpAction::Disputed | SupportFollowUpAction::Person) => {
-            SupportNextStep::Escalate
-        }
-        Some(SupportFollowUpAction::RefundOne) => SupportNextStep::RefundOne,
-        Some(SupportFollowUpAction::Lookup) => SupportNextStep::Lookup,
-        Some(SupportFollowUpAction::Recovery) => SupportNextStep::Resume,
+        Some(Need::RefundOnItsWay | Need::Time) => SupportNextStep::Wait,
+        Some(Need::Disputed | Need::Person) => SupportNextStep::Escalate,
+        Some(Need::RefundOne) => SupportNextStep::RefundOne,
+        Some(Need::Lookup) => SupportNextStep::Lookup,
+        Some(Need::Recovery) => SupportNextStep::Resume,
         None => SupportNextStep::TellCustomer,
     }
 }

@@ -1,7 +1,7 @@
 //! Says what became of an order that is not paid although its payment has succeeded.
 
 use super::conclude::Ticket;
-use super::next::SupportFollowUpAction as Need;
+use super::next::Need;
 use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
 use crate::case::{OrderStateAfterSuccessfulPayment, PaymentRow};

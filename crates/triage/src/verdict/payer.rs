@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::by_purchase::{Purchase, group_into_purchases};
 use super::conclude::{PurchaseVerdict, judge_purchase};
-use super::next::SupportFollowUpAction as Need;
+use super::next::Need;
 use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
 use crate::case::{Charge, PayerCharges, SupportCase};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::conclude::Ticket;
-use super::next::SupportFollowUpAction as Need;
+use super::next::Need;
 use super::remark::{Place, Remark};
 use super::{Confidence, DoubleChargeVerdict, SupportNextStep, doubts};
 use payments::balance::{Basis, Doubt, DoubtKind};

@@ -3,6 +3,7 @@
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::time::Instant;
 use serde_json::{Value, json};
+use triage::case::ChargeWarning;
 use triage::case::file::*;
 use triage::case::{
     Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
@@ -29,7 +30,7 @@ fn a_case_comes_back_whole_from_its_document() {
             aliases: vec![ProviderRef::new("ch_1")],
             order: Some(OrderId::new("O1")),
             asked_at: Some(Instant::MIN_UTC),
-            warning: Some("it names payment pay_9".to_owned()),
+            warning: Some(ChargeWarning::Other("it names payment pay_9".to_owned())),
             ..Charge::default()
         }]),
         webhooks: Some(vec![Webhook::default()]),

@@ -1,16 +1,22 @@
 //! A live ticket is judged by the stored rows and the looked-up charges, as a plan is.
 
-use payments::balance::{Balance, Books, PaymentRowState, StoredPurchases, StoredRow};
+use payments::balance::{Balance, Books, PaymentRowState, State, StoredPurchases, StoredRow};
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{ChargeStatusClass, Evidence, ObservedCharge, RowStoringChargeId};
-use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId};
+use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Tenant};
 use payments::money::Money;
+use payments::next_step::Pending;
 use payments::payment::PaymentStatus;
+use payments::policy::OperatorContext;
 use payments::record::{RecordDetail, RecordStatus};
 use payments::samples::{self, seconds_before_sample_now};
+use payments::terms::BookedIn;
+use triage::case::file::{case_to_masked_json, parse_support_case_document};
 use triage::case::{IdempotencyKeyRecord, PaymentRow, PaymentsAllowedPerOrder, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
-use triage::verdict::{DoubleChargeVerdict, SupportCaseVerdict, decide_support_case_verdict};
+use triage::verdict::{
+    DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep, decide_support_case_verdict,
+};
 
 const ORDER: &str = "ord_88213";
 
@@ -46,6 +52,8 @@ struct Ticket {
     case: SupportCase,
     detail: RecordDetail,
     look_up: Evidence,
+    pending: Pending,
+    context: OperatorContext,
 }
 
 impl Ticket {
@@ -63,6 +71,7 @@ impl Ticket {
         detail.record.payment_status = Some(PaymentStatus::Succeeded);
         detail.record.provider_ref = own.provider_ref.clone();
         detail.terms.rows.purchases = stored.clone();
+        detail.terms.booked_in = BookedIn::PaymentRow;
         let mut case = SupportCase {
             order_paid: Some(PaymentsAllowedPerOrder::Once),
             found: vec![id.clone()],
@@ -87,6 +96,8 @@ impl Ticket {
             case,
             detail,
             look_up,
+            pending: Pending::Nothing,
+            context: samples::sample_operator_context(),
         }
     }
 
@@ -95,15 +106,26 @@ impl Ticket {
             id: &self.detail.record.id,
             detail: Some(&self.detail),
             evidence: std::slice::from_ref(&self.look_up),
+            pending: self.pending,
         };
-        let context = samples::sample_operator_context();
-        answer_support_question(&self.case, &[key], &context, samples::sample_now())
+        answer_support_question(&self.case, &[key], &self.context, samples::sample_now())
     }
+
+    fn balance_of_plan(&self) -> Balance {
+        Balance::of_operation(&self.detail, &self.look_up, samples::sample_now())
+    }
+}
+
+fn verdict_of_export(case: &SupportCase) -> SupportCaseVerdict {
+    let document = serde_json::from_str(&case_to_masked_json(case).unwrap()).unwrap();
+    let file = parse_support_case_document(document).unwrap();
+    assert_eq!(file.passed_over, Vec::<String>::new());
+    decide_support_case_verdict(&file.case)
 }
 
 fn refunds(verdict: &SupportCaseVerdict) -> Vec<&str> {
     let all = verdict.charges_to_refund();
-    all.map(|one| one.charge.as_str()).collect()
+    all.map(|refund| refund.charge.as_str()).collect()
 }
 
 #[test]
@@ -113,14 +135,75 @@ fn an_order_that_was_first_paid_in_another_scope_keeps_the_charge_that_a_plan_ke
         paid_row("web", "pay_1", "ch_1", 2_000),
     ];
     let ticket = Ticket::new(rows.clone(), rows.iter().map(charge_of).collect());
-    let of_plan = Balance::of_operation(&ticket.detail, &ticket.look_up, samples::sample_now());
+    let of_plan = ticket.balance_of_plan();
     assert_eq!(
         of_plan.charge_to_keep().unwrap().charge.provider_ref,
         ProviderRef::new("ch_1")
     );
-    let (_, verdict) = ticket.answer();
+    let (case, verdict) = ticket.answer();
     assert_eq!(verdict.verdict, DoubleChargeVerdict::ChargedTwice);
     assert_eq!(refunds(&verdict), ["ch_2"]);
+    assert_eq!(refunds(&verdict_of_export(&case)), ["ch_2"]);
+}
+
+/// Returns a ticket that shows both rows of an order, as a search for the order does.
+fn ticket_about_both(rows: &[StoredRow; 2]) -> Ticket {
+    let with_reference = |row: &StoredRow| ObservedCharge {
+        reference: row.payment.clone(),
+        ..charge_of(row)
+    };
+    let charges: Vec<ObservedCharge> = rows.iter().map(with_reference).collect();
+    let mut ticket = Ticket::new(rows.to_vec(), charges.clone());
+    let other = Ticket::new(vec![rows[1].clone(), rows[0].clone()], charges);
+    ticket.case.found.push(other.detail.record.id);
+    ticket.case.merge_other_orders_case(other.case);
+    ticket
+}
+
+#[test]
+fn the_stored_rows_and_not_the_scopes_say_whether_two_payments_are_for_one_order() {
+    let rows = [
+        paid_row("app", "pay_2", "ch_2", 1_000),
+        paid_row("web", "pay_1", "ch_1", 2_000),
+    ];
+    let (case, one_order) = ticket_about_both(&rows).answer();
+    assert_eq!(refunds(&one_order), ["ch_2"]);
+    assert_eq!(refunds(&verdict_of_export(&case)), ["ch_2"]);
+
+    let mut of_buyers = rows.clone();
+    of_buyers[0].books.buyer = Some(1);
+    of_buyers[1].books.buyer = Some(2);
+    let mut of_tenants = rows;
+    of_tenants[0].tenant = Some(Tenant::new("north"));
+    of_tenants[1].tenant = Some(Tenant::new("south"));
+    for rows in [of_buyers, of_tenants] {
+        let (case, live) = ticket_about_both(&rows).answer();
+        for verdict in [live, verdict_of_export(&case)] {
+            assert_eq!(
+                verdict.verdict,
+                DoubleChargeVerdict::TwoOrders,
+                "{:?}",
+                verdict.because
+            );
+            assert!(refunds(&verdict).is_empty());
+        }
+    }
+}
+
+#[test]
+fn a_ticket_advises_no_resume_while_a_decision_waits_for_the_service() {
+    let mut row = paid_row("shop-eu", "pay_1", "ch_1", 1_000);
+    row.state = PaymentRowState::Unfinished;
+    let mut ticket = Ticket::new(vec![row.clone()], vec![charge_of(&row)]);
+    ticket.detail.record.status = RecordStatus::Processing;
+    ticket.detail.record.payment_status = Some(PaymentStatus::Unknown);
+    ticket.case.payments.as_mut().unwrap()[0].status = Some(PaymentStatus::Unknown);
+    assert_eq!(ticket.answer().1.next, SupportNextStep::Resume);
+
+    ticket.pending = Pending::Request;
+    let (_, verdict) = ticket.answer();
+    assert_eq!(verdict.verdict, DoubleChargeVerdict::PaidNotRecorded);
+    assert_eq!(verdict.next, SupportNextStep::Wait);
 }
 
 #[test]
@@ -131,9 +214,21 @@ fn another_customer_s_order_with_the_same_id_is_no_double_charge() {
     ];
     (rows[0].books.buyer, rows[1].books.buyer) = (Some(1), Some(2));
 
-    let (_, alone) = Ticket::new(rows.clone(), vec![charge_of(&rows[0])]).answer();
-    assert_eq!(alone.verdict, DoubleChargeVerdict::ChargedOnce);
-    assert_eq!(alone.orders[0].balance.booked, alone.orders[0].taken);
+    let ticket = Ticket::new(rows.clone(), vec![charge_of(&rows[0])]);
+    let (case, live) = ticket.answer();
+    for alone in [live, verdict_of_export(&case)] {
+        assert_eq!(alone.verdict, DoubleChargeVerdict::ChargedOnce);
+        assert_eq!(alone.orders[0].balance.booked, alone.orders[0].taken);
+        assert_eq!(
+            alone.orders[0].balance.booked,
+            ticket.balance_of_plan().booked
+        );
+    }
+
+    let mut of_guest = rows.clone();
+    of_guest[0].books.buyer = None;
+    let of_guest = Ticket::new(of_guest, vec![charge_of(&rows[0])]).balance_of_plan();
+    assert_eq!(of_guest.rows.len(), 2, "the guest may be that customer");
 
     let (_, both) = Ticket::new(rows.clone(), rows.iter().map(charge_of).collect()).answer();
     assert_eq!(both.verdict, DoubleChargeVerdict::TwoOrders);
@@ -168,6 +263,8 @@ fn masks_change_no_verdict_and_hide_the_rows_of_other_scopes_too() {
         paid_row("web", "kim@example.test/1", "ch_1", 2_000),
     ];
     let (case, _) = Ticket::new(rows.clone(), rows.iter().map(charge_of).collect()).answer();
+    let export = case_to_masked_json(&case).unwrap();
+    assert!(!export.contains("example.test"), "{export}");
     let masked = decide_support_case_verdict(&case.with_personal_data_masked());
     assert_eq!(refunds(&masked), ["ch_2"]);
     let text = serde_json::to_string(&masked).unwrap();
@@ -199,4 +296,26 @@ fn a_finished_record_without_its_payment_has_not_recorded_its_charge() {
         ticket.answer().1.verdict,
         DoubleChargeVerdict::PaidNotRecorded
     );
+    assert_eq!(ticket.balance_of_plan().state, State::NotRecorded);
+
+    // In a shop without payment rows, the record is the only place that can say so.
+    ticket.case.payments = None;
+    ticket.detail.terms.booked_in = BookedIn::Record;
+    assert_eq!(ticket.answer().1.verdict, DoubleChargeVerdict::ChargedOnce);
+    assert_eq!(ticket.balance_of_plan().discrepancies, []);
+}
+
+#[test]
+fn a_charge_that_may_be_another_database_s_prevents_a_verdict_also_in_the_export() {
+    let row = paid_row("shop-eu", "pay_1", "ch_1", 1_000);
+    let mut by_order = charge_of(&row);
+    by_order.provider_ref = ProviderRef::new("ch_2");
+    by_order.details.stored_by.clear();
+    let mut ticket = Ticket::new(vec![row.clone()], vec![charge_of(&row), by_order]);
+    assert_eq!(ticket.answer().1.verdict, DoubleChargeVerdict::ChargedTwice);
+
+    ticket.context.policy.unique_orders = Some(false);
+    let (case, live) = ticket.answer();
+    assert_eq!(live.verdict, DoubleChargeVerdict::NotKnown);
+    assert_eq!(verdict_of_export(&case).because, live.because);
 }

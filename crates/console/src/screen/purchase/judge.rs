@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::data::ConsoleData;
+use guard::record_history::RecordWithHistory;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
+use payments::next_step::Pending;
 use payments::time::Instant;
 use triage::case::SupportCase;
 use triage::inquiry::{self, IdempotencyKeyEvidence, TicketProviderLookups};
@@ -41,10 +43,14 @@ impl SupportCaseWithVerdict {
         let keys: Vec<IdempotencyKeyEvidence<'_>> = ids
             .iter()
             .zip(&evidence)
-            .map(|(id, evidence)| IdempotencyKeyEvidence {
-                id,
-                detail: data.records.get(id).map(|record| &record.detail),
-                evidence,
+            .map(|(id, evidence)| {
+                let record = data.records.get(id);
+                IdempotencyKeyEvidence {
+                    id,
+                    detail: record.map(|record| &record.detail),
+                    evidence,
+                    pending: record.map_or(Pending::Nothing, RecordWithHistory::pending),
+                }
             })
             .filter(|key| key.detail.is_some() || !key.evidence.is_empty())
             .collect();

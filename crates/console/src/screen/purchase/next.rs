@@ -6,7 +6,7 @@ use crate::data::team::ConsoleUserRole;
 use crate::screen::record::next_recovery_step_lines;
 use crate::ui::{Line, StyleRole};
 use payments::ids::RecordId;
-use payments::next_step::NextStep;
+use payments::recovery::RecoveryStep;
 use payments::time::Now;
 use triage::verdict::{ChargeToRefund, SupportCaseVerdict, SupportNextStep};
 
@@ -27,11 +27,11 @@ pub(super) fn next_step_lines(
     if data.setup.team.seat == ConsoleUserRole::Support {
         return vec![line(for_support(verdict.purchase_step()))];
     }
-    if let Some(own) = own_step(data, id, now)
-        && verdict.yields_to(own)
+    if let Some(own) = data.next_recovery_step(id, now)
+        && verdict.yields_to(&own)
     {
         // The page's own lookup is not stored, and a proof that there is no charge needs stored ones.
-        if own == NextStep::LookUp
+        if matches!(own, RecoveryStep::LookUpFirst { .. })
             && page.look_up.result().is_some()
             && data
                 .newest_known_record(id)
@@ -54,16 +54,6 @@ pub(super) fn next_step_lines(
         return vec![line(&["nothing here, because it is escalated."])];
     }
     vec![line(for_on_call(next))]
-}
-
-/// Returns the step of the payment alone, because the verdict has the balance of its purchase.
-fn own_step(data: &ConsoleData, id: &RecordId, now: Now) -> Option<NextStep> {
-    let decision = data.recovery_decision(id, now)?;
-    Some(NextStep::choose(
-        &data.records.get(id)?.detail,
-        &decision,
-        None,
-    ))
 }
 
 /// Builds the line from pieces that alternate between text and the name of a key.

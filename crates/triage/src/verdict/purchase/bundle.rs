@@ -5,7 +5,7 @@ use super::{Input, record_state, with_attempt};
 use crate::case::{Charge, IdempotencyKeyRecord, PaymentRow, SupportCase};
 use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use payments::balance::{
-    Books, PaymentRowState, ReadRow, RecordState, RefundBooking, RowReading, StoredRow,
+    Books, PaymentRowState, ReadRow, RecordState, RefundBooking, Relevance, RowReading, StoredRow,
 };
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, ProviderKey, ProviderRef, RecordId};
@@ -24,7 +24,14 @@ pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_
         .map(|row| read_row(evidence, purchase, row, &books))
         .collect();
     rows.extend(rows_of_lone_records(case, purchase));
-    let own = (purchase.charges.iter()).map(|linked| tied_charge(evidence, linked, &order));
+    let other_scopes = payments_in_other_scopes(case, purchase);
+    for row in &other_scopes {
+        rows.push(ReadRow::with_same_order_id(stored_under_main_id(
+            evidence, row, &books,
+        )));
+    }
+    let own = (purchase.charges.iter())
+        .map(|linked| tied_charge(evidence, linked, &order, &other_scopes));
     let unattributed = case.unattributed.iter().map(unattributed_charge);
     Input {
         charges: own.chain(unattributed).collect(),
@@ -56,6 +63,38 @@ pub(super) fn stored_row(row: &PaymentRow, assumed: &Books) -> StoredRow {
     stored
 }
 
+/// Returns the stored row, with the id under which the case has merged its charge.
+fn stored_under_main_id(
+    evidence: &EvidenceByPurchase<'_>,
+    row: &PaymentRow,
+    assumed: &Books,
+) -> StoredRow {
+    let mut stored = stored_row(row, assumed);
+    if let Some(id) = &mut stored.provider_ref {
+        *id = ProviderRef::new(evidence.names.main(id.as_str()));
+    }
+    stored
+}
+
+/// Returns the payments of the purchase's order that the purchase does not show.
+fn payments_in_other_scopes<'a>(
+    case: &'a SupportCase,
+    purchase: &Purchase<'_>,
+) -> Vec<&'a PaymentRow> {
+    let shown = || purchase.payments.iter().chain(&purchase.other_methods);
+    let mut found = Vec::new();
+    for row in case.other_scope_payments.iter().flatten() {
+        let has_order = match shown().next() {
+            Some(own) => own.order == row.order && own.tenant == row.tenant,
+            None => purchase.order.as_deref() == row.order.as_ref().map(OrderId::as_str),
+        };
+        if row.order.is_some() && has_order && shown().all(|own| own.id != row.id) {
+            found.push(row);
+        }
+    }
+    found
+}
+
 fn provider_key(operation: &RecordId) -> ProviderKey {
     ProviderKey::new(operation.to_string())
 }
@@ -64,6 +103,7 @@ fn tied_charge(
     evidence: &EvidenceByPurchase<'_>,
     linked: &LinkedCharge<'_>,
     order: &OrderId,
+    other_scopes: &[&PaymentRow],
 ) -> ObservedCharge {
     let mut charge = linked.seen.charge.clone();
     // A decision may name the charge by any of its ids.
@@ -74,7 +114,12 @@ fn tied_charge(
             .cloned(),
     );
     charge.order = Some(order.clone());
-    charge.reference = linked.payment.and_then(|row| row.id.clone());
+    let sent = linked.seen.row.and_then(|row| row.reference.as_deref());
+    let mut other_ids = other_scopes.iter().filter_map(|row| row.id.as_ref());
+    charge.reference = match linked.payment {
+        Some(row) => row.id.clone(),
+        None => other_ids.find(|id| sent == Some(id.as_str())).cloned(),
+    };
     charge.provider_key = linked.key.as_ref().map(provider_key);
     charge.details.customer = Some(OWN_PAYER.to_owned());
     charge
@@ -92,10 +137,7 @@ fn read_row(
     shown: &PaymentRow,
     assumed: &Books,
 ) -> ReadRow {
-    let mut row = ReadRow::unread(stored_row(shown, assumed));
-    if let Some(id) = &mut row.stored.provider_ref {
-        *id = ProviderRef::new(evidence.names.main(id.as_str()));
-    }
+    let mut row = ReadRow::unread(stored_under_main_id(evidence, shown, assumed));
     row.provider_key = shown.record_id().as_ref().map(provider_key);
     with_attempt(evidence, purchase, shown, row)
 }
@@ -105,7 +147,7 @@ fn read_row(
 fn rows_of_lone_records(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<ReadRow> {
     if purchase
         .unrefunded_charges()
-        .any(|one| one.key.is_none() && one.payment.is_some())
+        .any(|charge| charge.key.is_none() && charge.payment.is_some())
     {
         return Vec::new();
     }
@@ -124,6 +166,7 @@ fn rows_of_lone_records(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<Read
             attempt: purchase.attempts.get(&operation).copied(),
             reading: RowReading::Read,
             ref_owner: None,
+            relevance: Relevance::AskedAbout,
             stored: StoredRow::of_record(operation, PaymentRowState::Unfinished),
         })
     };

@@ -5,11 +5,12 @@ use super::{Input, bundle, record_state, with_attempt};
 use crate::case::{IdempotencyKeyRecord, PaymentRow, SupportCase};
 use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use payments::balance::{
-    self, Coverage, Decisions, Owner, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow,
-    RecordState, RowReading, StoredRow, Terms,
+    self, Coverage, Decisions, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow,
+    RecordState, Relevance, RowReading, StoredRow, Terms,
 };
 use payments::evidence::ObservedCharge;
-use payments::ids::{OrderId, RecordId};
+use payments::ids::{OrderId, PaymentId, RecordId};
+use payments::terms::BookedIn;
 
 /// Stands for the order of a purchase that has none, so that a report line can still be tied to the purchase.
 const NO_ORDER: &str = "this purchase";
@@ -36,7 +37,7 @@ pub(in crate::verdict) struct LiveRows<'a> {
 
 pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Input {
     let case = evidence.case;
-    let mut rows = LiveRows::of(case, purchase);
+    let rows = LiveRows::of(case, purchase);
     let stored = rows.without_charges(case);
     let mut charges: Vec<ObservedCharge> = (purchase.charges.iter())
         .map(|linked| rows.tied_charge(evidence, &stored, linked))
@@ -50,7 +51,6 @@ pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_
         charge.order = None;
         charges.push(charge);
     }
-    rows.drop_other_buyers(&stored, &charges);
     let read = |row: LiveRow<'_>| row.with_attempt(evidence, purchase);
     Input {
         order: stored.order.unwrap_or_else(|| OrderId::new(NO_ORDER)),
@@ -77,7 +77,7 @@ impl<'a> LiveRows<'a> {
         self.rows.iter().map(|row| row.shown)
     }
 
-    /// Returns the purchase as far as is needed to tell whose a charge is.
+    /// Returns the purchase as far as is needed to tell whose a charge is. It has every row, also other customers'.
     pub(in crate::verdict) fn without_charges(&self, case: &SupportCase) -> balance::Purchase {
         let read = ReadCharges {
             order: self.stored().find_map(|row| row.order.clone()),
@@ -88,7 +88,11 @@ impl<'a> LiveRows<'a> {
                 doubts: Vec::new(),
             },
         };
-        let rows = self.rows.iter().map(|row| row.read.clone()).collect();
+        let asked_about = |row: &LiveRow<'_>| ReadRow {
+            relevance: Relevance::AskedAbout,
+            ..row.read.clone()
+        };
+        let rows = self.rows.iter().map(asked_about).collect();
         let terms = Terms::mapped(PaymentsPerOrder::Once);
         balance::Purchase::new(rows, read, &Decisions::default(), terms)
     }
@@ -106,15 +110,18 @@ impl<'a> LiveRows<'a> {
         for &shown in purchase.payments.iter().chain(&purchase.other_methods) {
             let stored = match case.live.row_shown_by(shown) {
                 Some(stored) => stored.clone(),
-                // A team's own copy of the query may not return the stored rows.
+                // A case can be read without stored rows, as by a team's own copy of the query from an earlier release.
                 None => bundle::stored_row(shown, &bundle::assumed_books(case, purchase)),
             };
             self.push(stored, Shown::Payment(shown));
         }
     }
 
-    /// A finished record books no money, so the charge of one without a payment counts as not recorded.
     fn add_records_without_payment(&mut self, case: &SupportCase, purchase: &Purchase<'a>) {
+        let booked_in = match case.payments {
+            Some(_) => BookedIn::PaymentRow,
+            None => BookedIn::Record,
+        };
         for &record in &purchase.records {
             let Some(operation) = record.record_id() else {
                 continue;
@@ -123,7 +130,10 @@ impl<'a> LiveRows<'a> {
                 continue;
             }
             let state = match record_state(record, case.now) {
-                RecordState::Closed => PaymentRowState::Failed,
+                RecordState::Closed => PaymentRowState::of_finished_record(
+                    record.response_code.map(i32::from),
+                    booked_in,
+                ),
                 RecordState::Open | RecordState::Leased => PaymentRowState::Unfinished,
             };
             let mut stored = StoredRow::of_record(operation, state);
@@ -135,34 +145,32 @@ impl<'a> LiveRows<'a> {
         }
     }
 
-    /// Gives each operation's row the ids that only its idempotency record has.
+    /// Gives each operation's row what only its idempotency record has.
     fn add_operations(&mut self, case: &SupportCase, purchase: &Purchase<'a>) {
         for operation in &case.live.operations {
-            let known = &operation.stored;
-            let Some(key) = known.operation.as_ref() else {
+            let Some(key) = &operation.stored.operation else {
                 continue;
             };
             if !purchase.keys.contains(key) {
                 continue;
             }
-            let is_its_payment = |row: &LiveRow<'_>| {
-                known.payment.is_some() && row.read.stored.payment == known.payment
-            };
-            let index = (self.rows.iter().position(is_its_payment))
-                .or_else(|| self.rows.iter().rposition(|row| row.has_key(key)));
-            let Some(LiveRow { read, .. }) = index.and_then(|index| self.rows.get_mut(index))
-            else {
-                continue;
-            };
-            read.provider_key.clone_from(&operation.provider_key);
-            read.ref_owner.clone_from(&operation.ref_owner);
-            if read.stored.provider_ref.is_none() {
-                read.stored.provider_ref.clone_from(&known.provider_ref);
-            }
-            if read.stored.order.is_none() {
-                read.stored.order.clone_from(&known.order);
+            if let Some(row) = self.row_of_operation(key, operation.stored.payment.as_ref()) {
+                row.add_facts_of_record(operation);
             }
         }
+    }
+
+    /// Returns the row of the operation's payment, or else the newest one with its key.
+    fn row_of_operation(
+        &mut self,
+        key: &RecordId,
+        payment: Option<&PaymentId>,
+    ) -> Option<&mut LiveRow<'a>> {
+        let of_payment = self
+            .stored()
+            .position(|row| payment.is_some() && row.payment.as_ref() == payment);
+        let index = of_payment.or_else(|| self.rows.iter().rposition(|row| row.has_key(key)))?;
+        self.rows.get_mut(index)
     }
 
     fn add_other_scopes(&mut self, case: &SupportCase) {
@@ -173,22 +181,10 @@ impl<'a> LiveRows<'a> {
             let has_tenant = first.payment.is_none() || row.tenant == first.tenant;
             let is_new = self.stored().all(|known| known.payment != row.payment);
             if row.order == first.order && has_tenant && is_new {
-                self.push(row.clone(), Shown::OtherScope);
-            }
-        }
-    }
-
-    /// Drops the rows of other customers whose order has the same id, unless a lookup has returned one of their charges.
-    fn drop_other_buyers(&mut self, stored: &balance::Purchase, charges: &[ObservedCharge]) {
-        let is_shown = |row: &LiveRow<'_>| !matches!(row.shown, Shown::OtherScope);
-        let buyer = |row: &LiveRow<'_>| row.read.stored.books.buyer;
-        let shown = self.rows.iter().filter(|row| is_shown(row));
-        let buyers: Vec<u32> = shown.filter_map(buyer).collect();
-        let owners: Vec<Owner> = charges.iter().map(|one| stored.owner_of(one)).collect();
-        for (index, row) in std::mem::take(&mut self.rows).into_iter().enumerate() {
-            let is_own = is_shown(&row) || buyer(&row).is_none_or(|one| buyers.contains(&one));
-            if is_own || owners.iter().any(|owner| owner.row() == Some(index)) {
-                self.rows.push(row);
+                self.rows.push(LiveRow {
+                    read: ReadRow::with_same_order_id(row.clone()),
+                    shown: Shown::OtherScope,
+                });
             }
         }
     }
@@ -228,6 +224,24 @@ impl<'a> LiveRows<'a> {
 }
 
 impl LiveRow<'_> {
+    /// The idempotency record may hold an id or an amount that its payment row still lacks.
+    fn add_facts_of_record(&mut self, operation: &ReadRow) {
+        self.read.provider_key.clone_from(&operation.provider_key);
+        self.read.ref_owner.clone_from(&operation.ref_owner);
+        let stored = &mut self.read.stored;
+        if stored.provider_ref.is_none() {
+            stored
+                .provider_ref
+                .clone_from(&operation.stored.provider_ref);
+        }
+        if stored.order.is_none() {
+            stored.order.clone_from(&operation.stored.order);
+        }
+        if stored.money.is_none() {
+            stored.money.clone_from(&operation.stored.money);
+        }
+    }
+
     /// Whether the ticket looks the row up under this key.
     fn has_key(&self, key: &RecordId) -> bool {
         match self.shown {
