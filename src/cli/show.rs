@@ -3,7 +3,7 @@
 
 mod text;
 
-use payments::next_step::NextStep;
+use payments::next_step::{NextStep, Pending};
 use serde_json::{Value, json};
 
 use super::args::ShowArgs;
@@ -53,13 +53,11 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
             return Err(Failure::problem_or_refusal(why));
         }
     };
-    let context = settings.safety_check_context();
-    let decision = plan::current_recovery_decision(&record_facts, &context);
+    let decision = plan::current_recovery_decision(&record_facts, &settings.safety_check_context());
     if args.json {
         out.print_json(&record_json(
             &record_facts,
             &decision,
-            record_facts.next_step(&context, record_facts.at),
             answer.as_ref().map(|(_, verdict)| verdict),
         ));
     } else {
@@ -127,9 +125,10 @@ async fn read_record_and_verdict(
 fn record_json(
     record_facts: &RecordWithHistory,
     decision: &Decision,
-    next: NextStep,
     triage: Option<&SupportCaseVerdict>,
 ) -> Value {
+    // `next_step` was released as the recovery table's result alone. `next` adds the balance and what is pending.
+    let step_of_table = NextStep::choose(&record_facts.detail, decision, Pending::Nothing, None);
     json!({
         "verdict": triage.map(|is| is.verdict),
         "next": triage.map(|is| is.next),
@@ -156,7 +155,7 @@ fn record_json(
         })),
         "next_step": {
             "row": decision.row,
-            "word": next.list_name(),
+            "word": step_of_table.list_name(),
             "title": action::recovery_step_title(&decision.step),
             "says": text::describe_next_step(&decision.step),
             "step": decision.step,

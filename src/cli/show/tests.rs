@@ -8,8 +8,8 @@ use payments::ids::{Holder, OrderId};
 use payments::policy::Policy;
 use payments::recovery;
 use payments::samples::{
-    charge_of_sample_payment, sample_lookup_with_charges, sample_now, sample_operator_context,
-    sample_provider_guarantees, stuck_record_detail,
+    charge_of_sample_payment, sample_lookup_with_charges, sample_now, sample_provider_guarantees,
+    stuck_record_detail,
 };
 
 fn decide_next_step(record_facts: &RecordWithHistory) -> Decision {
@@ -76,8 +76,7 @@ fn unknown_values_show_as_dash_or_null_never_zero() {
     ] {
         assert!(message.contains(part), "{part}\nin\n{message}");
     }
-    let next = without.next_step(&sample_operator_context(), sample_now());
-    let json = record_json(&without, &decide_next_step(&without), next, None);
+    let json = record_json(&without, &decide_next_step(&without), None);
     for pointer in [
         "/record/order",
         "/record/attempt",
