@@ -491,6 +491,10 @@ pub struct RecommendedRecoveryStep {
     /// The recommended next action, or `None` if nothing is left to do.
     pub next: Option<SupportNextStep>,
     pub why: Option<String>,
+    /// Whether the step is to wait only because an operator has begun to finish the payment. That casts no doubt on
+    /// its charges.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub being_finished: bool,
     /// The earliest time at which another lookup is useful.
     pub look_again: Option<Instant>,
     /// Whether it is proven that the provider made no charge for this idempotency record.

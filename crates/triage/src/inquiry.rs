@@ -113,7 +113,7 @@ pub fn answer_support_question(
 }
 
 /// Returns the instructions for finishing a support case's payments in the application itself. They apply if the next
-/// step is to resume the payments, or if only their order is left to complete.
+/// step is to resume the payments or to wait for such a resume, or if only their order is left to complete.
 pub fn application_recovery_instructions<'c>(
     case: &'c SupportCase,
     triage: &SupportCaseVerdict,
@@ -122,6 +122,7 @@ pub fn application_recovery_instructions<'c>(
         && triage.next == SupportNextStep::Escalate;
     let is_due = |step: &&RecommendedRecoveryStep| match step.next {
         None | Some(SupportNextStep::Escalate) => is_unserved,
+        Some(_) if step.being_finished => triage.next == SupportNextStep::Wait,
         Some(_) => triage.next == SupportNextStep::Resume,
     };
     let steps = case.steps.iter().filter(is_due);
@@ -411,10 +412,11 @@ fn recommend_next_step(
 ) {
     let next = NextStep::choose(detail, decision, pending, None);
     step.next = (next != NextStep::Nothing).then_some(next.into());
-    if pending.holds_up(&decision.step) {
-        step.why = Some("An operator has already begun to finish this payment.".to_owned());
-        return;
-    }
+    let lacks_evidence = matches!(
+        decision.step,
+        RecoveryStep::LookUpFirst { .. } | RecoveryStep::Wait { .. }
+    );
+    step.being_finished = pending.holds_up(&decision.step) && !lacks_evidence;
     if let RecoveryStep::Refuse(StepRefusal { why, .. })
     | RecoveryStep::LookUpFirst { why }
     | RecoveryStep::Wait { why, .. } = &decision.step

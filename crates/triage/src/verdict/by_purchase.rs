@@ -55,9 +55,15 @@ pub(super) struct LinkedCharge<'a> {
     pub key: Option<RecordId>,
     /// The payment that records the charge.
     pub payment: Option<&'a PaymentRow>,
+    /// The payment that records the charge in another scope, which the purchase does not show.
+    pub other_scope_payment: Option<&'a PaymentRow>,
 }
 
-impl LinkedCharge<'_> {
+impl<'a> LinkedCharge<'a> {
+    pub(super) fn payment_in_any_scope(&self) -> Option<&'a PaymentRow> {
+        self.payment.or(self.other_scope_payment)
+    }
+
     /// Returns the charge's idempotency key, unless it is only the placeholder for a payment that has no key.
     pub(super) fn idempotency_key(&self) -> Option<&RecordId> {
         self.key.as_ref().filter(|key| !is_keyless_payment_id(key))
@@ -128,6 +134,7 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
             seen: one,
             key,
             payment,
+            other_scope_payment: None,
         });
     }
     for (at, payment, charge) in claims {
@@ -180,6 +187,7 @@ pub(super) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
         .collect();
     for (purchase, balance) in evidence.purchases.iter_mut().zip(balances) {
         purchase.set_balance(balance, &evidence.names);
+        purchase.link_payments_of_other_scopes(case);
     }
     evidence
 }
@@ -484,6 +492,26 @@ impl<'a> Purchase<'a> {
         self.balance = balance;
         self.by_payment.clear();
         self.index_charges();
+    }
+
+    /// Gives each charge the payment and the key that the balance has found for it in another scope.
+    fn link_payments_of_other_scopes(&mut self, case: &'a SupportCase) {
+        let others = case.other_scope_payments.as_deref().unwrap_or_default();
+        for (charge, entry) in self.charges.iter_mut().zip(&self.balance.entries) {
+            let Some(row) = entry.row.and_then(|index| self.balance.rows.get(index)) else {
+                continue;
+            };
+            let records_charge = row.provider_ref.is_none() || entry.is_stored();
+            if charge.payment.is_some() || !records_charge {
+                continue;
+            }
+            let is_row =
+                |other: &&PaymentRow| other.id == row.payment && other.record_id() == row.operation;
+            if let Some(other) = others.iter().find(is_row) {
+                charge.key = other.record_id();
+                charge.other_scope_payment = Some(other);
+            }
+        }
     }
 
     /// Indexes the purchase's charges by provider id and by payment, because there may be a hundred thousand of them.

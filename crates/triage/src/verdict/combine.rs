@@ -185,7 +185,7 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
                 .choices(purchase.order.as_deref().unwrap_or_default()),
             payment_statuses: (purchase.charges.iter())
                 .filter_map(|linked| {
-                    let status = linked.payment?.status.clone()?;
+                    let status = linked.payment_in_any_scope()?.status.clone()?;
                     Some((linked.seen.charge.provider_ref.clone(), status))
                 })
                 .collect(),

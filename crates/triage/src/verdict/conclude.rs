@@ -232,7 +232,9 @@ fn cause_and_story(ticket: Ticket<'_, '_>) -> (Option<DoubleChargeCause>, Option
             let unrecorded =
                 charges().find(|(_, entry)| entry.role == Role::Pays && entry.booked_by.is_none());
             let story = unrecorded.map(|(charge, _)| {
-                let status = charge.payment.and_then(|row| row.status.as_ref());
+                let status = charge
+                    .payment_in_any_scope()
+                    .and_then(|row| row.status.as_ref());
                 format!(
                     "The provider charged the customer once ({}, at {}), but our database says {}.",
                     charge.seen.name,

@@ -83,7 +83,7 @@ impl<'t> Ticket<'t, '_> {
     pub(super) fn person_unless_resumable(self) -> Option<Need> {
         let can_resume = self
             .steps()
-            .any(|step| step.next == Some(SupportNextStep::Resume));
+            .any(|step| step.next == Some(SupportNextStep::Resume) || step.being_finished);
         (!can_resume).then_some(Need::Person)
     }
 
@@ -264,6 +264,11 @@ fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Opti
         SupportNextStep::Escalate | SupportNextStep::RefundOne => Need::Person,
         SupportNextStep::TellCustomer => return None,
     };
+    if step.being_finished {
+        let begun = "An operator has already begun to finish this payment.";
+        let sentences: Vec<&str> = step.why.as_deref().into_iter().chain([begun]).collect();
+        return Some(Remark::lead(sentences.join(" ")).needs(need));
+    }
     let is_ahead =
         |at: &_| need == Need::Time && ticket.evidence.case.now.is_some_and(|now| *at > now);
     let text = match (

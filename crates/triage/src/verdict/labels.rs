@@ -43,7 +43,7 @@ pub(super) fn describe_charge(one: &LinkedCharge<'_>) -> String {
         ChargeStateSource::Database => "our database only",
     };
     let belongs = one
-        .payment
+        .payment_in_any_scope()
         .and_then(|payment| payment.id.as_ref())
         .map(|id| format!("payment {id}; "))
         .or_else(|| one.key.as_ref().map(|key| format!("key {key}; ")))

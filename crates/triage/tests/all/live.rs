@@ -15,7 +15,8 @@ use triage::case::file::{case_to_masked_json, parse_support_case_document};
 use triage::case::{IdempotencyKeyRecord, PaymentRow, PaymentsAllowedPerOrder, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::{
-    DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep, decide_support_case_verdict,
+    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep,
+    decide_support_case_verdict,
 };
 
 const ORDER: &str = "ord_88213";
@@ -142,8 +143,12 @@ fn an_order_that_was_first_paid_in_another_scope_keeps_the_charge_that_a_plan_ke
     );
     let (case, verdict) = ticket.answer();
     assert_eq!(verdict.verdict, DoubleChargeVerdict::ChargedTwice);
-    assert_eq!(refunds(&verdict), ["ch_2"]);
-    assert_eq!(refunds(&verdict_of_export(&case)), ["ch_2"]);
+    for verdict in [verdict, verdict_of_export(&case)] {
+        assert_eq!(refunds(&verdict), ["ch_2"]);
+        assert_ne!(verdict.cause, Some(DoubleChargeCause::ChargeWithoutPayment));
+        let first = (ProviderRef::new("ch_1"), PaymentStatus::Succeeded);
+        assert!(verdict.orders[0].balance.payment_statuses.contains(&first));
+    }
 }
 
 /// Returns a ticket that shows both rows of an order, as a search for the order does.
@@ -198,12 +203,15 @@ fn a_ticket_advises_no_resume_while_a_decision_waits_for_the_service() {
     ticket.detail.record.status = RecordStatus::Processing;
     ticket.detail.record.payment_status = Some(PaymentStatus::Unknown);
     ticket.case.payments.as_mut().unwrap()[0].status = Some(PaymentStatus::Unknown);
-    assert_eq!(ticket.answer().1.next, SupportNextStep::Resume);
+    let (_, before) = ticket.answer();
+    assert_eq!(before.next, SupportNextStep::Resume);
+    assert_eq!(before.confidence, Confidence::High);
 
     ticket.pending = Pending::Request;
     let (_, verdict) = ticket.answer();
     assert_eq!(verdict.verdict, DoubleChargeVerdict::PaidNotRecorded);
     assert_eq!(verdict.next, SupportNextStep::Wait);
+    assert_eq!(verdict.confidence, Confidence::High);
 }
 
 #[test]

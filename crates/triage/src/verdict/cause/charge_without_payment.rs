@@ -9,7 +9,7 @@ pub(super) fn detect_charge_without_payment(
     let orphan = twice
         .standing
         .iter()
-        .find(|charge| charge.payment.is_none())?;
+        .find(|charge| charge.payment_in_any_scope().is_none())?;
     Some(format!(
         "The provider has charge {}, made at {} and not refunded, but no payment in our \
          database accounts for it.",
