@@ -60,8 +60,8 @@ pub struct SupportCase {
     pub records: Option<Vec<IdempotencyKeyRecord>>,
     #[serde(rename = "payment", skip_serializing_if = "Option::is_none")]
     pub payments: Option<Vec<PaymentRow>>,
-    /// The payments that the same orders have in other scopes. Only the balance uses them. A case that has this source
-    /// has read its orders across scopes, so a scope alone does not tell two orders apart.
+    /// The payments that the same orders have in other scopes. They count in the balance, but are not looked up. A case
+    /// that has this source has read its orders across scopes, so a scope alone does not tell two orders apart.
     #[serde(
         rename = "other_scope_payment",
         skip_serializing_if = "Option::is_none"
@@ -491,8 +491,8 @@ pub struct RecommendedRecoveryStep {
     /// The recommended next action, or `None` if nothing is left to do.
     pub next: Option<SupportNextStep>,
     pub why: Option<String>,
-    /// Whether the step is to wait only because an operator has begun to finish the payment. That casts no doubt on
-    /// its charges.
+    /// Whether the step is to wait because an operator has begun to finish the payment, and not for lack of evidence.
+    /// Such a wait does not lower the confidence.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub being_finished: bool,
     /// The earliest time at which another lookup is useful.
