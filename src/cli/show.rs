@@ -3,7 +3,7 @@
 
 mod text;
 
-use payments::next_step::{NextStep, Pending};
+use payments::next_step::{NextStep, Underway};
 use serde_json::{Value, json};
 
 use super::args::ShowArgs;
@@ -127,8 +127,8 @@ fn record_json(
     decision: &Decision,
     triage: Option<&SupportCaseVerdict>,
 ) -> Value {
-    // `next_step` was released as the recovery table's result alone. `next` adds the balance and what is pending.
-    let step_of_table = NextStep::choose(&record_facts.detail, decision, Pending::Nothing, None);
+    // `next_step` was released as the recovery table's result alone. `next` adds the balance and what is underway.
+    let step_of_table = NextStep::choose(&record_facts.detail, decision, Underway::Nothing, None);
     json!({
         "verdict": triage.map(|is| is.verdict),
         "next": triage.map(|is| is.next),

@@ -10,7 +10,7 @@ use payments::evidence::Evidence;
 use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
 use payments::ids::{Operator, ProviderName, ProviderRef};
-use payments::next_step::Pending;
+use payments::next_step::Underway;
 use payments::policy::OperatorContext;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::record::RecordStatus;
@@ -129,7 +129,7 @@ impl SupportCaseIdempotencyKey {
             id: &self.id,
             detail: record.map(|record| &record.detail),
             evidence,
-            pending: record.map_or(Pending::Nothing, RecordWithHistory::pending),
+            underway: record.map_or(Underway::Nothing, RecordWithHistory::underway),
         }
     }
 

@@ -64,7 +64,7 @@ pub enum ResumeKind {
 
 /// What an operator has already begun for a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Pending {
+pub enum Underway {
     Nothing,
     /// A decision or a retry waits for the service, and no plan can be made beside it.
     Request,
@@ -72,13 +72,16 @@ pub enum Pending {
     RetryOrHold,
 }
 
-impl Pending {
-    /// Whether the step has to wait until what was begun has ended.
-    pub fn holds_up(self, step: &RecoveryStep) -> bool {
+impl Underway {
+    /// Whether the step has to wait until what was begun has ended. A refusal does not, because the evidence then speaks
+    /// against the request, which somebody may have to withdraw.
+    pub fn holds_up(self, decision: &Decision) -> bool {
+        let is_refused =
+            matches!(decision.step, RecoveryStep::Refuse(_)) && decision.row != LEASE_ROW;
         match self {
             Self::Nothing => false,
-            Self::Request => *step != RecoveryStep::NothingToDo,
-            Self::RetryOrHold => *step == RecoveryStep::LetRetry,
+            Self::Request => !is_refused && decision.step != RecoveryStep::NothingToDo,
+            Self::RetryOrHold => decision.step == RecoveryStep::LetRetry,
         }
     }
 }
@@ -96,10 +99,10 @@ impl NextStep {
     pub fn choose(
         detail: &RecordDetail,
         decision: &Decision,
-        pending: Pending,
+        underway: Underway,
         balance: Option<&Balance>,
     ) -> Self {
-        if pending.holds_up(&decision.step) {
+        if underway.holds_up(decision) {
             return Self::Wait;
         }
         if check_resumable(detail, &decision.step).is_err() {

@@ -32,7 +32,7 @@ use payments::evidence::{
     UnknownIdReason,
 };
 use payments::ids::{ProviderName, ProviderRef, RecordId};
-use payments::next_step::{NextStep, Pending, check_resumable};
+use payments::next_step::{NextStep, Underway, check_resumable};
 use payments::policy::{OperatorContext, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::{
@@ -59,7 +59,7 @@ pub struct IdempotencyKeyEvidence<'a> {
     pub detail: Option<&'a RecordDetail>,
     /// The provider lookups for this idempotency key, in any order.
     pub evidence: &'a [Evidence],
-    pub pending: Pending,
+    pub underway: Underway,
 }
 
 /// Adds the provider lookups and the next recovery step of each idempotency record to a support case, and returns the
@@ -273,7 +273,7 @@ fn recovery_step_for_record(
     if let Some((detail, decision)) = key.detail.zip(decision.as_ref()) {
         step.instruction = FinishViaAppInstruction::for_recovery_step(detail, &decision.step)
             .map(|own| own.text_including_command());
-        recommend_next_step(detail, decision, key.pending, &mut step);
+        recommend_next_step(detail, decision, key.underway, &mut step);
         let is_done = (key.detail).is_some_and(|detail| detail.record.status == RecordStatus::Done);
         if is_done && step.instruction.is_none() && step.next != Some(SupportNextStep::Wait) {
             step.instruction = order_completion_instruction(case, key);
@@ -407,16 +407,16 @@ pub fn reported_charge_changes(case: &SupportCase) -> Vec<ReportedChargeChange> 
 fn recommend_next_step(
     detail: &RecordDetail,
     decision: &Decision,
-    pending: Pending,
+    underway: Underway,
     step: &mut RecommendedRecoveryStep,
 ) {
-    let next = NextStep::choose(detail, decision, pending, None);
+    let next = NextStep::choose(detail, decision, underway, None);
     step.next = (next != NextStep::Nothing).then_some(next.into());
     let lacks_evidence = matches!(
         decision.step,
         RecoveryStep::LookUpFirst { .. } | RecoveryStep::Wait { .. }
     );
-    step.being_finished = pending.holds_up(&decision.step) && !lacks_evidence;
+    step.being_finished = underway.holds_up(decision) && !lacks_evidence;
     if let RecoveryStep::Refuse(StepRefusal { why, .. })
     | RecoveryStep::LookUpFirst { why }
     | RecoveryStep::Wait { why, .. } = &decision.step

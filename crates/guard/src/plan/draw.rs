@@ -16,7 +16,7 @@ use payments::environment::EnvironmentKind;
 use payments::evidence::LiveOrTestMode;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{EvidenceId, Holder};
-use payments::next_step::{NextStep, Pending, check_resumable};
+use payments::next_step::{NextStep, Underway, check_resumable};
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
@@ -81,20 +81,20 @@ impl RecordWithHistory {
         NextStep::choose(
             &self.detail,
             &decision,
-            self.pending(),
+            self.underway(),
             self.balance().as_ref(),
         )
     }
 
     /// Returns what has been begun, by the checks that a plan makes.
-    pub fn pending(&self) -> Pending {
+    pub fn underway(&self) -> Underway {
         if check_no_unclaimed_resume_request(self).is_err() {
-            return Pending::Request;
+            return Underway::Request;
         }
         if check_no_open_retry_or_operator_hold(self).is_err() {
-            return Pending::RetryOrHold;
+            return Underway::RetryOrHold;
         }
-        Pending::Nothing
+        Underway::Nothing
     }
 }
 

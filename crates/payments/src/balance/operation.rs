@@ -74,10 +74,12 @@ fn purchase_around(
             .all(|row| row.payment.as_ref() != Some(&sibling.payment))
     });
     let mut rows = vec![own];
+    // Rows that seem to be another customer's are kept, because a write must not rest on that: a guest who pays again
+    // may have become a second customer.
     rows.extend(
         payments
             .chain(records.map(stand_in_for_sibling))
-            .map(ReadRow::with_same_order_id),
+            .map(ReadRow::unread),
     );
     let read = ReadCharges {
         order: detail.record.order.clone(),

@@ -1,7 +1,8 @@
 //! What the recovery table takes from the balance: double charges, abandoned checkouts and done records.
 
+use payments::balance::{PaymentRowState, StoredRow};
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
-use payments::ids::{Holder, PaymentId, ProviderRef};
+use payments::ids::{Holder, PaymentId, ProviderRef, RecordId};
 use payments::payment::PaymentStatus;
 use payments::policy::Policy;
 use payments::record::{RecordDetail, RecordStatus};
@@ -104,6 +105,40 @@ fn another_payments_declined_attempt_does_not_stop_the_paid_one() {
             charge: paid("pi_1")
         }
     );
+}
+
+/// Returns a stuck payment whose order id another customer has used too, for a payment that `change` describes.
+fn beside_another_customer(change: impl FnOnce(&mut StoredRow)) -> RecordDetail {
+    let mut detail = stuck_record_detail();
+    let record = &detail.record;
+    let row_of = |buyer, operation, payment| {
+        let mut row = StoredRow::of_record(operation, PaymentRowState::Unfinished);
+        row.payment = payment;
+        row.order.clone_from(&record.order);
+        row.money.clone_from(&record.money);
+        row.books.buyer = Some(buyer);
+        row
+    };
+    let own = row_of(1, record.id.clone(), record.payment.clone());
+    let mut other = row_of(2, RecordId::new("app", "k"), Some(PaymentId::new("pay_2")));
+    change(&mut other);
+    detail.terms.rows.purchases.rows = vec![own, other];
+    detail
+}
+
+#[test]
+fn no_write_rests_on_a_row_being_another_customer_s() {
+    let unrelated = beside_another_customer(|row| row.state = PaymentRowState::Failed);
+    assert!(decide(&unrelated, &[paid("ch_1")]).step.marks_paid());
+
+    let paid_back_by_hand = beside_another_customer(|row| row.books.refunded = 12_840);
+    let why = refusal(&paid_back_by_hand, &[paid("ch_1")]).why;
+    assert!(why.contains("a refund that the provider lacks"), "{why}");
+
+    let stores_the_charge =
+        beside_another_customer(|row| row.provider_ref = Some(ProviderRef::new("ch_1")));
+    let why = refusal(&stores_the_charge, &[paid("ch_1")]).why;
+    assert!(why.contains("pay_2"), "{why}");
 }
 
 #[test]

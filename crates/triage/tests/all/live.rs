@@ -5,7 +5,7 @@ use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{ChargeStatusClass, Evidence, ObservedCharge, RowStoringChargeId};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Tenant};
 use payments::money::Money;
-use payments::next_step::Pending;
+use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::{RecordDetail, RecordStatus};
@@ -53,7 +53,7 @@ struct Ticket {
     case: SupportCase,
     detail: RecordDetail,
     look_up: Evidence,
-    pending: Pending,
+    underway: Underway,
     context: OperatorContext,
 }
 
@@ -97,17 +97,21 @@ impl Ticket {
             case,
             detail,
             look_up,
-            pending: Pending::Nothing,
+            underway: Underway::Nothing,
             context: samples::sample_operator_context(),
         }
     }
 
     fn answer(&self) -> (SupportCase, SupportCaseVerdict) {
+        self.answer_after(std::slice::from_ref(&self.look_up))
+    }
+
+    fn answer_after(&self, evidence: &[Evidence]) -> (SupportCase, SupportCaseVerdict) {
         let key = IdempotencyKeyEvidence {
             id: &self.detail.record.id,
             detail: Some(&self.detail),
-            evidence: std::slice::from_ref(&self.look_up),
-            pending: self.pending,
+            evidence,
+            underway: self.underway,
         };
         answer_support_question(&self.case, &[key], &self.context, samples::sample_now())
     }
@@ -195,23 +199,58 @@ fn the_stored_rows_and_not_the_scopes_say_whether_two_payments_are_for_one_order
     }
 }
 
-#[test]
-fn a_ticket_advises_no_resume_while_a_decision_waits_for_the_service() {
+/// Returns a ticket about a stuck payment, after `change` has altered the charge that the provider reports for it.
+fn ticket_about_stuck_payment(change: impl FnOnce(&mut ObservedCharge)) -> Ticket {
     let mut row = paid_row("shop-eu", "pay_1", "ch_1", 1_000);
     row.state = PaymentRowState::Unfinished;
-    let mut ticket = Ticket::new(vec![row.clone()], vec![charge_of(&row)]);
+    let mut charge = charge_of(&row);
+    change(&mut charge);
+    let mut ticket = Ticket::new(vec![row], vec![charge]);
     ticket.detail.record.status = RecordStatus::Processing;
     ticket.detail.record.payment_status = Some(PaymentStatus::Unknown);
     ticket.case.payments.as_mut().unwrap()[0].status = Some(PaymentStatus::Unknown);
+    ticket
+}
+
+#[test]
+fn a_refusal_is_escalated_although_a_decision_waits() {
+    let mut ticket = ticket_about_stuck_payment(|charge| {
+        charge.class = ChargeStatusClass::Disputed;
+    });
+    ticket.underway = Underway::Request;
+    let (case, verdict) = ticket.answer();
+    assert_eq!(case.steps[0].next, Some(SupportNextStep::Escalate));
+    assert_eq!(verdict.next, SupportNextStep::Escalate);
+}
+
+#[test]
+fn a_ticket_advises_no_resume_while_a_decision_waits_for_the_service() {
+    let mut ticket = ticket_about_stuck_payment(|_| {});
     let (_, before) = ticket.answer();
     assert_eq!(before.next, SupportNextStep::Resume);
     assert_eq!(before.confidence, Confidence::High);
 
-    ticket.pending = Pending::Request;
+    ticket.underway = Underway::Request;
     let (_, verdict) = ticket.answer();
     assert_eq!(verdict.verdict, DoubleChargeVerdict::PaidNotRecorded);
     assert_eq!(verdict.next, SupportNextStep::Wait);
     assert_eq!(verdict.confidence, Confidence::High);
+}
+
+#[test]
+fn a_ticket_is_not_sure_while_a_retry_waits() {
+    let mut ticket = ticket_about_stuck_payment(|_| {});
+    ticket.detail.record.provider_ref = None;
+    let no_charge = [400, 5].map(|ago| {
+        samples::empty_lookup(ago).with_calibration_result(LookUpCalibrationResult::Confirmed)
+    });
+    let (_, before) = ticket.answer_after(&no_charge);
+    assert_eq!(before.next, SupportNextStep::Resume, "{:?}", before.because);
+
+    ticket.underway = Underway::Request;
+    let (_, verdict) = ticket.answer_after(&no_charge);
+    assert_eq!(verdict.next, SupportNextStep::Wait);
+    assert_eq!(verdict.confidence, Confidence::Medium);
 }
 
 #[test]
@@ -227,16 +266,16 @@ fn another_customer_s_order_with_the_same_id_is_no_double_charge() {
     for alone in [live, verdict_of_export(&case)] {
         assert_eq!(alone.verdict, DoubleChargeVerdict::ChargedOnce);
         assert_eq!(alone.orders[0].balance.booked, alone.orders[0].taken);
-        assert_eq!(
-            alone.orders[0].balance.booked,
-            ticket.balance_of_plan().booked
-        );
     }
 
     let mut of_guest = rows.clone();
     of_guest[0].books.buyer = None;
-    let of_guest = Ticket::new(of_guest, vec![charge_of(&rows[0])]).balance_of_plan();
-    assert_eq!(of_guest.rows.len(), 2, "the guest may be that customer");
+    let (_, of_guest) = Ticket::new(of_guest, vec![charge_of(&rows[0])]).answer();
+    assert_eq!(
+        of_guest.orders[0].balance.booked,
+        ticket.balance_of_plan().booked,
+        "the guest may be that customer, so both rows count, as they always do in a plan"
+    );
 
     let (_, both) = Ticket::new(rows.clone(), rows.iter().map(charge_of).collect()).answer();
     assert_eq!(both.verdict, DoubleChargeVerdict::TwoOrders);

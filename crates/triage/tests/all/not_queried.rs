@@ -1,7 +1,7 @@
 //! What was not read weakens the verdict.
 
 use payments::ids::RecordId;
-use payments::next_step::Pending;
+use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::samples;
@@ -75,7 +75,7 @@ fn an_empty_lookup_from_before_the_payment_does_not_contradict_it() {
             id: &detail.record.id,
             detail: Some(&detail),
             evidence: &[samples::empty_lookup(seconds_ago)],
-            pending: Pending::Nothing,
+            underway: Underway::Nothing,
         };
         // The store adds the stored lookups when it reads a case.
         let mut rows = rows.clone();

@@ -6,7 +6,7 @@ use crate::data::ConsoleData;
 use guard::record_history::RecordWithHistory;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
-use payments::next_step::Pending;
+use payments::next_step::Underway;
 use payments::time::Instant;
 use triage::case::SupportCase;
 use triage::inquiry::{self, IdempotencyKeyEvidence, TicketProviderLookups};
@@ -49,7 +49,7 @@ impl SupportCaseWithVerdict {
                     id,
                     detail: record.map(|record| &record.detail),
                     evidence,
-                    pending: record.map_or(Pending::Nothing, RecordWithHistory::pending),
+                    underway: record.map_or(Underway::Nothing, RecordWithHistory::underway),
                 }
             })
             .filter(|key| key.detail.is_some() || !key.evidence.is_empty())

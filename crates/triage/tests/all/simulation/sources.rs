@@ -6,7 +6,7 @@ use super::random::Dice;
 use super::truth::REPORT;
 use payments::evidence::Evidence;
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
-use payments::next_step::Pending;
+use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
 use payments::samples;
@@ -41,7 +41,7 @@ impl KeySeen {
             id: &self.id,
             detail: self.detail.as_ref(),
             evidence: &self.evidence,
-            pending: Pending::Nothing,
+            underway: Underway::Nothing,
         }
     }
 }

@@ -7,7 +7,7 @@ use payments::evidence::{
     ChargeStatusClass, DisputeState, LookupOutcome, ObservedCharge, Refund, RefundState,
 };
 use payments::ids::{ProviderName, ProviderRef};
-use payments::next_step::Pending;
+use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::samples::{self, seconds_before_sample_now};
 use payments::time::Seconds;
@@ -320,7 +320,7 @@ fn only_a_complete_look_up_after_the_last_possible_attempt_counts_as_proof() {
             id: &operations[0].detail.record.id,
             detail: Some(&operations[0].detail),
             evidence: &operations[0].evidence,
-            pending: Pending::Nothing,
+            underway: Underway::Nothing,
         };
         let summary =
             summarise_provider_lookups(&case, &[key], &samples::sample_operator_context());

@@ -9,7 +9,7 @@ use payments::evidence::{
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::links::ChargeMetadataFields;
 use payments::money::Money;
-use payments::next_step::Pending;
+use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, Record, RecordDetail, RecordStatus, SiblingPayment};
 use payments::samples::{self, seconds_before_sample_now};
@@ -40,7 +40,7 @@ pub(super) fn judge(
         id: &operation.detail.record.id,
         detail: Some(&operation.detail),
         evidence: &operation.evidence,
-        pending: Pending::Nothing,
+        underway: Underway::Nothing,
     });
     answer_support_question(
         read,
