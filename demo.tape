@@ -14,7 +14,8 @@ Set Width 1240
 Set Height 800
 # Type at human speed. The console treats more than eight keys in 150 ms as a paste and ignores them.
 Set TypingSpeed 60ms
-Set WaitTimeout 90s
+# The timeout only catches a hang. On a busy machine, a debug build needs minutes for 400 resumes.
+Set WaitTimeout 600s
 
 Env UNSTUCK_OPERATOR "kim"
 
