@@ -24,9 +24,10 @@ Enter
 Wait+Screen /1 Overview/
 Sleep 1s
 
-# Skip ahead until the dead pod's records count as stuck.
+# Skip ahead until the dead pod's records count as stuck, and all six lookups have returned.
 Hide
 Wait+Screen /!! 6 record/
+Wait+Screen /1 +no charge found/
 Wait+Screen /F +resume 5:/
 Show
 
