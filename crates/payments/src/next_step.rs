@@ -74,7 +74,7 @@ pub enum Underway {
 
 impl Underway {
     /// Whether the step has to wait until what was begun has ended. A refusal does not, because the evidence then speaks
-    /// against the request, which somebody may have to withdraw.
+    /// against the request, which somebody may have to withdraw. A refusal for a lease says nothing about the evidence.
     pub fn holds_up(self, decision: &Decision) -> bool {
         let is_refused =
             matches!(decision.step, RecoveryStep::Refuse(_)) && decision.row != LEASE_ROW;
