@@ -95,11 +95,11 @@ fn purchase_around(
 }
 
 impl ReadRow {
-    /// Returns a row about whose attempt nothing has been learned.
+    /// Returns a required row about whose attempt nothing has been learned.
     pub fn unread(stored: StoredRow) -> Self {
         Self {
             stored,
-            relevance: Relevance::AskedAbout,
+            relevance: Relevance::Required,
             reading: RowReading::Unread,
             record: RecordState::Closed,
             attempt: None,
@@ -136,7 +136,7 @@ impl ReadRow {
                 money: record.money.clone(),
                 ..payment.cloned().unwrap_or_else(|| stand_in_for_own(detail))
             },
-            relevance: Relevance::AskedAbout,
+            relevance: Relevance::Required,
             reading: RowReading::Unread,
             record: if record.status == RecordStatus::Done {
                 RecordState::Closed

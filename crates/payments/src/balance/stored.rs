@@ -102,11 +102,12 @@ pub struct ReadRow {
     pub ref_owner: Option<PaymentId>,
 }
 
-/// Says why a reader has a row.
+/// Says whether a row may be left out of the purchase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Relevance {
-    AskedAbout,
-    /// The row only has the same order id as one that was asked about, so it may be another customer's.
+    /// The row counts whoever its customer is, because somebody asked about it or a write must not overlook it.
+    Required,
+    /// The row only has the same order id as a required one, and is left out if it is another customer's.
     SameOrderId,
 }
 
@@ -133,7 +134,7 @@ impl Purchase {
                 .any(|row| row.relevance == relevance && row.buyer().is_some())
         };
         // If it is not known who was asked about, any row may be theirs.
-        if has_buyer(Relevance::AskedAbout) && has_buyer(Relevance::SameOrderId) {
+        if has_buyer(Relevance::Required) && has_buyer(Relevance::SameOrderId) {
             let with_all = Self::with_rows(rows.clone(), read.clone(), decisions, terms);
             let buyers = with_all.buyers_concerned(&rows);
             rows.retain(|row| row.buyer().is_none_or(|buyer| buyers.contains(&buyer)));
@@ -141,13 +142,13 @@ impl Purchase {
         Self::with_rows(rows, read, decisions, terms)
     }
 
-    /// Returns the customers who were asked about, and those whose charges the reader has seen.
+    /// Returns the customers of the required rows, and those whose charges the reader has seen.
     fn buyers_concerned(&self, rows: &[ReadRow]) -> BTreeSet<u32> {
         let owners = Owners::new(self);
         let charges = self.charges.iter();
         let charged = charges.filter_map(|charge| rows.get(owners.owner_of(charge).row()?));
         rows.iter()
-            .filter(|row| row.relevance == Relevance::AskedAbout)
+            .filter(|row| row.relevance == Relevance::Required)
             .chain(charged)
             .filter_map(ReadRow::buyer)
             .collect()

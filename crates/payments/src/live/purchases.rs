@@ -160,7 +160,7 @@ impl MatchedPurchase<'_> {
     ) -> Balance {
         let rows = self.rows.iter().map(|hit| ReadRow {
             stored: StoredRow::clone(&hit.stored),
-            relevance: Relevance::AskedAbout,
+            relevance: Relevance::Required,
             reading: reading(hit),
             record: RecordState::Closed,
             attempt: None,

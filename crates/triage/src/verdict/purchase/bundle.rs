@@ -166,7 +166,7 @@ fn rows_of_lone_records(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<Read
             attempt: purchase.attempts.get(&operation).copied(),
             reading: RowReading::Read,
             ref_owner: None,
-            relevance: Relevance::AskedAbout,
+            relevance: Relevance::Required,
             stored: StoredRow::of_record(operation, PaymentRowState::Unfinished),
         })
     };

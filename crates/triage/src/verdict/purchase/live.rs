@@ -89,7 +89,7 @@ impl<'a> LiveRows<'a> {
             },
         };
         let asked_about = |row: &LiveRow<'_>| ReadRow {
-            relevance: Relevance::AskedAbout,
+            relevance: Relevance::Required,
             ..row.read.clone()
         };
         let rows = self.rows.iter().map(asked_about).collect();
