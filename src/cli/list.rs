@@ -110,7 +110,7 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
             record,
             order_code: names.order_code,
             next,
-            open_decision: history.as_ref().and_then(open_decision),
+            open_decision: history.and_then(|history| open_decision(&history, next)),
         });
     }
     if args.json {
@@ -144,15 +144,22 @@ pub(super) fn fail_if_truncated(list: &UnresolvedRecordList) -> Result<(), Failu
     Ok(())
 }
 
-fn open_decision(record: &RecordWithHistory) -> Option<&'static str> {
-    if record.resume_request_awaiting_service().is_some() {
+fn open_decision(record: &RecordWithHistory, next: NextStep) -> Option<&'static str> {
+    let request = record.open_resume_request()?;
+    if request.yields_to(next) {
+        return None;
+    }
+    if request.waits_for_service() {
         return Some(WAITING_FOR_SERVICE);
     }
-    match record.open_resume_request().map(|request| request.state) {
-        Some(ResumeRequestState::Waiting) => Some("released"),
-        Some(ResumeRequestState::Unanswered) => Some("UNCLAIMED"),
-        Some(ResumeRequestState::Taken) => Some("claimed"),
-        Some(_) | None => None,
+    match request.state {
+        ResumeRequestState::Waiting => Some("released"),
+        ResumeRequestState::Unanswered => Some("UNCLAIMED"),
+        ResumeRequestState::Taken => Some("claimed"),
+        ResumeRequestState::Finished
+        | ResumeRequestState::Refused
+        | ResumeRequestState::Withdrawn
+        | ResumeRequestState::Expired => None,
     }
 }
 

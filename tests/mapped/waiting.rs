@@ -76,6 +76,37 @@ async fn a_decision_hides_neither_another_stuck_payment_nor_its_own_expiry() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn every_reader_escalates_a_decision_that_the_rows_now_speak_against() {
+    let mut service = Box::pin(with_a_charged_request(MAPPING)).await;
+    service.resume("k-1");
+    service
+        .ground
+        .run("UPDATE shop.charges SET cents = 9000")
+        .await;
+    let withdraw = "(record ch_1 as paid) is still open, and may have to be withdrawn.";
+
+    assert_eq!(
+        service.json(&["list", "stuck"])["rows"][0]["next"],
+        "escalate"
+    );
+    let planned = service.json(&["resume", "acme", "k-1"]);
+    assert_eq!(planned["steps"][0]["step"], "refuse", "{planned}");
+    assert!(planned.to_string().contains(withdraw), "{planned}");
+    let shown = service.json(&["show", "acme", "k-1"]);
+    assert_eq!(shown["next"], "hand_over", "{shown}");
+    let shown = service.place.run(&["show", "acme", "k-1"]).output;
+    assert!(shown.contains("withdrawn"), "{shown}");
+    assert!(!shown.contains("Next step: wait."), "{shown}");
+
+    let mut console = open_console(&service);
+    console.wait_for("1 payment waiting for your service");
+    console.press(Key::Char('2'));
+    console.wait_for("k-1 .*escalate");
+    console.press(Key::Enter);
+    console.wait_for("(?s)Next +Escalate.*withdrawn");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn direct_writes_are_not_suggested_for_a_select() {
     let mapping = MAPPING.replace("\"shop.charges\"", "\"SELECT * FROM shop.charges\"");
     let service = Box::pin(with_a_charged_request(&mapping)).await;
@@ -97,6 +128,15 @@ async fn a_record_that_says_unknown_is_listed_at_once_beside_a_young_payment() {
     assert_eq!(rows[0]["key"], "k-1");
     let snapshot = service.store.poll().await.unwrap();
     assert_eq!(super::unknown(&snapshot), (1, "EUR 25.00".to_owned()));
+}
+
+fn open_console(service: &Service) -> Pty {
+    Launch::unstuck(&["--act", "--poll", "1"])
+        .folder(service.place.path())
+        .env("UNSTUCK_DATABASE_URL", service.ground.url())
+        .env("UNSTUCK_PROVIDER_KEY", "read_only")
+        .env("UNSTUCK_OPERATOR", "kim")
+        .start()
 }
 
 /// Looks the only stuck record up and resumes it, up to the result page.
@@ -132,12 +172,7 @@ fn resume_in(console: &mut Pty) {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_console_follows_a_decision_and_never_says_that_it_may_charge() {
     let mut service = Box::pin(with_a_charged_request(MAPPING)).await;
-    let mut console = Launch::unstuck(&["--act", "--poll", "1"])
-        .folder(service.place.path())
-        .env("UNSTUCK_DATABASE_URL", service.ground.url())
-        .env("UNSTUCK_PROVIDER_KEY", "read_only")
-        .env("UNSTUCK_OPERATOR", "kim")
-        .start();
+    let mut console = open_console(&service);
     resume_in(&mut console);
     console.wait_for("(?s)ok STORED.*Waiting for your service");
     console.wait_for(r"\[schemas.till.finish\]");

@@ -25,7 +25,7 @@ use payments::evidence::Evidence;
 use payments::ids::{ApprovalId, RecordId};
 use payments::policy::OperatorContext;
 use payments::record::Record;
-use payments::recovery::{Decision, RecoveryStep};
+use payments::recovery::{Decision, RecoveryStep, StepRefusal};
 use payments::time::{Instant, Now, Seconds};
 
 pub mod checklist;
@@ -194,6 +194,12 @@ impl ConsoleData {
     /// Returns the next recovery step for a payment record whose full details have been loaded.
     pub fn next_recovery_step(&self, id: &RecordId, now: Now) -> Option<RecoveryStep> {
         Some(self.recovery_decision(id, now)?.step)
+    }
+
+    /// Returns the refusal that speaks against a record's unclaimed decision or retry request.
+    pub(crate) fn objection_to_open_request(&self, id: &RecordId, now: Now) -> Option<StepRefusal> {
+        let record = self.records.get(id)?;
+        record.objection_to_open_request(&self.recovery_decision(id, now)?)
     }
 
     pub(crate) fn recovery_decision(&self, id: &RecordId, now: Now) -> Option<Decision> {

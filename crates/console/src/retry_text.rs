@@ -14,6 +14,7 @@ use guard::approval::{
 };
 use monitor::snapshot::Snapshot;
 use payments::ids::{RecordId, ResumeId};
+use payments::next_step::NextStep;
 use payments::time::{
     Now, Seconds, age, format_duration, format_time_dated_unless_today, format_time_of_day,
     time_until,
@@ -308,12 +309,20 @@ pub(crate) fn retry_verification_lines(
     planned_and_verified_effect_lines(title, &rows, meant, width)
 }
 
-/// Returns the text that replaces the recovery step in the NEXT column while a retry request is open.
-pub fn open_retry_status_label(data: &ConsoleData, id: &RecordId, now: Now) -> Option<Span> {
+/// Returns the text that replaces the step `next` in the NEXT column while a retry request is open.
+pub fn open_retry_status_label(
+    data: &ConsoleData,
+    id: &RecordId,
+    next: NextStep,
+    now: Now,
+) -> Option<Span> {
     let seen = data.retry_requests.newest_for_record(id)?;
     let span = |role: StyleRole, text: String| Some(Span { role, text });
     if data.stale_retry_request_warning(seen, now).is_some() {
         return span(StyleRole::Unknown, "released ?".to_owned());
+    }
+    if seen.request.yields_to(next) {
+        return None;
     }
     if seen.request.waits_for_service() {
         return span(StyleRole::Info, WAITING_FOR_SERVICE.to_owned());

@@ -7,6 +7,7 @@ mod action;
 mod asked;
 mod decision;
 mod intact;
+mod objection;
 mod progress;
 pub mod request;
 mod retry_result;

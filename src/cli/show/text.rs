@@ -126,24 +126,32 @@ pub fn build_record_details_page(
     }
     add_provider_lookups_section(record_facts, &mut page);
     add_timeline_section(record_facts, &mut page);
-    let next = record_facts.resume_request_awaiting_service().map_or_else(
-        || {
-            triage
-                .filter(|verdict| !verdict.yields_to(&decision.step))
-                .and_then(describe_purchase_step)
-                .unwrap_or_else(|| describe_next_step(&decision.step))
-        },
-        |waiting| {
-            format!(
-                "wait. Decision {} is waiting for your service to {}, until {}.",
-                waiting.number,
-                waiting.service_task_text(),
-                time::format_time_dated_unless_today(waiting.not_after, now)
-            )
-        },
-    );
+    let next = next_step_text(record_facts, decision, triage);
     page.add_paragraph(format!("Next step: {next}"));
     page
+}
+
+fn next_step_text(
+    record: &RecordWithHistory,
+    decision: &Decision,
+    verdict: Option<&SupportCaseVerdict>,
+) -> String {
+    let objection = record.objection_to_open_request(decision);
+    if objection.is_none()
+        && let Some(waiting) = record.resume_request_awaiting_service()
+    {
+        return format!(
+            "wait. Decision {} is waiting for your service to {}, until {}.",
+            waiting.number,
+            waiting.service_task_text(),
+            time::format_time_dated_unless_today(waiting.not_after, record.at)
+        );
+    }
+    let step = objection.map_or_else(|| decision.step.clone(), RecoveryStep::Refuse);
+    verdict
+        .filter(|verdict| !verdict.yields_to(&step))
+        .and_then(describe_purchase_step)
+        .unwrap_or_else(|| describe_next_step(&step))
 }
 
 /// Adds what the console's page of the purchase shows above its timeline.

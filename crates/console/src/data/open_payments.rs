@@ -120,10 +120,17 @@ impl ConsoleData {
         })
     }
 
-    /// Whether a stored decision or retry request for a payment waits for the team's service.
+    /// Whether a stored decision or retry request for a payment waits for the team's service, and the newest lookup does
+    /// not speak against it.
     pub(crate) fn is_left_to_service(&self, id: &RecordId) -> bool {
-        let decisions = self.snapshot().and_then(|all| all.resumes.value());
-        (decisions.into_iter().flatten()).any(|one| one.id == *id && one.state.is_open())
+        let requests = self.snapshot().and_then(|all| all.resumes.value());
+        let mut requests = requests.into_iter().flatten();
+        let Some(request) = requests.find(|one| one.id == *id && one.state.is_open()) else {
+            return false;
+        };
+        self.newest_known_record(id)
+            .and_then(|record| self.state_and_step(record))
+            .is_none_or(|known| !request.yields_to(known.next))
     }
 
     pub(crate) fn records_in_overview_group(

@@ -13,6 +13,7 @@ use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Attempt, Holder, Operator, ProviderRef, RecordId, ResumeId, Version};
+use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, RecordStatus};
 use payments::time::{Instant, Seconds};
@@ -788,5 +789,8 @@ fn hostile_words_of_a_recoverer_stay_words() {
             );
         }
     }
-    assert!(retry_text::open_retry_status_label(&console.model.data, &id(), console.now).is_none());
+    let data = &console.model.data;
+    assert!(
+        retry_text::open_retry_status_label(data, &id(), NextStep::Wait, console.now).is_none()
+    );
 }

@@ -92,11 +92,16 @@ impl ProposedRecoveryStep {
         context: &OperatorContext,
         now: Now,
     ) -> Self {
+        let decision = current_recovery_decision(&record, context);
+        if let Some(objection) = record.objection_to_open_request(&decision) {
+            let why = objection.to_string();
+            return Self::excluded_from_plan(record.detail.record, NextStep::Escalate, why);
+        }
         let Decision {
             step: next,
             withheld,
             ..
-        } = current_recovery_decision(&record, context);
+        } = decision;
         let awaits_payment =
             next.marks_paid() && record.detail.terms.adopt == ResumeExecutor::Service;
         let chosen = record.next_step(context, record.at);

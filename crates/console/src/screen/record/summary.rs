@@ -355,7 +355,11 @@ pub(crate) fn next_recovery_step_lines(data: &ConsoleData, id: &RecordId, now: N
         }];
     };
     let lead = |text: String| Line::new(StyleRole::Heading, "   Next  ").append_plain(text);
-    let mut lines = match advice_while_retry_is_open(data, id, now) {
+    let (step, advice) = match data.objection_to_open_request(id, now) {
+        Some(objection) => (RecoveryStep::Refuse(objection), None),
+        None => (step, advice_while_retry_is_open(data, id, now)),
+    };
+    let mut lines = match advice {
         Some(line) => vec![lead(line.to_owned())],
         None if step == RecoveryStep::NothingToDo
             && data

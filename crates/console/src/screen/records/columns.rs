@@ -187,9 +187,10 @@ pub fn records_export_sheet(
 ) -> ExportSheet {
     let row = |record: &Record| {
         let one = record.clone();
-        let next = match retry_text::open_retry_status_label(data, &record.id, now) {
+        let step = listed_next_step(data, record, now);
+        let next = match retry_text::open_retry_status_label(data, &record.id, step, now) {
             Some(status) => status.text,
-            None => listed_next_step(data, record, now).list_name().to_owned(),
+            None => step.list_name().to_owned(),
         };
         let mut cells = vec![
             one.id.scope.to_string(),
@@ -218,14 +219,14 @@ pub fn records_export_sheet(
 }
 
 fn next_step_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
-    if let Some(status) = retry_text::open_retry_status_label(data, &record.id, now) {
+    let step = listed_next_step(data, record, now);
+    if let Some(status) = retry_text::open_retry_status_label(data, &record.id, step, now) {
         return status;
     }
     let can_be_paid = matches!(
         data.payment_state_at_provider(record),
         Some(PaymentState::Declined | PaymentState::InCheckout | PaymentState::Abandoned)
     );
-    let step = listed_next_step(data, record, now);
     let text =
         if matches!(step, NextStep::Escalate | NextStep::Refund) && data.is_escalated(&record.id) {
             "escalated"
