@@ -48,14 +48,11 @@ impl Entry {
         if !line.as_bytes().first()?.is_ascii_digit() {
             return None;
         }
-        let mut fields = line.splitn(7, ' ').skip(3);
-        let mut field = |name: &str| fields.next()?.strip_prefix(name);
-        let (pid, user, database, rest) = (
-            field("pid=")?,
-            field("user=")?,
-            field("db=")?,
-            field("app=")?,
-        );
+        // A name may contain spaces, so each field ends where the next one begins.
+        let (_time, rest) = line.split_once(" pid=")?;
+        let (pid, rest) = rest.split_once(" user=")?;
+        let (user, rest) = rest.split_once(" db=")?;
+        let (database, rest) = rest.split_once(" app=")?;
         rest.match_indices(':').find_map(|(colon, _)| {
             let (head, tail) = rest.split_at(colon);
             let text = tail.strip_prefix(":  ")?;
@@ -185,4 +182,17 @@ fn statements_of_many_lines_are_one_and_executions_are_seen() {
         "TRUNCATE payments\nCASCADE"
     );
     assert_eq!(follower.split(""), Vec::new());
+}
+
+#[test]
+fn a_user_with_a_space_in_its_name_begins_an_entry_of_its_own() {
+    let at = "2026-11-30 18:35:01.123 UTC";
+    let text = format!(
+        "{at} pid=7 user=kim db=d app=unstuck LOG:  statement: SELECT 1\n\
+         {at} pid=8 user=KIM _x db=d app=unstuck-lab LOG:  execute sqlx_s_2: SELECT 2\n"
+    );
+    let entries = Follower::new(PathBuf::new()).split(&text);
+    let statements: Vec<_> = entries.iter().filter_map(Entry::statement).collect();
+    assert_eq!(statements, ["SELECT 1", "SELECT 2"]);
+    assert_eq!(entries[1].user, "KIM _x");
 }
