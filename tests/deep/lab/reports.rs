@@ -13,6 +13,14 @@ use crate::support::cluster::shared;
 use crate::support::database_watch::LogGuard;
 use crate::support::launch::binary;
 
+/// Returns the messages without the lines of progress, which only a slow machine prints.
+fn without_progress(stderr: &[u8]) -> String {
+    String::from_utf8_lossy(stderr)
+        .split_inclusive('\n')
+        .filter(|line| !line.ends_with(" …\n"))
+        .collect()
+}
+
 struct Office {
     demo: DemoEnvironment,
     folder: TempDir,
@@ -65,7 +73,7 @@ impl Office {
         (
             ran.status.code().unwrap(),
             output,
-            String::from_utf8_lossy(&ran.stderr).into_owned(),
+            without_progress(&ran.stderr),
         )
     }
 
@@ -356,7 +364,7 @@ fn load(office: &Office, form: &str, text: &str) -> (i32, Value, String) {
     (
         ran.status.code().unwrap(),
         reported,
-        String::from_utf8_lossy(&ran.stderr).into_owned(),
+        without_progress(&ran.stderr),
     )
 }
 
