@@ -156,7 +156,7 @@ impl DatabaseCheckResult {
         };
         let why = causes
             .first()
-            .map(|first| format!("{} of them: {}", first.count_label(), first.why));
+            .map(|first| format!("{} of them: {}", first.count_label(), first.cause));
         let more = why
             .into_iter()
             .chain(pending_approvals_sentence(&snapshot, snapshot.db_now));
@@ -232,7 +232,7 @@ impl DatabaseCheckResult {
                 "runbook": self.runbooks.get(&alarm.key),
             })
         };
-        let cause = |group: &RecordsWithSameCause| json!({ "why": group.why, "listed": group.records.len(), "since": group.since });
+        let cause = |group: &RecordsWithSameCause| json!({ "why": group.cause.to_string(), "listed": group.records.len(), "since": group.since });
         json!({
             "level": part.level(),
             "exit_code": exit_code_for_level(part.level()).number(),

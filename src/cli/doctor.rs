@@ -31,6 +31,8 @@ use store::record_checks::IdempotencyMappingProblems;
 pub enum DoctorCheckOutcome {
     /// The check passed.
     Good,
+    /// The server allows actions. This passed check is always shown, unless a resume would still be refused.
+    ActionsAllowed,
     /// The checked feature is not available with this database's tables, which is not an error.
     Off,
     /// The check found a risk that no change to the configuration can remove. A warning does not change the exit code.
@@ -49,7 +51,7 @@ impl DoctorCheckOutcome {
             Self::Wrong => Some(0),
             Self::NotKnown => Some(1),
             Self::Warning => Some(2),
-            Self::Good | Self::Off => None,
+            Self::Good | Self::ActionsAllowed | Self::Off => None,
         }
     }
 }
@@ -152,14 +154,14 @@ pub async fn run(
     shown.sort_by_key(|one| one.standing.problem_sort_rank());
     let is_shown = |(nth, one): &(usize, &DoctorFinding)| {
         *nth < always_shown
-            || one.what.starts_with("actions:")
+            || one.standing == DoctorCheckOutcome::ActionsAllowed
             || detail == DoctorVerbosity::Everything
     };
     let (listed, hidden): (Vec<_>, Vec<_>) = others.into_iter().partition(is_shown);
     shown.extend(listed.into_iter().map(|(_, one)| one));
     for finding in shown {
         let sign = match finding.standing {
-            DoctorCheckOutcome::Good => "ok",
+            DoctorCheckOutcome::Good | DoctorCheckOutcome::ActionsAllowed => "ok",
             DoctorCheckOutcome::Off => "--",
             DoctorCheckOutcome::Warning => " !",
             DoctorCheckOutcome::Wrong => "!!",

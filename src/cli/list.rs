@@ -146,7 +146,7 @@ pub(super) fn fail_if_truncated(list: &UnresolvedRecordList) -> Result<(), Failu
 
 fn open_decision(record: &RecordWithHistory, next: NextStep) -> Option<&'static str> {
     let request = record.open_resume_request()?;
-    if request.yields_to(next) {
+    if request.is_contradicted_by(next) {
         return None;
     }
     if request.waits_for_service() {

@@ -215,7 +215,7 @@ async fn a_ref_that_only_a_call_carries_finds_its_record() {
     };
     assert_eq!(one.id, RecordId::new("acme", "x-honest"));
     assert_eq!(
-        (one.money.clone(), one.why.as_str()),
+        (one.money.clone(), one.field.to_string().as_str()),
         (Some(Money::new(1_800, "JPY")), "provider ref of a call")
     );
     let gone = store

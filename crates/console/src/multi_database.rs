@@ -14,6 +14,7 @@ use crate::list::position_after_motion;
 use crate::model::Model;
 use crate::msg::Msg;
 use crate::navigation::{ConsolePage, ScreenId};
+use crate::requests::UiRequests;
 use crate::ui::regions::{Regions, Target};
 use crate::update::panels;
 use crate::update::pending_tab::{self, PendingTabSwitch};
@@ -205,11 +206,7 @@ impl MultiDatabaseConsole {
         let Some((place, busy)) = consoles.find(|(_, one)| one.files_in_progress > 0) else {
             return vec![Effect::Quit];
         };
-        let effects = update(
-            busy,
-            Msg::Notice(crate::texts::EXPORT_IN_PROGRESS_NOTICE.to_owned()),
-            now,
-        );
+        let effects = busy.apply_ui_requests(UiRequests::warn_of_export_in_progress(now), now);
         self.at = place;
         self.switch_view(MultiDatabaseView::One);
         effects

@@ -14,7 +14,16 @@ const SLOW_TASK_NOTICE_DURATION: Seconds = Seconds(120);
 pub struct Notice {
     pub text: String,
     pub role: StyleRole,
+    pub(crate) topic: Option<NoticeTopic>,
     until: Instant,
+}
+
+/// Names a notice that changes what the next key does, or that a later dialog removes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NoticeTopic {
+    Cancelled,
+    DeleteRefused,
+    ExportInProgress,
 }
 
 impl Notice {
@@ -22,6 +31,7 @@ impl Notice {
         Self {
             text: text.into(),
             role: StyleRole::Info,
+            topic: None,
             until: NOTICE_DURATION.after(now.0),
         }
     }
@@ -39,8 +49,13 @@ impl Notice {
         Self {
             text: text.into(),
             role: StyleRole::Caution,
+            topic: None,
             until: NOTICE_DURATION.after(now.0),
         }
+    }
+
+    pub(crate) fn is_about(&self, topic: NoticeTopic) -> bool {
+        self.topic == Some(topic)
     }
 
     /// Whether the notice is still to be shown.

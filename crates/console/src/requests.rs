@@ -3,7 +3,8 @@
 
 use crate::effect::{Effect, RefundScope, ReviewSubject};
 use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
-use crate::notice::Notice;
+use crate::notice::{Notice, NoticeTopic};
+use crate::texts::EXPORT_IN_PROGRESS_NOTICE;
 use guard::action::RequestedAction;
 use payments::ids::{ApprovalId, RecordId};
 use payments::time::Now;
@@ -78,6 +79,20 @@ impl UiRequests {
             say: Some(Notice::caution(text, now)),
             ..Self::none()
         }
+    }
+
+    /// Gives the requested notice a topic, by which it can be recognised while it is shown.
+    pub(crate) fn with_notice_topic(mut self, topic: NoticeTopic) -> Self {
+        if let Some(notice) = &mut self.say {
+            notice.topic = Some(topic);
+        }
+        self
+    }
+
+    /// Warns that a file is still being prepared. Quitting again while the warning is shown abandons the file.
+    pub(crate) fn warn_of_export_in_progress(now: Now) -> Self {
+        Self::show_caution_notice(EXPORT_IN_PROGRESS_NOTICE, now)
+            .with_notice_topic(NoticeTopic::ExportInProgress)
     }
 
     /// Opens a record, or says why the row has none.

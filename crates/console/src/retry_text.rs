@@ -321,7 +321,7 @@ pub fn open_retry_status_label(
     if data.stale_retry_request_warning(seen, now).is_some() {
         return span(StyleRole::Unknown, "released ?".to_owned());
     }
-    if seen.request.yields_to(next) {
+    if seen.request.is_contradicted_by(next) {
         return None;
     }
     if seen.request.waits_for_service() {

@@ -15,8 +15,8 @@ use crate::msg::{
 };
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::notice::Notice;
+use crate::notice::NoticeTopic;
 use crate::requests::UiRequests;
-use crate::texts::EXPORT_IN_PROGRESS_NOTICE;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -38,10 +38,10 @@ pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
         && model
             .notice
             .as_ref()
-            .is_none_or(|notice| notice.text != EXPORT_IN_PROGRESS_NOTICE);
+            .is_none_or(|notice| !notice.is_about(NoticeTopic::ExportInProgress));
     let mut out = dispatch_ui_message(model, msg, now);
     if may_ask && model.files_in_progress > 0 && matches!(out.effects.as_slice(), [Effect::Quit]) {
-        out = UiRequests::show_caution_notice(EXPORT_IN_PROGRESS_NOTICE, now);
+        out = UiRequests::warn_of_export_in_progress(now);
     }
     let effects = model.apply_ui_requests(out, now);
     let writes_file = |effect: &&Effect| {

@@ -12,7 +12,7 @@ use payments::evidence::ObservedCharge;
 use payments::ids::{PaymentId, ProviderName, ProviderRef};
 use payments::time::Instant;
 use store::postgres::PgStore;
-use triage::candidates::PaymentSearchMatch;
+use triage::candidates::{MatchedField, PaymentSearchMatch};
 use triage::search_term::SearchTerm;
 
 /// A charge that was found at a provider, and the database rows that match its other ids or its
@@ -95,16 +95,33 @@ async fn find_rows_for_charge(
 ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
     let ids = std::iter::once(&charge.provider_ref).chain(&charge.aliases);
     let searches = ids
-        .map(|id| (id.as_str(), "provider ref"))
-        .chain(charge.reference.iter().map(|id| (id.as_str(), "payment")))
-        .chain(charge.order.iter().map(|id| (id.as_str(), "order")))
-        .chain(charge.provider_key.iter().map(|key| (key.as_str(), "key")));
-    for (id, role) in searches.filter(|(id, _)| !id.trim().is_empty()) {
+        .map(|id| (id.as_str(), MatchedField::ProviderRef))
+        .chain(
+            charge
+                .reference
+                .iter()
+                .map(|id| (id.as_str(), MatchedField::Payment)),
+        )
+        .chain(
+            charge
+                .order
+                .iter()
+                .map(|id| (id.as_str(), MatchedField::Order)),
+        )
+        .chain(
+            charge
+                .provider_key
+                .iter()
+                .map(|key| (key.as_str(), MatchedField::Key)),
+        );
+    for (id, field) in searches.filter(|(id, _)| !id.trim().is_empty()) {
         let mut found = store
             .search_payments(&SearchTerm::Id(id.to_owned()))
             .await?;
-        // A row number can match in several roles, and an order's id can equal another order's code.
-        found.retain(|one| one.why == role && (role != "order" || one.order == charge.order));
+        // A row number can match in several fields, and an order's id can equal another order's code.
+        found.retain(|row| {
+            row.field == field && (field != MatchedField::Order || row.order == charge.order)
+        });
         if !found.is_empty() {
             return Ok(found);
         }

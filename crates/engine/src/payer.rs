@@ -12,6 +12,7 @@ use payments::ids::PaymentId;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use provider::HttpProvider;
 use store::postgres::PgStore;
+use triage::candidates::MatchedField;
 use triage::case::{Charge, PayerCharges};
 use triage::search_term::SearchTerm;
 
@@ -123,7 +124,10 @@ pub(crate) async fn find_payment_of_customer(
     let rows = store
         .search_payments(&SearchTerm::Id(customer.clone()))
         .await?;
-    if let Some(row) = rows.into_iter().find(|one| one.why == "customer") {
+    if let Some(row) = rows
+        .into_iter()
+        .find(|row| row.field == MatchedField::Customer)
+    {
         return Ok(row.payment);
     }
     let history = [TimeWindow {

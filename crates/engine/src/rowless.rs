@@ -16,7 +16,7 @@ use triage::search_term::SearchTerm;
 use crate::account::ProviderAccountContext;
 use crate::calibration::calibrate_provider;
 use payments::names::PaymentDisplayInfo;
-use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
+use triage::candidates::{MatchedField, PaymentSearchMatch, SearchMatchKind};
 
 /// The number of charges without a row, the newest first, whose payer is read from the provider. No payer is saved.
 pub const MAX_PAYERS_READ: usize = 200;
@@ -46,7 +46,7 @@ impl RowlessCharge {
             id: RecordId::of_charge(&self.finding.charge),
             order: self.finding.order,
             payment: None,
-            why: "a charge without a row".to_owned(),
+            field: MatchedField::Other("a charge without a row".to_owned()),
             money: self.finding.money,
             at: Some(self.finding.at),
             matched: SearchMatchKind::Id,

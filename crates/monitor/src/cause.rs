@@ -3,11 +3,12 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
+use std::fmt;
 use std::sync::Arc;
 
 use super::alarm::decided;
 use crate::snapshot::{ChangeEvent, Signal, Snapshot};
-use payments::ids::{Key, RecordId, Scope};
+use payments::ids::{Key, ProviderName, RecordId, Scope};
 use payments::live::WebhookCause;
 use payments::money::ExactOrCappedCount;
 use payments::money::Totals;
@@ -49,17 +50,70 @@ const MIN_RECORDS_TO_BLAME_PROVIDER: usize = 3;
 
 pub(super) const ONE_DAY: Seconds = Seconds(86_400);
 
-pub const NO_COMMON_CAUSE_TEXT: &str = "no common cause found";
+/// What the snapshot shows about why a record is unresolved. It is displayed as a sentence without a full stop.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Cause {
+    AwaitingService,
+    /// The provider's deliveries show that its webhook did not arrive, for this reason.
+    UndeliveredWebhook(String),
+    /// The lease holder has exited, as the change `event` says.
+    WorkerExit {
+        event: String,
+        after_calling: Option<ProviderName>,
+    },
+    ShortLease,
+    OlderThanDay,
+    SlowProvider(ProviderName),
+    /// Several records of this provider have no response, and nothing shows why.
+    NoStoredResponse(ProviderName),
+    NotFound,
+}
 
-const AWAITING_SERVICE_CAUSE: &str = "decided, and waiting for your service";
+impl Cause {
+    /// Whether this says why the records are unresolved, and does not only describe them.
+    pub fn is_explanation(&self) -> bool {
+        match self {
+            Self::UndeliveredWebhook(_)
+            | Self::WorkerExit { .. }
+            | Self::ShortLease
+            | Self::SlowProvider(_) => true,
+            Self::AwaitingService
+            | Self::OlderThanDay
+            | Self::NoStoredResponse(_)
+            | Self::NotFound => false,
+        }
+    }
+}
 
-const OLD_RECORD_CAUSE: &str = "open for more than a day";
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::AwaitingService => f.write_str("decided, and waiting for your service"),
+            Self::UndeliveredWebhook(why) => f.write_str(why),
+            Self::WorkerExit {
+                event,
+                after_calling: Some(provider),
+            } => write!(f, "{event}, after calling {provider}"),
+            Self::WorkerExit { event, .. } => f.write_str(event),
+            Self::ShortLease => f.write_str("the lease is shorter than the provider's timeout"),
+            Self::OlderThanDay => f.write_str("open for more than a day"),
+            Self::SlowProvider(provider) => write!(f, "{provider} responded late or not at all"),
+            Self::NoStoredResponse(provider) => {
+                write!(
+                    f,
+                    "no response from {provider} is stored; {}",
+                    Self::NotFound
+                )
+            }
+            Self::NotFound => f.write_str("no common cause found"),
+        }
+    }
+}
 
 /// Unresolved records that share a cause.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordsWithSameCause {
-    /// The cause, as a sentence without a full stop.
-    pub why: String,
+    pub cause: Cause,
     pub records: Vec<RecordId>,
     pub money: Totals,
     /// The creation time of the oldest unresolved record in the group.
@@ -70,16 +124,6 @@ pub struct RecordsWithSameCause {
 }
 
 impl RecordsWithSameCause {
-    /// Whether the group says why its records are unresolved, and does not only describe them.
-    pub fn is_explained(&self) -> bool {
-        let descriptions = [
-            NO_COMMON_CAUSE_TEXT,
-            AWAITING_SERVICE_CAUSE,
-            OLD_RECORD_CAUSE,
-        ];
-        !descriptions.iter().any(|text| self.why.ends_with(text))
-    }
-
     /// Formats the size of the group, such as `41`, or `200+` if some unresolved payments were not
     /// listed.
     pub fn count_label(&self) -> String {
@@ -188,7 +232,7 @@ pub fn group_records_by_cause(
     snapshot: &Snapshot,
     waiting: &[&Record],
 ) -> Vec<RecordsWithSameCause> {
-    let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
+    let mut by_cause: BTreeMap<Cause, Vec<&Record>> = BTreeMap::new();
     let exit_events: Vec<_> = worker_exit_events(snapshot).collect();
     let decided = decided::record_ids_awaiting_service(snapshot);
     let short_leases = short_lease_violations(snapshot)
@@ -206,31 +250,18 @@ pub fn group_records_by_cause(
         }
     }
     for record in waiting {
-        if decided.contains(&record.id) {
-            by_reason
-                .entry(AWAITING_SERVICE_CAUSE.to_owned())
-                .or_default()
-                .push(record);
-            continue;
-        }
-        if let Some(why) = undelivered.get(&record.id) {
-            by_reason.entry((*why).to_owned()).or_default().push(record);
-            continue;
-        }
-        let ended = exit_events
-            .iter()
-            .copied()
-            .find(|change| is_exit_of_lease_holder(change, record));
-        by_reason
-            .entry(most_specific_cause(
-                record,
-                ended,
-                waiting,
-                &short_leases,
-                snapshot,
-            ))
-            .or_default()
-            .push(record);
+        let cause = if decided.contains(&record.id) {
+            Cause::AwaitingService
+        } else if let Some(why) = undelivered.get(&record.id) {
+            Cause::UndeliveredWebhook((*why).to_owned())
+        } else {
+            let ended = exit_events
+                .iter()
+                .copied()
+                .find(|change| is_exit_of_lease_holder(change, record));
+            most_specific_cause(record, ended, waiting, &short_leases, snapshot)
+        };
+        by_cause.entry(cause).or_default().push(record);
     }
     let counted = snapshot
         .at_risk
@@ -238,9 +269,9 @@ pub fn group_records_by_cause(
         .and_then(|all| all.count)
         .map_or(0, ExactOrCappedCount::lower_bound);
     let unlisted = counted.saturating_sub(u64::try_from(waiting.len()).unwrap_or(u64::MAX));
-    let mut groups: Vec<RecordsWithSameCause> = by_reason
+    let mut groups: Vec<RecordsWithSameCause> = by_cause
         .into_iter()
-        .filter_map(|(why, records)| {
+        .filter_map(|(cause, records)| {
             let since = records.iter().map(|record| record.created_at).min()?;
             let money = records
                 .iter()
@@ -248,7 +279,7 @@ pub fn group_records_by_cause(
                 .collect();
             let records = records.iter().map(|record| record.id.clone()).collect();
             Some(RecordsWithSameCause {
-                why,
+                cause,
                 records,
                 money,
                 since,
@@ -256,29 +287,30 @@ pub fn group_records_by_cause(
             })
         })
         .collect();
-    for cause in &webhooks {
-        add_rowless_charges(&mut groups, cause);
+    for webhook in &webhooks {
+        add_rowless_charges(&mut groups, webhook);
     }
     // Records without a common cause come after the other groups, and those that need no operator
     // come last.
     groups.sort_by_key(|group| {
         (
-            group.why == AWAITING_SERVICE_CAUSE,
-            group.why == NO_COMMON_CAUSE_TEXT,
+            group.cause == Cause::AwaitingService,
+            group.cause == Cause::NotFound,
             Reverse(group.records.len()),
         )
     });
     groups
 }
 
-fn add_rowless_charges(groups: &mut Vec<RecordsWithSameCause>, cause: &WebhookCause<'_>) {
-    for finding in &cause.findings {
+fn add_rowless_charges(groups: &mut Vec<RecordsWithSameCause>, webhook: &WebhookCause<'_>) {
+    let cause = Cause::UndeliveredWebhook(webhook.why.clone());
+    for finding in &webhook.findings {
         let Some(id) = finding.rowless_operation() else {
             continue;
         };
-        let Some(group) = groups.iter_mut().find(|group| group.why == cause.why) else {
+        let Some(group) = groups.iter_mut().find(|group| group.cause == cause) else {
             groups.push(RecordsWithSameCause {
-                why: cause.why.clone(),
+                cause: cause.clone(),
                 records: vec![id],
                 money: finding.money.iter().cloned().collect(),
                 since: finding.at,
@@ -355,7 +387,7 @@ fn most_specific_cause(
     all: &[&Record],
     short_leases: &HashSet<(&Scope, &Key)>,
     snapshot: &Snapshot,
-) -> String {
+) -> Cause {
     let is_old = |record: &Record| ONE_DAY.after(record.created_at) < snapshot.db_now;
     let was_called = matches!(
         record.recovery_point,
@@ -371,22 +403,20 @@ fn most_specific_cause(
         .filter(|other| other.provider == record.provider && !is_old(other));
     let has_short_lease = short_leases.contains(&(&record.id.scope, &record.id.key));
     match (ended, &record.provider) {
-        (Some(change), Some(provider)) if was_called => {
-            format!("{}, after calling {provider}", change.what)
-        }
-        (Some(change), _) => change.what.clone(),
-        _ if has_short_lease => "the lease is shorter than the provider's timeout".to_owned(),
-        _ if is_old(record) => OLD_RECORD_CAUSE.to_owned(),
-        (_, Some(provider)) if times_out(provider) => {
-            format!("{provider} responded late or not at all")
-        }
+        (Some(change), provider) => Cause::WorkerExit {
+            event: change.what.clone(),
+            after_calling: if was_called { provider.clone() } else { None },
+        },
+        _ if has_short_lease => Cause::ShortLease,
+        _ if is_old(record) => Cause::OlderThanDay,
+        (_, Some(provider)) if times_out(provider) => Cause::SlowProvider(provider.clone()),
         (_, Some(provider))
             if alike.take(MIN_RECORDS_TO_BLAME_PROVIDER).count()
                 == MIN_RECORDS_TO_BLAME_PROVIDER =>
         {
-            format!("no response from {provider} is stored; {NO_COMMON_CAUSE_TEXT}")
+            Cause::NoStoredResponse(provider.clone())
         }
-        _ => NO_COMMON_CAUSE_TEXT.to_owned(),
+        _ => Cause::NotFound,
     }
 }
 

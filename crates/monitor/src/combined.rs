@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::alarm::{Alarm, AlarmAssessment, Level};
-use super::cause::RecordsWithSameCause;
+use super::cause::{Cause, RecordsWithSameCause};
 use payments::money::{ExactOrCappedCount, ExactOrLowerBound, Totals};
 
 /// The current alarms and causes of one database.
@@ -120,12 +120,12 @@ pub fn summarise_databases(databases: &[DatabaseStatus<'_>]) -> (Level, String) 
 /// Lists each cause of unresolved payments once, the most frequent first, with its count in each
 /// database. An example is `labpay responded late or not at all: eu 41, us 3`.
 pub fn summarise_causes_across_databases(databases: &[DatabaseStatus<'_>]) -> Vec<String> {
-    let mut by_cause: BTreeMap<&str, (usize, Vec<String>)> = BTreeMap::new();
+    let mut by_cause: BTreeMap<&Cause, (usize, Vec<String>)> = BTreeMap::new();
     for (database, group) in databases
         .iter()
         .flat_map(|database| database.causes.iter().map(move |group| (database, group)))
     {
-        let (all, counts) = by_cause.entry(&group.why).or_default();
+        let (all, counts) = by_cause.entry(&group.cause).or_default();
         *all += group.records.len();
         counts.push(format!("{} {}", database.name, group.count_label()));
     }
@@ -133,6 +133,6 @@ pub fn summarise_causes_across_databases(databases: &[DatabaseStatus<'_>]) -> Ve
     causes.sort_by_key(|(_, (all, _))| Reverse(*all));
     causes
         .into_iter()
-        .map(|(why, (_, counts))| format!("{why}: {}", counts.join(", ")))
+        .map(|(cause, (_, counts))| format!("{cause}: {}", counts.join(", ")))
         .collect()
 }

@@ -273,7 +273,7 @@ impl IncidentReport {
             .filter(|record| record.status != RecordStatus::Done)
             .collect();
         self.causes = group_records_by_cause(snapshot, &unfinished);
-        self.causes.retain(RecordsWithSameCause::is_explained);
+        self.causes.retain(|group| group.cause.is_explanation());
     }
 
     pub fn totals_by_outcome(&self) -> BTreeMap<AffectedPaymentOutcome, PaymentTally> {

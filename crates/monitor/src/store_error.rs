@@ -2,14 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The start of the message of [`StoreError::Unreachable`].
-pub const UNREACHABLE_MESSAGE_PREFIX: &str = "the database does not respond: ";
-
 /// A database error in a form that screens can show. The server's own text goes to the log file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum StoreError {
     /// The connection could not be opened, or was lost.
-    #[error("{UNREACHABLE_MESSAGE_PREFIX}{why}")]
+    #[error("the database does not respond: {why}")]
     Unreachable {
         /// The cause, without any password or other secret.
         why: String,

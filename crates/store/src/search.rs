@@ -10,7 +10,7 @@ use monitor::store_error::StoreError;
 use payments::ids::{OrderId, RecordId};
 use payments::names::PaymentDisplayInfo;
 use payments::time::Instant;
-use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
+use triage::candidates::{MAX_SEARCH_CANDIDATES, MatchedField, PaymentSearchMatch};
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
 use triage::search_term::{
     AmountAndDateTerm, SearchTerm, TypedOrderNumber, alternative_id_spellings,
@@ -30,14 +30,15 @@ fn search_text_parameter(text: &str) -> SqlParameter {
 
 impl Field for PaymentSearchMatch {
     fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
+        let field: MatchedField = reader.get("why")?;
         Ok(Self {
             id: reader.get("key")?,
             order: reader.get("order_id")?,
             payment: reader.get("payment_id")?,
-            why: reader.get("why")?,
             money: reader.get("amount")?,
             at: reader.get("at")?,
-            matched: reader.get("why")?,
+            matched: field.kind(),
+            field,
             names: PaymentDisplayInfo::default(),
         })
     }
@@ -99,9 +100,9 @@ impl PgStore {
             .customer_details_of_records(&[&record.detail.record])
             .await?
             .pop();
-        let (term, why) = match names.map(|names| (names.customer_id, names.email)) {
-            Some((Some(customer), _)) => (SearchTerm::Id(customer), "customer"),
-            Some((None, Some(email))) => (SearchTerm::Hint(email), "e-mail"),
+        let (term, field) = match names.map(|names| (names.customer_id, names.email)) {
+            Some((Some(customer), _)) => (SearchTerm::Id(customer), MatchedField::Customer),
+            Some((None, Some(email))) => (SearchTerm::Hint(email), MatchedField::Email),
             Some((None, None)) | None => return Ok(Vec::new()),
         };
         let mut found = self.search_payments(&term).await?;
@@ -109,7 +110,9 @@ impl PgStore {
         // In another scope, the same customer id is another client's customer.
         let is_in_scope =
             |one: &PaymentSearchMatch| one.id.scope == id.scope || !one.has_idempotency_record();
-        found.retain(|one| one.why == why && is_in_scope(one) && seen.insert(one.payment.clone()));
+        found.retain(|one| {
+            one.field == field && is_in_scope(one) && seen.insert(one.payment.clone())
+        });
         Ok(found)
     }
 

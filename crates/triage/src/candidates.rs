@@ -19,8 +19,8 @@ pub struct PaymentSearchMatch {
     pub id: RecordId,
     pub order: Option<OrderId>,
     pub payment: Option<PaymentId>,
-    /// The reason why the payment matched the search: the id that matched, or a note that the amount matched.
-    pub why: String,
+    #[serde(rename = "why")]
+    pub field: MatchedField,
     pub money: Option<Money>,
     /// The time of the payment, or of the record's creation.
     pub at: Option<Instant>,
@@ -40,14 +40,16 @@ impl PaymentSearchMatch {
     pub fn is_found_by_order_number(&self, text: &str) -> bool {
         let bare = |text: &str| text.trim().trim_start_matches('#').to_lowercase();
         let number = self.order_number().map(|number| bare(number.as_str()));
-        self.why == "order" && number == Some(bare(text))
+        self.field == MatchedField::Order && number == Some(bare(text))
     }
 
     /// Whether this search result was found by the internal id of a payment, order or customer row, which customers do
     /// not see.
     pub(crate) fn is_found_by_row_id(&self, text: &str) -> bool {
-        ["order", "payment", "customer"].contains(&self.why.as_str())
-            && !self.is_found_by_order_number(text)
+        matches!(
+            self.field,
+            MatchedField::Order | MatchedField::Payment | MatchedField::Customer
+        ) && !self.is_found_by_order_number(text)
     }
 
     /// Whether this search result has an idempotency record, and not just the placeholder id of a payment without a
@@ -60,7 +62,7 @@ impl PaymentSearchMatch {
     fn identifies_customer(&self) -> bool {
         match self.matched {
             SearchMatchKind::Id => true,
-            SearchMatchKind::Hint => self.why == "e-mail",
+            SearchMatchKind::Hint => self.field == MatchedField::Email,
             SearchMatchKind::Word | SearchMatchKind::Amount => false,
         }
     }
@@ -114,6 +116,67 @@ pub fn customer_payment_table_rows(
         .map(|cell| cell.unwrap_or_else(|| "-".to_owned()))
     };
     payments.iter().map(row).collect()
+}
+
+/// The field that matched a search term. It is read from the column `why` of the search queries, and shown in those words.
+#[derive(
+    Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::Display, strum::EnumString,
+)]
+#[serde(into = "String", from = "String")]
+pub enum MatchedField {
+    #[strum(serialize = "order")]
+    Order,
+    #[strum(serialize = "payment")]
+    Payment,
+    #[strum(serialize = "key")]
+    Key,
+    #[strum(serialize = "provider ref")]
+    ProviderRef,
+    #[strum(serialize = "customer")]
+    Customer,
+    #[strum(serialize = "e-mail")]
+    Email,
+    #[strum(serialize = "last four digits")]
+    CardDigits,
+    #[strum(serialize = "id in another letter case")]
+    IdInOtherCase,
+    #[strum(serialize = "amount and day")]
+    AmountAndDay,
+    #[strum(serialize = "charge in a settlement report")]
+    ReportedCharge,
+    /// Any other words, which are only shown.
+    #[strum(default)]
+    Other(String),
+}
+
+impl MatchedField {
+    /// Returns how much a match of this field says, before the rest of the customer's message is considered.
+    pub fn kind(&self) -> SearchMatchKind {
+        match self {
+            Self::AmountAndDay => SearchMatchKind::Amount,
+            Self::IdInOtherCase => SearchMatchKind::Word,
+            Self::Email | Self::CardDigits => SearchMatchKind::Hint,
+            Self::Order
+            | Self::Payment
+            | Self::Key
+            | Self::ProviderRef
+            | Self::Customer
+            | Self::ReportedCharge
+            | Self::Other(_) => SearchMatchKind::Id,
+        }
+    }
+}
+
+impl From<String> for MatchedField {
+    fn from(words: String) -> Self {
+        words.parse().unwrap_or(Self::Other(words))
+    }
+}
+
+impl From<MatchedField> for String {
+    fn from(field: MatchedField) -> Self {
+        field.to_string()
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

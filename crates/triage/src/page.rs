@@ -13,12 +13,15 @@ use crate::case::SupportCase;
 use crate::lanes::{CaseTimeline, CaseTimelineEntry};
 use crate::verdict::{DoubleChargeVerdict, SupportCaseVerdict};
 use crate::zone::{ShopTimeZone, shop_local_time};
+use payments::time::Instant;
 
 /// The maximum number of timeline entries that a page shows. The rest are only counted.
 pub const MAX_SHOWN_TIMELINE_ENTRIES: usize = 200;
 
-/// The label for a time whose year has more than four digits.
-const TIME_OUT_OF_RANGE_LABEL: &str = "out of range";
+/// Whether the year has at most four digits.
+fn is_in_range(at: &Instant) -> bool {
+    at.format("%Y").to_string().len() <= 4
+}
 
 /// Formats the time of a timeline entry, such as `09:00:11.240Z`, or returns a label if it has none.
 pub(crate) fn format_timeline_time_of_day(entry: &CaseTimelineEntry) -> String {
@@ -31,7 +34,7 @@ pub fn format_timeline_time_in_zone(
     zone: Option<&ShopTimeZone>,
 ) -> String {
     match entry.at {
-        Some(at) if at.format("%Y").to_string().len() > 4 => TIME_OUT_OF_RANGE_LABEL.to_owned(),
+        Some(at) if !is_in_range(&at) => "out of range".to_owned(),
         Some(at) if zone.is_some() => {
             (shop_local_time(zone, at).0.format("%H:%M:%S%.3f")).to_string()
         }
@@ -90,6 +93,6 @@ fn timeline_first_and_last_date(lanes: &CaseTimeline) -> Option<(String, String)
 fn format_timeline_entry_date(entry: &CaseTimelineEntry) -> Option<String> {
     entry
         .at
-        .filter(|_| format_timeline_time_of_day(entry) != TIME_OUT_OF_RANGE_LABEL)
+        .filter(is_in_range)
         .map(|at| at.format("%Y-%m-%d").to_string())
 }

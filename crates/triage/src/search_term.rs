@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-use super::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch, SearchMatchKind};
+use super::candidates::{MAX_SEARCH_CANDIDATES, MatchedField, PaymentSearchMatch, SearchMatchKind};
 use payments::ids::ProviderRef;
 use payments::money::Money;
 use payments::time::Instant;
@@ -231,7 +231,10 @@ impl SearchTermQueue {
             .iter_mut()
             .filter(|_| self.searched.as_ref().is_some_and(is_number))
         {
-            if one.matched == SearchMatchKind::Id && one.why == "payment" && one.order.is_none() {
+            if one.matched == SearchMatchKind::Id
+                && one.field == MatchedField::Payment
+                && one.order.is_none()
+            {
                 one.matched = SearchMatchKind::Word;
             }
         }
@@ -299,7 +302,7 @@ impl SearchTermQueue {
         };
         let is_named_by = |word: &CandidateIdInMessage, one: &PaymentSearchMatch| {
             let is_number = self.is_sentence && word.text.bytes().all(|byte| byte.is_ascii_digit());
-            word.is_reliable_match_for_id_kind(&one.why)
+            word.is_reliable_match_in(&one.field)
                 && !(is_number && one.is_found_by_row_id(&word.text))
         };
         let mark = |one: PaymentSearchMatch| match one.matched {

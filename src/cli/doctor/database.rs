@@ -13,8 +13,6 @@ use payments::answer::DatabaseQueryOutcome;
 use payments::environment::EnvironmentKind;
 use payments::time::{self, Instant, Now, Seconds};
 
-pub const ACTIONS_ARE_POSSIBLE: &str = "actions: possible, unless listed as off";
-
 /// Reports that there is no usable database address.
 pub fn report_unusable_database_url(error: &SettingsError, settings: &Settings) -> DoctorFinding {
     match error {
@@ -82,7 +80,11 @@ pub fn check_database_server_setup(
         check_role_privileges(facts),
     ];
     findings.push(match &facts.read_only {
-        None => DoctorFinding::check_passed(ACTIONS_ARE_POSSIBLE),
+        None => DoctorFinding {
+            standing: DoctorCheckOutcome::ActionsAllowed,
+            what: "actions: possible, unless listed as off".to_owned(),
+            fix: None,
+        },
         Some(why) => DoctorFinding::check_failed(
             format!("actions: not possible. {why}"),
             advice_to_enable_actions(facts),

@@ -67,8 +67,10 @@ fn healthy_database_passes_all_checks() {
         &settings_from_toml(PRODUCTION_CONFIG),
     );
     assert!(
-        all.iter()
-            .all(|finding| finding.standing == DoctorCheckOutcome::Good),
+        all.iter().all(|finding| matches!(
+            finding.standing,
+            DoctorCheckOutcome::Good | DoctorCheckOutcome::ActionsAllowed
+        )),
         "{all:?}"
     );
     assert_eq!(exit_code(&all), ExitCode::Ok);

@@ -149,7 +149,7 @@ fn next_step_text(
     }
     let step = objection.map_or_else(|| decision.step.clone(), RecoveryStep::Refuse);
     verdict
-        .filter(|verdict| !verdict.yields_to(&step))
+        .filter(|verdict| !verdict.is_better_explained_by(&step))
         .and_then(describe_purchase_step)
         .unwrap_or_else(|| describe_next_step(&step))
 }

@@ -7,7 +7,9 @@ use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::mask::SensitiveDataMasker;
 use store::postgres::PgStore;
-use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch, SearchMatchKind};
+use triage::candidates::{
+    MAX_SEARCH_CANDIDATES, MatchedField, PaymentSearchMatch, SearchMatchKind,
+};
 use triage::search_term::{SearchTermQueue, unused_terms_message};
 
 /// The most orders of one customer that one verdict covers.
@@ -119,7 +121,7 @@ fn format_command_to_pick_match(one: &PaymentSearchMatch) -> String {
     };
     format!(
         "  unstuck triage {name}   order {order}, {money}{at}, matched by {}",
-        one.why
+        one.field
     )
 }
 
@@ -249,7 +251,7 @@ fn choose_records_to_triage(
             .all(|one| one.matched == SearchMatchKind::Id);
     let customer = candidates
         .iter()
-        .all(|one| one.why == "customer" && one.id.scope == first.id.scope);
+        .all(|one| one.field == MatchedField::Customer && one.id.scope == first.id.scope);
     if named && (orders.len() == 1 || (customer && orders.len() <= MAX_ORDERS_PER_VERDICT)) {
         return Ok(orders.into_iter().map(|one| one.id.clone()).collect());
     }

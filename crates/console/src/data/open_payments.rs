@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::ConsoleData;
 use guard::approval::ApprovalState;
 use guard::payment_state::PaymentState;
+use monitor::cause::Cause;
 use monitor::lookup_summary::PaymentLookupSummary;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::{OrderId, RecordId};
@@ -17,7 +18,7 @@ use payments::time::Now;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OverviewPaymentGroup {
     /// The group consists of the stuck payments that have the named cause.
-    Cause(String),
+    Cause(Cause),
     State(PaymentState),
     /// The stuck payments whose state at the provider is not known yet.
     Unasked,
@@ -26,12 +27,12 @@ pub enum OverviewPaymentGroup {
 }
 
 impl OverviewPaymentGroup {
-    pub fn label(&self) -> &str {
+    pub fn label(&self) -> String {
         match self {
-            Self::Cause(why) => why,
-            Self::State(state) => state.label(),
-            Self::Unasked => "not checked",
-            Self::SetAside => "open and not at risk",
+            Self::Cause(cause) => cause.to_string(),
+            Self::State(state) => state.label().to_owned(),
+            Self::Unasked => "not checked".to_owned(),
+            Self::SetAside => "open and not at risk".to_owned(),
         }
     }
 }
@@ -125,12 +126,13 @@ impl ConsoleData {
     pub(crate) fn is_left_to_service(&self, id: &RecordId) -> bool {
         let requests = self.snapshot().and_then(|all| all.resumes.value());
         let mut requests = requests.into_iter().flatten();
-        let Some(request) = requests.find(|one| one.id == *id && one.state.is_open()) else {
+        let Some(request) = requests.find(|request| request.id == *id && request.state.is_open())
+        else {
             return false;
         };
         self.newest_known_record(id)
             .and_then(|record| self.state_and_step(record))
-            .is_none_or(|known| !request.yields_to(known.next))
+            .is_none_or(|known| !request.is_contradicted_by(known.next))
     }
 
     pub(crate) fn records_in_overview_group(
@@ -138,11 +140,11 @@ impl ConsoleData {
         selection: &OverviewPaymentGroup,
     ) -> Vec<&Record> {
         let (candidates, wanted) = match selection {
-            OverviewPaymentGroup::Cause(why) => {
+            OverviewPaymentGroup::Cause(cause) => {
                 let group = self
                     .payments_grouped_by_cause()
                     .iter()
-                    .find(|group| group.why == *why);
+                    .find(|group| group.cause == *cause);
                 let ids = group.into_iter().flat_map(|group| &group.records);
                 return ids
                     .filter_map(|id| self.latest_poll.find_listed_record(id))

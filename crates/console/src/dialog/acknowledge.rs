@@ -7,6 +7,7 @@ use crate::data::ConsoleData;
 use crate::effect::Effect;
 use crate::keys::field::TextInputField;
 use crate::keys::keymap::{Command, PlanDialogCommand, RowCommand};
+use crate::notice::NoticeTopic;
 use crate::requests::UiRequests;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
@@ -89,6 +90,7 @@ impl AcknowledgeDialog {
         match command {
             Command::Row(RowCommand::Back) => {
                 return UiRequests::info_notice("Cancelled. Nothing was sent.", now)
+                    .with_notice_topic(NoticeTopic::Cancelled)
                     .with_close_dialog_request();
             }
             Command::Row(RowCommand::Enter)

@@ -21,6 +21,7 @@ use crate::keys::keymap::{
 };
 use crate::list::position_after_motion;
 use crate::msg::{PlanDialogResponse, RecordReadResult};
+use crate::notice::NoticeTopic;
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::ui::layout::split_top;
 use crate::ui::widgets::panel::draw_dialog_box;
@@ -202,6 +203,7 @@ impl PlanDialog {
             }
             (Command::Row(RowCommand::Back), _) => {
                 return UiRequests::info_notice("Cancelled. Nothing was sent.", now)
+                    .with_notice_topic(NoticeTopic::Cancelled)
                     .with_close_dialog_request();
             }
             (Command::Row(RowCommand::Move(motion)), _) => {

@@ -362,7 +362,7 @@ pub(crate) fn search_results_page(text: &str, candidates: &[PaymentSearchMatch])
                 StyleRole::Key,
                 format!("  :open {} {}", candidate.id.scope, candidate.id.key),
             )
-            .append_styled(StyleRole::Dim, format!("   {}", candidate.why)),
+            .append_styled(StyleRole::Dim, format!("   {}", candidate.field)),
         );
     }
     ReadOnlyPage::new("Found", lines)

@@ -14,6 +14,7 @@ use crate::effect::{BulkPaymentTask, Effect, ReviewSubject, Simulation};
 use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
 use crate::msg::BulkTaskResponse;
 use crate::navigation::{ConsolePage, ScreenId};
+use crate::notice::NoticeTopic;
 use crate::requests::{DialogToOpen, RecordSelectionChange, UiRequests};
 use guard::action::RequestedAction;
 use guard::approval::{ApprovalRequest, ApprovalState};
@@ -214,6 +215,7 @@ impl ResumeDialog {
         Some(match (command, &steps.phase) {
             (Command::Row(RowCommand::Back), DialogPhase::Preparing) => {
                 UiRequests::info_notice("Cancelled. No payment was changed.", now)
+                    .with_notice_topic(NoticeTopic::Cancelled)
                     .with_close_dialog_request()
                     .with_effects([Effect::Group(steps.run, BulkPaymentTask::Stop)])
             }

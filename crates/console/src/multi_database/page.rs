@@ -18,7 +18,7 @@ use crate::view::{data_age_label, environment_label_style};
 use monitor::alarm::{AlarmAssessment, Level};
 use monitor::cause::RecordsWithSameCause;
 use monitor::combined::{self, DatabaseStatus};
-use monitor::store_error::UNREACHABLE_MESSAGE_PREFIX;
+use monitor::store_error::StoreError;
 use payments::time::{Now, format_time_of_day};
 
 const DATABASE_COLUMNS: &[Column] = &[
@@ -79,9 +79,10 @@ impl<'w> DatabaseSummaryRow<'w> {
                     format!("{} (+{} more)  {}", worst.what, more.len(), worst.money)
                 }
             },
-            (None, Some(failed)) => {
-                format!("NOT KNOWN: {}", failed.why).replace(UNREACHABLE_MESSAGE_PREFIX, "")
+            (None, Some(failed)) if let StoreError::Unreachable { why } = &failed.why => {
+                format!("NOT KNOWN: {why}")
             }
+            (None, Some(failed)) => format!("NOT KNOWN: {}", failed.why),
             (None, None) => format!(
                 "NOT KNOWN. Last seen: {}",
                 data.latest_poll.as_of_time_label()

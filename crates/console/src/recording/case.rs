@@ -4,6 +4,7 @@
 
 use super::typed::masked_text;
 use crate::msg::TicketScreenResponse;
+use triage::candidates::MatchedField;
 use triage::case::SupportCase;
 
 /// Removes free text from a response for the ticket screen.
@@ -12,7 +13,9 @@ pub(super) fn mask_ticket_response(response: &mut TicketScreenResponse) {
         TicketScreenResponse::Found(_, Ok(candidates))
         | TicketScreenResponse::Customer(_, Ok(candidates)) => {
             for candidate in candidates {
-                candidate.why = mask_search_match_explanation(&candidate.why);
+                if let MatchedField::Other(words) = &mut candidate.field {
+                    *words = mask_search_match_explanation(words);
+                }
                 (candidate.names.email, candidate.names.customer_id) = (None, None);
             }
         }

@@ -116,7 +116,7 @@ impl RecordsScreenState {
         let mut all: Vec<OverviewPaymentGroup> = states.map(OverviewPaymentGroup::State).collect();
         if all.is_empty() {
             let causes = data.payments_grouped_by_cause().iter();
-            all.extend(causes.map(|group| OverviewPaymentGroup::Cause(group.why.clone())));
+            all.extend(causes.map(|group| OverviewPaymentGroup::Cause(group.cause.clone())));
         } else {
             all.push(OverviewPaymentGroup::Unasked);
         }

@@ -217,7 +217,7 @@ const SEARCH_RESULT_COLUMNS: [(Column, SearchResultCellFormatter); 8] = [
     }),
     (
         Column::for_text("MATCHED", 14, 2).with_max_width(30),
-        |one| Some(one.why.clone()),
+        |one| Some(one.field.to_string()),
     ),
     (Column::for_ids("SCOPE", 8, 0).with_max_width(18), |one| {
         one.has_idempotency_record()
@@ -440,7 +440,7 @@ mod tests {
             id: RecordId::new("payment", key),
             order: None,
             payment: None,
-            why: why.to_owned(),
+            field: why.parse().unwrap(),
             money: None,
             at: None,
             matched: SearchMatchKind::Hint,

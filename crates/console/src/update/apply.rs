@@ -19,6 +19,7 @@ use crate::keys::field::TextInputField;
 use crate::list::KeepRowsInPlace;
 use crate::model::{LineInput, LineInputPurpose, Model};
 use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
+use crate::notice::NoticeTopic;
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::screen::{overview, records};
 use guard::action::RequestedAction;
@@ -256,11 +257,12 @@ impl Model {
                 if self.delete_presses > 0
                     && self
                         .notice
-                        .take_if(|shown| shown.text == DELETE_REFUSED_NOTICE)
+                        .take_if(|shown| shown.is_about(NoticeTopic::DeleteRefused))
                         .is_none() =>
             {
                 self.delete_presses = self.delete_presses.saturating_add(1);
-                return UiRequests::info_notice(DELETE_REFUSED_NOTICE, now);
+                return UiRequests::info_notice(DELETE_REFUSED_NOTICE, now)
+                    .with_notice_topic(NoticeTopic::DeleteRefused);
             }
             DialogToOpen::NoDelete => self.show_delete_refused_dialog(),
             DialogToOpen::FindBox => {
@@ -301,7 +303,7 @@ impl Model {
     fn open_plan_dialog(&mut self, request: RequestedAction, subject: PlanSubject) -> UiRequests {
         // Remove the "Nothing was sent" notice, which would be misleading below the next plan.
         self.notice
-            .take_if(|shown| shown.text.starts_with("Cancelled"));
+            .take_if(|shown| shown.is_about(NoticeTopic::Cancelled));
         let mut steps = DialogWizardState::new(self.last_run.increment(), request);
         steps.form.suggest(FieldName::Ticket, &self.last_ticket);
         if matches!(subject, PlanSubject::Resume(_)) {

@@ -65,10 +65,10 @@ fn groups(snapshot: &Snapshot) -> Vec<RecordsWithSameCause> {
     )
 }
 
-fn reported(groups: &[RecordsWithSameCause]) -> Vec<(usize, &str)> {
+fn reported(groups: &[RecordsWithSameCause]) -> Vec<(usize, String)> {
     groups
         .iter()
-        .map(|group| (group.records.len(), group.why.as_str()))
+        .map(|group| (group.records.len(), group.cause.to_string()))
         .collect()
 }
 
@@ -89,10 +89,10 @@ fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
     assert_eq!(
         reported(&groups),
         [
-            (2, why),
+            (2, why.to_owned()),
             (
                 1,
-                "no response from acme-psp is stored; no common cause found"
+                "no response from acme-psp is stored; no common cause found".to_owned()
             )
         ]
     );
@@ -116,7 +116,7 @@ fn without_the_events_no_cause_is_invented() {
     );
     assert_eq!(
         reported(&groups(&snapshot)),
-        [(2, "no common cause found")],
+        [(2, "no common cause found".to_owned())],
         "it was killed before"
     );
 }
@@ -151,7 +151,8 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
         ),
         (1, "open for more than a day"),
         (1, "no common cause found"),
-    ];
+    ]
+    .map(|(count, cause)| (count, cause.to_owned()));
     assert_eq!(reported(&groups(&snapshot)), expected);
     snapshot.stuck =
         DatabaseQueryOutcome::known(vec![open("a key of one of them", 600, "stripe")], noon())
@@ -212,8 +213,8 @@ fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
     let before = snapshot_with(vec![held_by("pod-b", "a", 100)], &[]);
     let mut console = Console::showing(before.clone());
     assert_eq!(
-        console.model.data.payments_grouped_by_cause()[0].why,
-        cause::NO_COMMON_CAUSE_TEXT
+        console.model.data.payments_grouped_by_cause()[0].cause,
+        cause::Cause::NotFound
     );
     console.poll(Snapshot {
         changes: snapshot_with(Vec::new(), &[(90, "pod", "pod-b was killed")]).changes,
@@ -221,7 +222,8 @@ fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
     });
     assert!(
         console.model.data.payments_grouped_by_cause()[0]
-            .why
+            .cause
+            .to_string()
             .starts_with("pod-b was killed")
     );
 }

@@ -9,7 +9,7 @@ use payments::recovery::{Decision, RecoveryStep, StepRefusal};
 
 impl ResumeRequest {
     /// Whether lists show the payment's next step in place of this request's state.
-    pub fn yields_to(&self, next: NextStep) -> bool {
+    pub fn is_contradicted_by(&self, next: NextStep) -> bool {
         self.state.is_unclaimed() && matches!(next, NextStep::Escalate | NextStep::Refund)
     }
 }

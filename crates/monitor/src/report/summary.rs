@@ -191,7 +191,13 @@ fn customers_and_money(report: &IncidentReport) -> String {
 fn cause(report: &IncidentReport) -> String {
     let named = || report.causes.iter().take(MAX_CAUSES);
     let mut sentences: Vec<String> = named()
-        .map(|one| format!("For {}: {}.", count(one.records.len(), "payment"), one.why))
+        .map(|group| {
+            format!(
+                "For {}: {}.",
+                count(group.records.len(), "payment"),
+                group.cause
+            )
+        })
         .collect();
     if !sentences.is_empty() {
         let explained: usize = named().map(|one| one.records.len()).sum();

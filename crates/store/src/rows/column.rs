@@ -21,7 +21,7 @@ use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
 use payments::settlement::BreakKind;
 use payments::time::Instant;
-use triage::candidates::SearchMatchKind;
+use triage::candidates::MatchedField;
 
 pub(crate) trait Column: Sized {
     /// The name of the expected column type, for use in error messages. It is PostgreSQL's type name or our own
@@ -124,12 +124,7 @@ checked! {
     u64: i64, "a count" = |number: &i64| Self::try_from(*number).ok();
     usize: i64, "a position" = |number: &i64| Self::try_from(*number).ok();
     EnvironmentKind: String, "production, staging, development or demo" = |word: &String| word.parse().ok();
-    SearchMatchKind: String, "a kind of match" = |why: &String| Some(match why.as_str() {
-        "amount and day" => Self::Amount,
-        "id in another letter case" => Self::Word,
-        "e-mail" | "last four digits" => Self::Hint,
-        _ => Self::Id,
-    });
+    MatchedField: String, "a kind of match" = |why: &String| why.parse().ok();
     ApprovalState: String, "an approval state" = |word: &String| word.parse().ok();
     ResumeKind: String, "a kind of decision" = |word: &String| word.parse().ok();
     ResumeRequestState: String, "a state of a retry request" = |word: &String| word.parse().ok();

@@ -69,7 +69,7 @@ impl SupportCaseVerdict {
 
     /// Whether the page explains the next step in the recovery table's words about the payment that was opened. They
     /// say more than those about the whole purchase, unless a refund is due or the table has nothing to add.
-    pub fn yields_to(&self, own: &RecoveryStep) -> bool {
+    pub fn is_better_explained_by(&self, own: &RecoveryStep) -> bool {
         if self.next == SupportNextStep::RefundOne || *own == RecoveryStep::NothingToDo {
             return false;
         }

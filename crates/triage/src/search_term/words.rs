@@ -1,5 +1,7 @@
 //! Picks the words of a message that may be ids. A number is one only where the words around it say so.
 
+use crate::candidates::MatchedField;
+
 /// The minimum length of a word without a digit that is searched for as an id.
 const MIN_DIGITLESS_ID_LENGTH: usize = 4;
 const MAX_SEARCHED_WORDS: usize = 40;
@@ -71,12 +73,13 @@ impl CandidateIdInMessage {
         }
     }
 
-    /// Whether this word of the customer's message reliably identifies a row that it matched. `role` is the kind of id
-    /// that it matched, such as `order` or `customer`.
-    pub(super) fn is_reliable_match_for_id_kind(&self, role: &str) -> bool {
+    /// Whether this word of the customer's message reliably identifies a row that it matched in this field.
+    pub(super) fn is_reliable_match_in(&self, field: &MatchedField) -> bool {
         match self.meaning {
             PossibleIdKind::AnyId => true,
-            PossibleIdKind::Order => role == "order" || role == "charge in a settlement report",
+            PossibleIdKind::Order => {
+                matches!(field, MatchedField::Order | MatchedField::ReportedCharge)
+            }
             PossibleIdKind::Unclear => false,
         }
     }

@@ -70,7 +70,7 @@ fn match_of(code: &str, why: &str) -> PaymentSearchMatch {
         id: RecordId::new("payment", code),
         order: Some(OrderId::new("7")),
         payment: None,
-        why: why.to_owned(),
+        field: why.parse().unwrap(),
         money: None,
         at: None,
         matched: SearchMatchKind::Id,

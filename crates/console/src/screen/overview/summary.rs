@@ -269,8 +269,8 @@ impl SummaryBuilder {
             StyleRole::Heading,
             format!("{label:<LEAD$}{count:>digits$} {noun}  "),
         )
-        .append_plain(truncate_database_text(&group.why));
-        let item = OverviewLinkTarget::Payments(OverviewPaymentGroup::Cause(group.why.clone()));
+        .append_plain(truncate_database_text(&group.cause.to_string()));
+        let item = OverviewLinkTarget::Payments(OverviewPaymentGroup::Cause(group.cause.clone()));
         self.add_wrapped_line(&line, LEAD + digits + 11, Some(&item));
     }
 

@@ -28,7 +28,7 @@ pub(super) fn next_step_lines(
         return vec![line(for_support(verdict.purchase_step()))];
     }
     if let Some(own) = data.next_recovery_step(id, now)
-        && verdict.yields_to(&own)
+        && verdict.is_better_explained_by(&own)
     {
         // The page's own lookup is not stored, and a proof that there is no charge needs stored ones.
         if matches!(own, RecoveryStep::LookUpFirst { .. })

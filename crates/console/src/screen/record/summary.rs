@@ -7,6 +7,7 @@ use crate::ui::{Line, StyleRole};
 use guard::approval::{ApprovalState, ResumeRequestState, newest_own_approval_request};
 use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
+use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::recovery::RecoveryStep;
@@ -379,7 +380,10 @@ pub(crate) fn next_recovery_step_lines(data: &ConsoleData, id: &RecordId, now: N
                 "nothing here, because it is escalated. {why}"
             ))]
         }
-        None => recovery_step_instruction_lines(step, data.database_time_for_ages(now), lead),
+        None => {
+            let at = data.database_time_for_ages(now);
+            recovery_step_instruction_lines(step, data.next_step(id, now), at, lead)
+        }
     };
     lines.extend(decision::application_instruction_lines(data, id, now));
     lines.extend(own_approval_request_line(data, id, now));
@@ -427,6 +431,7 @@ fn own_approval_request_line(data: &ConsoleData, id: &RecordId, now: Now) -> Opt
 
 fn recovery_step_instruction_lines(
     step: RecoveryStep,
+    next: Option<NextStep>,
     at: Instant,
     lead: impl Fn(String) -> Line,
 ) -> Vec<Line> {
@@ -482,8 +487,8 @@ fn recovery_step_instruction_lines(
         )],
         RecoveryStep::NothingToDo => vec![lead("nothing to do.".into())],
         RecoveryStep::Refuse(refusal) => {
-            let keys = if refusal.way_out.starts_with("Escalate") {
-                " Press a, then h."
+            let keys = if matches!(next, Some(NextStep::Escalate | NextStep::Refund)) {
+                " Press a, then h, to escalate."
             } else {
                 ""
             };

@@ -161,7 +161,7 @@ pub fn candidate(scope: &str, key: &str, order: &str, why: &str) -> PaymentSearc
         id: RecordId::new(scope, key),
         order: Some(OrderId::new(order)),
         payment: Some(PaymentId::new(order.replace("ord", "pay"))),
-        why: why.into(),
+        field: why.parse().unwrap(),
         money: Some(Money::new(12_840, "EUR")),
         at: Some(ago(1_332)),
         matched: SearchMatchKind::Id,
