@@ -127,6 +127,8 @@ pub struct PayerCharges {
     /// The reason why the list could not be read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unanswered: Option<String>,
+    #[serde(skip)]
+    pub live: LiveReading,
 }
 
 /// A payment that the same customer made for another order, together with the triage verdict on that order.

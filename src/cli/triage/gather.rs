@@ -85,7 +85,7 @@ pub(super) async fn find_and_triage_case(
     let scope = args.scope.as_deref();
     let context = settings.safety_check_context();
     let mut unused = Vec::new();
-    let (ids, charge) = match find_matching_records(&store, what, scope, &mut unused).await {
+    let (ids, searched) = match find_matching_records(&store, what, scope, &mut unused).await {
         Err(no_match @ (TriageSearchError::Nothing(_) | TriageSearchError::NoExactMatch(_)))
             if asks && search != TriageSearchExtent::Database =>
         {
@@ -112,10 +112,7 @@ pub(super) async fn find_and_triage_case(
                 });
             }
             let ids = choose_records_for_charge(&found.candidates, what, scope)?;
-            (
-                ids,
-                Some(provider_id::provider_charge_to_case_charge(&found)),
-            )
+            (ids, Some(found))
         }
         // A returning customer's address finds the earlier payments, and the ticket is most likely about this charge.
         Err(TriageSearchError::Several(candidates, unused)) if asks => {
@@ -128,7 +125,8 @@ pub(super) async fn find_and_triage_case(
     let (mut inquiry, id) = read_support_case_for_records(&store, &ids, what).await?;
     // The order's own lookup may miss the charge that was searched for, which must be part of the
     // verdict.
-    if let Some(charge) = charge {
+    if let Some(found) = searched {
+        let charge = inquiry.case.live.add_charge(&found.charge, found.asked_at);
         let charges = inquiry.case.charges.get_or_insert_default();
         charges.retain(|known| known.provider_ref != charge.provider_ref);
         charges.push(charge);

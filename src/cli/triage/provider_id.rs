@@ -72,14 +72,6 @@ async fn first_known_charge(
     Ok(None)
 }
 
-/// Converts a charge that was found at the provider into a charge of a support case.
-pub(super) fn provider_charge_to_case_charge(found: &FoundCharge) -> Charge {
-    Charge {
-        asked_at: Some(found.asked_at),
-        ..Charge::from(&found.charge)
-    }
-}
-
 /// Builds the support case for a provider charge that matches no row in our database.
 pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> SupportCase {
     let mut case = SupportCase {
@@ -106,14 +98,14 @@ pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> Supp
                 .to_owned()
         }),
     };
+    let shown = case.live.add_charge(charge, found.asked_at);
     if is_kept && warning.is_some() {
         case.charges = Some(vec![Charge {
             warning: warning.map(ChargeWarning::Other),
-            ..provider_charge_to_case_charge(found)
+            ..shown
         }]);
     } else {
-        case.unattributed
-            .push(provider_charge_to_case_charge(found));
+        case.unattributed.push(shown);
     }
     case
 }

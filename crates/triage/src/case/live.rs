@@ -8,6 +8,7 @@ use payments::evidence::ObservedCharge;
 use payments::ids::ProviderRef;
 use payments::record::RecordDetail;
 use payments::terms::ProviderIdempotencyKeyOwner;
+use payments::time::Instant;
 
 /// What the database and the provider have returned. It is empty in a case from a file.
 #[derive(Debug, Clone, Default)]
@@ -30,8 +31,17 @@ impl PartialEq for LiveReading {
 impl Eq for LiveReading {}
 
 impl LiveReading {
-    pub(crate) fn has_rows(&self) -> bool {
-        !self.rows.is_empty() || !self.operations.is_empty()
+    pub(crate) fn is_empty(&self) -> bool {
+        self.rows.is_empty() && self.operations.is_empty() && self.charges.is_empty()
+    }
+
+    /// Keeps a charge as the provider returned it, and returns the row that shows it.
+    pub fn add_charge(&mut self, seen: &ObservedCharge, asked_at: Instant) -> Charge {
+        self.charges.insert(seen.provider_ref.clone(), seen.clone());
+        Charge {
+            asked_at: Some(asked_at),
+            ..Charge::from(seen)
+        }
     }
 
     pub(crate) fn row_shown_by(&self, shown: &PaymentRow) -> Option<&StoredRow> {

@@ -217,6 +217,7 @@ impl SupportCase {
             }
             payer.unanswered =
                 (payer.unanswered.as_ref()).map(|why| masks.mask_text(why).into_owned());
+            mask_live_reading(&mut payer.live, masks);
         }
         if let Some(LookUpCalibrationResult::Failed { why }) = &mut self.calibration {
             *why = masks.mask_text(why).into_owned();

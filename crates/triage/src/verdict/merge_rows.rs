@@ -72,8 +72,8 @@ pub(super) fn merge_charge_rows<'a>(
         ..main.clone()
     };
     let mut charge = match live.charge_shown_by(main) {
-        Some(seen) if live.has_rows() => with_latest_state(seen, name, &merged),
-        Some(_) | None => merged.to_observed(name),
+        Some(seen) => with_latest_state(seen, name, &merged),
+        None => merged.to_observed(name),
     };
     let taken = charge
         .captured_minor()

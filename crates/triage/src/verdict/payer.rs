@@ -90,7 +90,10 @@ fn listed_charges(payer: &PayerCharges, purchases: &[&Purchase<'_>]) -> Vec<Obse
     let others = (payer.charges.iter())
         .filter(|charge| !counted().any(|own| charge.has_id(&own.charge.provider_ref)));
     let mut others: Vec<ObservedCharge> = others
-        .filter_map(|charge| Some(charge.to_observed(charge.provider_ref.as_ref()?.as_str())))
+        .filter_map(|shown| match payer.live.charge_shown_by(shown) {
+            Some(seen) => Some(seen.clone()),
+            None => Some(shown.to_observed(shown.provider_ref.as_ref()?.as_str())),
+        })
         .collect();
     others.sort_by_key(|charge| std::cmp::Reverse(charge.made_at()));
     others
@@ -119,12 +122,16 @@ fn describe(charge: &ObservedCharge) -> String {
 /// Returns the verdicts on the asked customer's charges that have no row. Each is a purchase of its own, and is never
 /// taken for a second charge of one that the case has.
 pub(super) fn judge_rowless_charges(case: &SupportCase) -> Vec<PurchaseVerdict> {
+    let Some(payer) = &case.payer else {
+        return Vec::new();
+    };
     let judge = |charge: &Charge| {
         let alone = SupportCase {
             now: case.now,
             calibration: case.calibration.clone(),
             payments: Some(Vec::new()),
             charges: Some(vec![charge.clone()]),
+            live: payer.live.clone(),
             ..SupportCase::default()
         };
         let evidence = group_into_purchases(&alone);

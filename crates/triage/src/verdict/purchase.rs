@@ -29,10 +29,10 @@ struct Input {
 
 pub(super) fn balance_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Balance {
     let case = evidence.case;
-    let input = if case.live.has_rows() {
-        live::input_of(evidence, purchase)
-    } else {
+    let input = if case.live.is_empty() {
         bundle::input_of(evidence, purchase)
+    } else {
+        live::input_of(evidence, purchase)
     };
     let read = ReadCharges {
         order: Some(input.order),

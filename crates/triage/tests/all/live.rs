@@ -366,3 +366,26 @@ fn a_charge_that_may_be_another_database_s_prevents_a_verdict_also_in_the_export
     assert_eq!(live.verdict, DoubleChargeVerdict::NotKnown);
     assert_eq!(verdict_of_export(&case).because, live.because);
 }
+
+#[test]
+fn a_charge_that_was_searched_for_is_tied_by_the_same_ids_as_one_that_a_lookup_found() {
+    let row = paid_row("shop-eu", "pay_1", "ch_1", 1_000);
+    let searched_with_key = |key: &str| {
+        let mut second = charge_of(&row);
+        second.provider_ref = ProviderRef::new("ch_2");
+        second.order = None;
+        second.details.stored_by.clear();
+        second.provider_key = Some(ProviderKey::new(key));
+        let mut ticket = Ticket::new(vec![row.clone()], vec![charge_of(&row)]);
+        let shown = ticket.case.live.add_charge(&second, samples::sample_now());
+        ticket.case.charges = Some(vec![shown]);
+        ticket.answer().1
+    };
+    assert_eq!(
+        refunds(&searched_with_key("pay:shop-eu:7Q4K-91ab")),
+        ["ch_2"]
+    );
+    let similar = searched_with_key("other-service:7Q4K-91ab");
+    assert_eq!(similar.verdict, DoubleChargeVerdict::NotKnown);
+    assert!(refunds(&similar).is_empty());
+}

@@ -88,11 +88,11 @@ impl<'a> LiveRows<'a> {
                 doubts: Vec::new(),
             },
         };
-        let asked_about = |row: &LiveRow<'_>| ReadRow {
+        let as_required = |row: &LiveRow<'_>| ReadRow {
             relevance: Relevance::Required,
             ..row.read.clone()
         };
-        let rows = self.rows.iter().map(asked_about).collect();
+        let rows = self.rows.iter().map(as_required).collect();
         let terms = Terms::mapped(PaymentsPerOrder::Once);
         balance::Purchase::new(rows, read, &Decisions::default(), terms)
     }
