@@ -79,11 +79,24 @@ async fn a_decision_hides_neither_another_stuck_payment_nor_its_own_expiry() {
 async fn every_reader_escalates_a_decision_that_the_rows_now_speak_against() {
     let mut service = Box::pin(with_a_charged_request(MAPPING)).await;
     service.resume("k-1");
+    change_amount_and_expect_escalation(&mut service, "withdrawn").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_reader_escalates_such_a_decision_after_the_service_has_claimed_it() {
+    let mut service = Box::pin(with_a_charged_request(MAPPING)).await;
+    service.resume("k-1");
+    let claim = "SELECT unstuck.recoverer_take(id, 'worker') FROM unstuck.decision";
+    service.ground.run(claim).await;
+    change_amount_and_expect_escalation(&mut service, "stopped").await;
+}
+
+async fn change_amount_and_expect_escalation(service: &mut Service, remedy: &str) {
     service
         .ground
         .run("UPDATE shop.charges SET cents = 9000")
         .await;
-    let withdraw = "(record ch_1 as paid) is still open, and may have to be withdrawn.";
+    let advice = format!("and may have to be {remedy}");
 
     assert_eq!(
         service.json(&["list", "stuck"])["rows"][0]["next"],
@@ -91,19 +104,19 @@ async fn every_reader_escalates_a_decision_that_the_rows_now_speak_against() {
     );
     let planned = service.json(&["resume", "acme", "k-1"]);
     assert_eq!(planned["steps"][0]["step"], "refuse", "{planned}");
-    assert!(planned.to_string().contains(withdraw), "{planned}");
+    assert!(planned.to_string().contains(&advice), "{planned}");
     let shown = service.json(&["show", "acme", "k-1"]);
     assert_eq!(shown["next"], "hand_over", "{shown}");
     let shown = service.place.run(&["show", "acme", "k-1"]).output;
-    assert!(shown.contains("withdrawn"), "{shown}");
+    assert!(shown.contains(remedy), "{shown}");
     assert!(!shown.contains("Next step: wait."), "{shown}");
 
-    let mut console = open_console(&service);
+    let mut console = open_console(service);
     console.wait_for("1 payment waiting for your service");
     console.press(Key::Char('2'));
     console.wait_for("k-1 .*escalate");
     console.press(Key::Enter);
-    console.wait_for("(?s)Next +Escalate.*withdrawn");
+    console.wait_for(&format!("(?s)Next +Escalate.*{remedy}"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

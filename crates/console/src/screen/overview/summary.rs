@@ -13,6 +13,7 @@ use crate::retry_text;
 use crate::ui::{Line, StyleRole};
 use monitor::alarm::{self, Alarm, AlarmAssessment};
 use monitor::approvals::pending_approvals_sentence;
+use monitor::approvals::pending_resume_decisions;
 use monitor::cause::{self, RecordsWithSameCause};
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
@@ -109,7 +110,12 @@ pub fn rows(
         story.add_labelled_line("Next", step.to_styled_line(), item);
     }
     story.add_runbook_lines(data, assessment);
-    if let Some(done) = snapshot.details.work.sentence(at) {
+    if let Some(mut done) = snapshot.details.work.sentence(at) {
+        // The log counts a decision as done when it is stored, which is before the service has carried it out.
+        let waiting = pending_resume_decisions(snapshot).map_or(0, |decisions| decisions.len());
+        if waiting > 0 {
+            done = format!("{done}; your service has yet to record {waiting} of them");
+        }
         let item = OverviewLinkTarget::Screen(ScreenId::AUDIT_LOG);
         story.add_labelled_line("Done", Line::plain(done), Some(&item));
     }
