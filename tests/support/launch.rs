@@ -32,7 +32,7 @@ const PASSED_ON: &[&str] = &[
     "UNSTUCK_REQUIRE_FULL_POSTGRES",
 ];
 
-/// The binary under test. A benchmark names an optimised one in `UNSTUCK_TEST_BINARY`.
+/// The binary under test. Benchmarks and the longest runs name an optimised one in `UNSTUCK_TEST_BINARY`.
 pub fn binary() -> &'static Path {
     static BINARY: LazyLock<PathBuf> = LazyLock::new(|| {
         let named = env::vars_os().find(|(name, _)| name == "UNSTUCK_TEST_BINARY");
