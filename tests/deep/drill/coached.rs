@@ -13,7 +13,8 @@ use crate::support::now;
 use crate::support::pty::{Ended, Pty};
 use crate::support::terminal::step;
 
-const LONGEST_DRILL: Duration = Duration::from_mins(4);
+/// Stops a drill that has no end. The largest one takes four minutes while five others share two cores with it.
+const LONGEST_DRILL: Duration = Duration::from_mins(10);
 
 /// Long enough for a key to take effect, and for a dialog to accept the next one.
 const READING: Duration = Duration::from_millis(900);
