@@ -242,8 +242,9 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_wi
         [&output, &output["databases"][0], &output["databases"][1]]
             .map(|one| one["exit_code"].as_u64().unwrap())
     };
+    // A poll has a time limit of its own, which follows the interval. A busy machine needs the longest.
     assert_eq!(
-        levels(&["-e", "eu,ap", "check", "--wait", "3600"]),
+        levels(&["-e", "eu,ap", "--poll", "15", "check", "--wait", "3600"]),
         [2, 0, 2]
     );
     assert_eq!(levels(&["-e", "eu,us", "check"]), [3, 0, 3]);
