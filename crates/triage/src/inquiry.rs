@@ -135,8 +135,8 @@ pub fn application_recovery_instructions<'c>(
 fn latest_lookup_with_response<'a>(key: &IdempotencyKeyEvidence<'a>) -> Option<&'a Evidence> {
     key.evidence
         .iter()
-        .filter(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }))
-        .max_by_key(|one| (one.started_at, one.id))
+        .filter(|lookup| !matches!(lookup.outcome, LookupOutcome::Unreachable { .. }))
+        .max_by_key(|lookup| (lookup.started_at, lookup.id))
 }
 
 /// Returns the worst calibration result among the keys' latest provider lookups. Calibration shows whether an empty
@@ -251,7 +251,7 @@ fn recovery_step_for_record(
         unanswered: key
             .evidence
             .iter()
-            .max_by_key(|one| (one.started_at, one.id))
+            .max_by_key(|lookup| (lookup.started_at, lookup.id))
             .and_then(provider_lookup_failure_reason),
         order_search: latest_lookup_with_response(key)
             .and_then(Evidence::order_charge_search_coverage)
@@ -282,11 +282,11 @@ fn recovery_step_for_record(
     let found_nothing = key
         .evidence
         .iter()
-        .any(|one| matches!(one.outcome, LookupOutcome::NotFound { .. }))
+        .any(|lookup| matches!(lookup.outcome, LookupOutcome::NotFound { .. }))
         && !key
             .evidence
             .iter()
-            .any(|one| matches!(one.outcome, LookupOutcome::Found { .. }));
+            .any(|lookup| matches!(lookup.outcome, LookupOutcome::Found { .. }));
     if found_nothing && let Some(last) = latest_possible_attempt_time(case, key, context) {
         match evaluate_no_charge_proof(key.evidence, last, &context.policy, &terms, now) {
             NoChargeVerdict::Proven { .. } => step.not_charged = Some(true),

@@ -138,9 +138,11 @@ impl Plan {
         if request.state == ApprovalState::Approved {
             return Ok(Some(request));
         }
-        let opens = request
-            .break_glass_from
-            .filter(|_| self.change.allows_break_glass());
+        let opens = if self.change.allows_break_glass() {
+            request.break_glass_from
+        } else {
+            None
+        };
         match opens {
             Some(opens) if record.at >= opens && input.breaks_glass() => Ok(Some(request)),
             Some(opens) => Err(StepRefusal::new(

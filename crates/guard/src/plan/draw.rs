@@ -237,7 +237,10 @@ pub fn plan_requested_action(
 /// Returns the order id as input to a plan's hash, if the idempotency record has no payment row. That id may have come
 /// from a person or from the provider, so the record's version hash does not cover it.
 pub(crate) fn order_id_hash_input(record: &Record) -> Option<String> {
-    let order = record.order.as_ref().filter(|_| record.payment.is_none())?;
+    if record.payment.is_some() {
+        return None;
+    }
+    let order = record.order.as_ref()?;
     Some(format!("order {order}"))
 }
 
@@ -373,7 +376,8 @@ fn plan_resume(
             provider_ref: charge.provider_ref.clone(),
             reported,
         };
-        let notice = correction.map(|one| PlanLine::Correction(CorrectionNotice::new(one, terms)));
+        let notice = correction
+            .map(|correction| PlanLine::Correction(CorrectionNotice::new(correction, terms)));
         let mut lines = Vec::from_iter(notice);
         lines.extend(plan_lines_to_record_charge(
             record,
