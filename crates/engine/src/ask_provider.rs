@@ -19,7 +19,7 @@ use payments::ids::ProviderRef;
 use payments::links::ChargeFieldLinks;
 use payments::live::{
     CandidateMatchStrength, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
-    ReconciliationState,
+    ReconciliationFailure, ReconciliationState,
 };
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
@@ -83,7 +83,7 @@ struct BatchLookup<'a> {
     known: ProviderChargeCache,
     learned: ProviderChargeCache,
     /// The reason why the provider's charges could not be listed for some periods.
-    list_failure: Option<String>,
+    list_failure: Option<ReconciliationFailure>,
     /// The number of batches of the same plan that follow this one.
     later_batches: usize,
 }

@@ -21,6 +21,7 @@ mod foreign;
 mod grace;
 mod key;
 mod list_check;
+mod list_failure;
 mod listed_periods;
 mod open_items;
 mod open_payments;
@@ -52,6 +53,7 @@ pub use finding::{FindingAcknowledgementKey, ReconciliationFinding};
 pub use foreign::ForeignChargeId;
 pub use grace::{LONGEST_GRACE, SHORTEST_GRACE};
 pub use key::join_length_prefixed;
+pub use list_failure::{ListFailure, ListFailureKind};
 pub use listed_periods::ChargeListingOrigin;
 pub use open_items::{OpenItem, OpenItems};
 pub use open_payments::{

@@ -81,6 +81,8 @@ pub enum LookUpCompleteness {
         why: String,
         /// The number of seconds that the provider asked us to wait.
         retry_after_s: Option<u64>,
+        /// The HTTP status, if a response arrived.
+        status: Option<u16>,
     },
     NotAsked(LookUpSkipReason),
     /// The provider rejected or ignored the filter of an optional lookup, as the text explains.
@@ -248,6 +250,7 @@ pub fn no_response_outcome(why: impl Into<String>) -> LookUpCompleteness {
     LookUpCompleteness::NoResponse {
         why: why.into(),
         retry_after_s: None,
+        status: None,
     }
 }
 
@@ -772,7 +775,11 @@ impl<'a> LookUpRunner<'a> {
                 LookUpCompleteness::Unsupported(format!("the provider rejects this filter ({why})"))
             }
             ProviderFilterSupport::Optional | ProviderFilterSupport::Declared => {
-                LookUpCompleteness::NoResponse { why, retry_after_s }
+                LookUpCompleteness::NoResponse {
+                    why,
+                    retry_after_s,
+                    status: Some(reply.status),
+                }
             }
         })
     }

@@ -253,7 +253,9 @@ fn describe_failed_look_ups(
     let mut longest = None;
     for (look_up, part) in responses.iter().filter(|(look_up, _)| needed(look_up)) {
         let why = match &part.rest {
-            LookUpCompleteness::NoResponse { why, retry_after_s } => {
+            LookUpCompleteness::NoResponse {
+                why, retry_after_s, ..
+            } => {
                 longest = longest.max(*retry_after_s);
                 why.clone()
             }

@@ -9,7 +9,9 @@ use futures_util::stream::{self, StreamExt as _};
 
 use payments::evidence::{Evidence, LiveOrTestMode, LookupOutcome, LookupTraceEntry};
 use payments::ids::{ProviderAccount, ProviderName};
-use payments::live::{ChangeListPage, ChangeListRequest, join_length_prefixed};
+use payments::live::{
+    ChangeListPage, ChangeListRequest, ListFailure, ListFailureKind, join_length_prefixed,
+};
 use payments::policy::ProviderGuarantees;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
@@ -264,7 +266,9 @@ impl HttpProvider {
     /// asked for that.
     pub(super) fn describe_failure_and_apply_backoff(&self, rest: LookUpCompleteness) -> String {
         match rest {
-            LookUpCompleteness::NoResponse { why, retry_after_s } => {
+            LookUpCompleteness::NoResponse {
+                why, retry_after_s, ..
+            } => {
                 self.client
                     .pace
                     .requests
@@ -351,19 +355,34 @@ impl HttpProvider {
     pub async fn list_next_charge_pages(
         &self,
         list: ChargeListCursor,
-    ) -> Result<ChargePageBatch, String> {
+    ) -> Result<ChargePageBatch, ListFailure> {
         let adapter = self.adapter_with_detected_id_fields();
-        let look_up = adapter
-            .look_up_listing_charges_by_time()
-            .ok_or("the provider does not list charges by time")?;
-        self.ensure_not_backing_off()?;
+        let look_up = adapter.look_up_listing_charges_by_time().ok_or_else(|| {
+            ListFailure::unavailable("the provider does not list charges by time")
+        })?;
+        self.ensure_not_backing_off()
+            .map_err(ListFailure::unavailable)?;
         let pages = Box::pin(
             self.new_look_up_runner(&[], &adapter)
                 .new_runner_for_account(None)
                 .read_next_pages(look_up, list),
         )
         .await;
-        pages.map_err(|rest| self.describe_failure_and_apply_backoff(rest))
+        pages.map_err(|rest| {
+            let kind = if matches!(
+                rest,
+                LookUpCompleteness::NoResponse {
+                    status: Some(400),
+                    ..
+                }
+            ) {
+                ListFailureKind::Rejected
+            } else {
+                ListFailureKind::Unavailable
+            };
+            let why = self.describe_failure_and_apply_backoff(rest);
+            ListFailure { kind, why }
+        })
     }
 
     /// Returns the charges that got a refund or a dispute in a period. An adapter without such

@@ -10,7 +10,7 @@ use payments::evidence::{ObservedCharge, OrderChargeSearchCoverage};
 use payments::ids::ProviderAccount;
 use payments::live::{
     AbsenceProofRequest, AbsenceUnprovenReason, ChargeListingOrigin, ChargeQueryMethod,
-    OrderSearchResult,
+    ListFailureKind, OrderSearchResult, ReconciliationFailure,
 };
 use payments::query::TimeWindow;
 use payments::time::{Seconds, format_timestamp};
@@ -168,7 +168,7 @@ impl BatchLookup<'_> {
                 self.known.merge_all(&listed);
                 self.learned.merge_all(&listed);
             }
-            Err(problem) => self.list_failure = Some(problem.to_string()),
+            Err(problem) => self.list_failure = Some(problem),
         }
     }
 
@@ -277,11 +277,14 @@ impl BatchLookup<'_> {
                 AbsenceUnprovenReason::NoQuestion
                 | AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::Search),
                 _,
+            )
+            | (
+                _,
+                Some(ReconciliationFailure::Provider {
+                    kind: ListFailureKind::Rejected,
+                    ..
+                }),
             ) => {
-                return OrderChargeSearchCoverage::KnownAttempts;
-            }
-            // The provider rejects the request itself, so this account has no list of that time.
-            (_, Some(why)) if why.starts_with("400") => {
                 return OrderChargeSearchCoverage::KnownAttempts;
             }
             (AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::List), None) => format!(

@@ -9,7 +9,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use tokio::sync::mpsc;
 
 use super::steps::ListingUser;
-use payments::live::{ChargePeriodToList, PaymentRow};
+use payments::live::{ChargePeriodToList, ListFailure, PaymentRow};
 use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::{ChargeListCursor, ChargePageBatch, HttpProvider};
@@ -31,9 +31,9 @@ const MAX_CONCURRENT_SLICES: usize = 9;
 pub const MAX_PAGES_PER_WINDOW: usize = 300;
 
 /// The pages of some slices, in the order of their arrival. Dropping it cancels those slices.
-pub type ListedPages = mpsc::Receiver<Result<ChargePageBatch, String>>;
+pub type ListedPages = mpsc::Receiver<Result<ChargePageBatch, ListFailure>>;
 
-type PageSink = mpsc::Sender<Result<ChargePageBatch, String>>;
+type PageSink = mpsc::Sender<Result<ChargePageBatch, ListFailure>>;
 
 pub struct SliceQueue {
     slices: mpsc::UnboundedSender<(ChargeListCursor, PageSink)>,
@@ -62,7 +62,7 @@ impl SliceQueue {
         for slice in slices {
             if self.slices.send((slice, sink.clone())).is_err() {
                 // Pages that simply ended would look like a complete list.
-                let _ = sink.try_send(Err("the listing was stopped".to_owned()));
+                let _ = sink.try_send(Err(ListFailure::unavailable("the listing was stopped")));
             }
         }
         pages
@@ -161,9 +161,9 @@ async fn list_slice(provider: &HttpProvider, slice: ChargeListCursor, sink: &Pag
         let mut pages = if requests < MAX_PAGES_PER_WINDOW {
             provider.list_next_charge_pages(list).await
         } else {
-            Err(format!(
+            Err(ListFailure::unavailable(format!(
                 "the provider's list of charges has more than {requests} pages"
-            ))
+            )))
         };
         if let Ok(pages) = &mut pages {
             rest = pages.rest.take();

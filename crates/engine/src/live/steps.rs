@@ -12,7 +12,7 @@ use crate::calibration::calibrate_provider;
 use payments::calibration::LookUpCalibrationResult;
 use payments::ids::ProviderAccount;
 use payments::live::{
-    ChargeId, ChargeListingPurpose, ChargePeriodToList, ListedCharge, ListedPeriod,
+    ChargeId, ChargeListingPurpose, ChargePeriodToList, ListFailure, ListedCharge, ListedPeriod,
     PaidRowChecksum, PaymentRow, ReconciliationFailure, ReconciliationRound, ReconciliationStep,
 };
 use payments::query::TimeWindow;
@@ -223,8 +223,8 @@ impl ReconciliationWorker<'_> {
                 .compare_pages(pages, account.as_ref(), &listing, round)
                 .await
             {
-                Err(ReconciliationFailure::Provider { why }) => {
-                    round.note_failed_account(account.as_ref(), &why)?;
+                Err(ReconciliationFailure::Provider { why, kind }) => {
+                    round.note_failed_account(account.as_ref(), ListFailure { kind, why })?;
                 }
                 listed => listed?,
             }
@@ -295,7 +295,7 @@ impl ReconciliationWorker<'_> {
         while self.databases.any_responding()
             && let Some(pages) = listed.recv().await
         {
-            let mut pages = pages.map_err(|why| ReconciliationFailure::Provider { why })?;
+            let mut pages = pages?;
             if let Some(cursor) = pages.restart.take() {
                 round.note_list_cursor(account, listing.window, cursor);
             }

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::asked_rows::{PaymentRowSelection, PaymentRowToLookUp};
 use super::coverage::{self, CoveredTimeIntervals};
 use super::list_check::ListedChargeIds;
+use super::list_failure::ListFailure;
 use super::periods::{PaidRowChecksum, Standing};
 use super::rows::{BookedRefundSelection, DatabaseRowMatches, PaymentMethodGroup, PaymentRow};
 use super::state::{
@@ -343,13 +344,15 @@ impl<'r> ReconciliationRound<'r> {
     }
 
     /// Notes a failure that leaves the rest of the round possible. The result is NOT KNOWN nevertheless.
-    fn note_failure(&mut self, account: Option<&ProviderAccount>, why: &str) {
-        let why = match account {
-            Some(account) => format!("account {account}: {why}"),
-            None => why.to_owned(),
+    fn note_failure(&mut self, account: Option<&ProviderAccount>, failure: ListFailure) {
+        let failure = match account {
+            // A rejection may be about the connected account's id, so it does not show that there is no list.
+            Some(account) => {
+                ListFailure::unavailable(format!("account {account}: {}", failure.why))
+            }
+            None => failure,
         };
-        self.failure
-            .get_or_insert(ReconciliationFailure::Provider { why });
+        self.failure.get_or_insert(failure.into());
     }
 
     /// Compares the charges that live reconciliation is tracking with their payment rows. `databases` has the same form

@@ -28,6 +28,7 @@ use super::finding::{FindingAcknowledgementKey, ReconciliationFinding};
 use super::foreign::ForeignCharges;
 use super::grace::RecordingDelays;
 use super::list_check::ListCompletenessCheck;
+use super::list_failure::{ListFailure, ListFailureKind};
 use super::periods::Periods;
 use super::purchases::{ChargeAttribution, match_to_purchases};
 use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup};
@@ -134,7 +135,12 @@ pub enum ReconciliationFailure {
     #[error("{why}")]
     Calibration { why: String },
     #[error("{why}")]
-    Provider { why: String },
+    Provider {
+        why: String,
+        /// Only the lookup that met the failure needs this, so it is not saved.
+        #[serde(skip)]
+        kind: ListFailureKind,
+    },
     #[error("{why}")]
     Database {
         index: usize,
@@ -152,6 +158,12 @@ pub enum ReconciliationFailure {
          `compare_except` in [policy]"
     )]
     FilterHidesOurs { example: ProviderRef },
+}
+
+impl From<ListFailure> for ReconciliationFailure {
+    fn from(ListFailure { kind, why }: ListFailure) -> Self {
+        Self::Provider { why, kind }
+    }
 }
 
 /// The cached result of fetching a stored id from the provider.

@@ -214,7 +214,11 @@ impl LookUpRunner<'_> {
             .send_request(ProviderRequestOptions::default(), &target, &mut Vec::new())
             .await;
         let refusal = match answer {
-            Err(LookUpCompleteness::NoResponse { why, .. }) if why.starts_with("403") => Some(why),
+            Err(LookUpCompleteness::NoResponse {
+                why,
+                status: Some(403),
+                ..
+            }) => Some(why),
             Ok(_) | Err(_) => None,
         };
         Some(KeyReadPermission {

@@ -6,6 +6,7 @@ use super::{ReconciliationRound, ReconciliationStep, Stage};
 use crate::balance::is_offline_payment_method;
 use crate::evidence::ObservedCharge;
 use crate::ids::ProviderRef;
+use crate::live::ListFailureKind;
 use crate::live::asked_rows::{
     PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp,
     RECHECK_INTERVALS_BY_PAID_ROW_AGE, RowLookupResponse,
@@ -203,7 +204,10 @@ impl ReconciliationRound<'_> {
                 RowLookupResponse::Failed(why) if is_recent => {
                     failures += 1;
                     let why = format!("the lookup of payment {} failed ({why})", row.payment);
-                    self.failure = Some(ReconciliationFailure::Provider { why });
+                    self.failure = Some(ReconciliationFailure::Provider {
+                        why,
+                        kind: ListFailureKind::Unavailable,
+                    });
                 }
                 RowLookupResponse::Nothing
                 | RowLookupResponse::UnknownId

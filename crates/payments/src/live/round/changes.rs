@@ -5,6 +5,7 @@ use super::ReconciliationRound;
 use crate::balance::REFUND_SENDING_GRACE;
 use crate::evidence::ChargeStatusClass;
 use crate::ids::{ProviderAccount, ProviderRef};
+use crate::live::ListFailure;
 use crate::live::periods::Standing;
 use crate::live::rows::{BookedRefund, BookedRefundSelection};
 use crate::live::state::BookedRefundPosition;
@@ -120,7 +121,8 @@ impl ReconciliationRound<'_> {
             Ok(page) => page,
             Err(why) => {
                 self.change_lists.pop();
-                return self.note_failure(account.as_ref(), &format!("{list}: {why}"));
+                let failure = ListFailure::unavailable(format!("{list}: {why}"));
+                return self.note_failure(account.as_ref(), failure);
             }
         };
         progress.is_refused = page.is_refused;

@@ -8,6 +8,7 @@ use crate::balance::is_offline_payment_method;
 use crate::balance::{PaymentRowState, UncapturedOrderState};
 use crate::evidence::ChargeStatusClass;
 use crate::ids::ProviderAccount;
+use crate::live::ListFailure;
 use crate::live::accounts::ListPosition;
 use crate::live::charge_evidence::{ChargeQueryMethod, listing_is_final_until};
 use crate::live::coverage::CoveredTimeIntervals;
@@ -88,12 +89,12 @@ impl ReconciliationRound<'_> {
     pub fn note_failed_account(
         &mut self,
         account: Option<&ProviderAccount>,
-        why: &str,
+        failure: ListFailure,
     ) -> Result<(), ReconciliationFailure> {
         self.state.progress_mut(account).list_position = None;
         self.accounts.remove(&account.cloned());
         self.failed_accounts.insert(account.cloned());
-        self.note_failure(account, why);
+        self.note_failure(account, failure);
         let is_outage = self.accounts.is_empty() && self.resting.is_subset(&self.failed_accounts);
         self.failure
             .clone()

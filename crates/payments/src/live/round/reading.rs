@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::{ListedCharge, ReconciliationRound, ReconciliationStep};
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::ProviderRef;
+use crate::live::ListFailure;
 use crate::live::list_check::charge_id_and_aliases;
 use crate::live::periods::CHARGES_PER_PAGE;
 use crate::live::rows::PaymentRow;
@@ -68,7 +69,7 @@ impl ReconciliationRound<'_> {
             return Ok(());
         }
         let why = format!("{} cannot be read: {why}", asked.id);
-        self.note_failure(asked.account.as_ref(), &why);
+        self.note_failure(asked.account.as_ref(), ListFailure::unavailable(why));
         self.unreadable.insert(asked);
         let is_outage = self.unreadable.len() >= MAX_FAILED_READS;
         self.failure

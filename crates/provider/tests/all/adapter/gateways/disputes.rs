@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use payments::evidence::{ChargeStatusClass, Evidence};
+use payments::live::ListFailureKind;
 use provider::built_in_adapter;
 
 use super::{MADE, look_up, open, payment, serve, summary};
@@ -189,6 +190,25 @@ async fn paystacks_list_by_time_sends_no_request_for_each_charge() {
         .await
         .unwrap();
     assert_eq!((pages.charges.len(), server.seen().len()), (1, 1));
+}
+
+#[tokio::test]
+async fn only_the_status_400_says_that_a_period_has_no_list() {
+    for (status, expected) in [
+        (400, ListFailureKind::Rejected),
+        (403, ListFailureKind::Unavailable),
+        (503, ListFailureKind::Unavailable),
+    ] {
+        let body = json!({"status": false, "message": "400 days is the longest period."});
+        let server = serve(&[("/transaction?", status, body)]).await;
+        let window = payment(None).window.unwrap();
+        let provider = open("paystack", "", &server);
+        let failure = provider
+            .list_next_charge_pages(window.into())
+            .await
+            .unwrap_err();
+        assert_eq!(failure.kind, expected, "{}", failure.why);
+    }
 }
 
 #[tokio::test]

@@ -1,0 +1,25 @@
+//! The reason why a provider's charges could not be listed.
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListFailure {
+    pub kind: ListFailureKind,
+    pub why: String,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum ListFailureKind {
+    /// The provider rejects the request itself, with the status 400, so it has no list of that period.
+    Rejected,
+    /// The list may exist, but could not be read to its end.
+    #[default]
+    Unavailable,
+}
+
+impl ListFailure {
+    pub fn unavailable(why: impl Into<String>) -> Self {
+        Self {
+            kind: ListFailureKind::Unavailable,
+            why: why.into(),
+        }
+    }
+}
