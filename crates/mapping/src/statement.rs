@@ -33,10 +33,10 @@ impl Checked {
         Self::from_generated_sql(file, sql.to_owned(), sql)
     }
 
-    /// A query with which `init` samples rows. It is built from names that the server quoted, and
+    /// A query with which `init` or a rehearsal samples rows. It is built from names that the server quoted, and
     /// cannot pass the gate, which refuses a column with a name such as `operator`.
     ///
-    /// `clippy.toml` forbids this function, and its one caller is exempt.
+    /// `clippy.toml` forbids this function, and only those callers are exempt.
     pub fn sampling(file: &str, sql: String, parameters: usize) -> Self {
         Self::from_generated_sql(file, sql, &format!("${parameters}"))
     }

@@ -185,7 +185,8 @@ impl Balance {
         self.entries.iter().filter(move |entry| entry.role == role)
     }
 
-    /// Returns the charge that pays a purchase which was charged twice.
+    /// Returns the charge that pays a purchase which was charged twice. If the purchase is paid in parts, it prefers
+    /// the part that the extra charge repeats, which is that of the same operation.
     pub fn charge_to_keep(&self) -> Option<&Entry> {
         let row = self.with_role(Role::Extra).next()?.row;
         let operation = |row: Option<usize>| self.rows.get(row?)?.operation.as_ref();

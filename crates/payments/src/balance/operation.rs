@@ -228,7 +228,8 @@ impl Coverage {
             let why = "The provider does not show refunds.";
             doubts.push(Doubt::new(DoubtKind::UnsafeToRefund, why));
         }
-        // A search shows all money that moved, but not the checkouts that can still be paid.
+        // A search shows all money that moved, but not the checkouts that can still be paid. It can
+        // therefore support "charged once", but not "not charged".
         let is_enough = !may_have_missed || look_up.has_charge_that_moved_money();
         let basis = match look_up.order_charge_search_coverage() {
             Some(OrderChargeSearchCoverage::Complete(proof)) => Some(Basis::Proof(*proof)),
