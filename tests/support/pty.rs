@@ -252,7 +252,7 @@ impl Pty {
             // Asked before looking: what a program wrote before it ended is still found.
             let ended = self.ended();
             if ended.is_some() {
-                self.wait_quiet(Duration::from_millis(200));
+                self.wait_for_last_output();
             }
             let view = self.view();
             if let Some(found) = test(&view) {
@@ -284,6 +284,14 @@ impl Pty {
         }
     }
 
+    /// Waits for what an ended program has written. Silence from before its end does not count, because the reading
+    /// thread may not have run since.
+    fn wait_for_last_output(&self) {
+        let quiet = Duration::from_millis(200);
+        thread::sleep(quiet);
+        self.wait_quiet(quiet);
+    }
+
     fn wait_for_output(&self, at_most: Duration) {
         let emulator = locked(&self.shared.emulator);
         drop(self.shared.changed.wait_timeout(emulator, at_most));
@@ -307,7 +315,7 @@ impl Pty {
         let deadline = now() + PATIENCE;
         loop {
             if let Some(ended) = self.ended() {
-                self.wait_quiet(Duration::from_millis(200));
+                self.wait_for_last_output();
                 return ended;
             }
             assert!(
