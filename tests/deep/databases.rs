@@ -223,6 +223,9 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_wi
     let far = ap
         .operator_database_url()
         .replace(&format!(":{port}/"), &format!(":{}/", wire.port));
+    // `--wait` does not extend the time for a login, which a busy machine can exceed.
+    let mut far = reqwest::Url::parse(&far).unwrap();
+    far.query_pairs_mut().append_pair("connect_timeout", "3600");
     let hangs = format!(
         "postgres://nobody@{}/none?connect_timeout=3600",
         mute.local_addr().unwrap()
@@ -231,7 +234,7 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_wi
         &eu.provider_url(),
         &[
             ("eu", eu.operator_database_url()),
-            ("ap", far),
+            ("ap", far.to_string()),
             ("us", hangs),
         ],
     )
