@@ -132,7 +132,7 @@ def measure_console(service: Service, seconds: int) -> dict[str, str]:
 
 def shows_stuck_count(output: bytes) -> bool:
     text = re.sub(rb"\x1b\[[0-9;?]*[A-Za-z]", b" ", output)
-    return re.search(rb"\b%d +PAYMENTS +STUCK" % STUCK, text) is not None
+    return re.search(rb"\b%d +payments +stuck" % STUCK, text, re.IGNORECASE) is not None
 
 
 def time_command(service: Service, arguments: list[str], expected: str) -> str:
