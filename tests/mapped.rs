@@ -446,6 +446,32 @@ async fn a_distant_database_has_short_lists_and_whole_counts_until_somebody_open
 }
 
 #[tokio::test]
+async fn a_case_says_that_a_payment_without_an_id_cannot_be_read() {
+    let tables = "CREATE TABLE payments (id text, order_id text, state text, made timestamptz);
+        INSERT INTO payments VALUES ('pay_1', 'A1', 'paid', now()), (NULL, 'A1', 'paid', now())";
+    let described = r#"
+        [schemas.shop.tables.payments]
+        from = "shop.payments"
+        id = "id"
+        order_id = "order_id"
+        status = "state"
+        succeeded = ["paid"]
+        created_at = "made"
+    "#;
+    let (_ground, store) = opened(tables, described).await;
+    let id = RecordId::new("payment", "pay_1");
+    let case = store.load_support_case(&id).await.unwrap().unwrap();
+    assert_eq!(case.payments.unwrap().len(), 1);
+    assert!(
+        case.cut
+            .concat()
+            .contains("a row of payment cannot be read"),
+        "{:?}",
+        case.cut
+    );
+}
+
+#[tokio::test]
 async fn a_ticket_has_the_right_amount_where_no_payment_is_ever_open_and_a_key_alone_is_not_known()
 {
     let keys = "from = \"shop.transfers\"\ncreated_at = \"made\"";
@@ -461,7 +487,7 @@ async fn a_ticket_has_the_right_amount_where_no_payment_is_ever_open_and_a_key_a
         .await
         .unwrap()
         .unwrap();
-    assert_eq!(case.payments.unwrap()[0].amount, Some(1_050));
+    assert_eq!(case.payments.unwrap()[0].money().unwrap().minor, 1_050);
     let place = Place::new()
         .with("UNSTUCK_DATABASE_URL", &ground.url())
         .file("unstuck.toml", &described);

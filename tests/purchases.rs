@@ -373,3 +373,21 @@ async fn every_sheet_has_the_known_double_charges_and_no_refund_that_was_only_bo
     );
     assert_eq!(shop.alarms(), ["P2", "P4"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_export_keeps_an_amount_whose_currency_is_not_known() {
+    let mut shop = Shop::open().await;
+    shop.ground
+        .run("ALTER TABLE shop.payments ADD currency text")
+        .await;
+    let mapping = MAPPING.replace(r#"{ value = "EUR" }"#, r#""currency""#);
+    let place = shop.place.file("unstuck.toml", &mapping);
+    let ran = place.run(&["triage", "usual1", "--export", "case.json"]);
+    let export = std::fs::read_to_string(place.path().join("case.json"))
+        .unwrap_or_else(|_| panic!("{ran:?}"));
+    let payment = &serde_json::from_str::<Value>(&export).unwrap()["payment"][0];
+    assert_eq!(
+        [&payment["amount"], &payment["currency"]],
+        [&json!(PRICE), &Value::Null]
+    );
+}

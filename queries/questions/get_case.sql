@@ -2,7 +2,8 @@
 -- source.
 -- $1 text: scope; $2 text: key; $3 bigint: the row limit per source; $4 text: see its_order.sql.
 -- source: request, record, payment, transition, webhook, settlement. data: one row in the fields of a case (`crates/triage/src/case.rs`);
--- purchases: the document of purchases.sql, which the balance judges;
+-- payment: its `stored` is the row of purchases.sql, which the balance judges;
+-- purchases: the document of purchases.sql, for the decisions and the rows of other scopes;
 -- nearby: payments with the same customer and amount, for other purchases: paid within a day, or begun within minutes;
 -- retention: how long keys are actually kept, from the latest config event ("keys are kept for 5
 -- seconds"). The promised time may be longer.
@@ -26,7 +27,7 @@ wanted AS MATERIALIZED (
 {purchases}
 ,
 pays AS (
-  SELECT p.* FROM purchase_rows p WHERE p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment'
+  SELECT p.* FROM stored_rows p WHERE p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment'
 ),
 its_code AS MATERIALIZED (
 -- if orders.code
@@ -238,9 +239,10 @@ seen AS (
   UNION ALL
   SELECT 'purchases', 1, NULL, NULL, k.document FROM purchases k
   UNION ALL
-  (SELECT 'payment', 1, p.created_at, p.id, jsonb_build_object('id', p.id, 'order', coalesce(p.order_id, p.id), 'orderless', p.order_id IS NULL, 'scope', $1::text, 'key', p.key,
-      'customer', p.customer_id, 'status', p.status, 'amount', p.amount, 'currency', p.currency, 'provider', p.provider, 'provider_ref', p.provider_ref,
-      'created_at', p.created_at, 'updated_at', p.changed_at, 'order_code', (SELECT c.code FROM its_code c),
+  (SELECT 'payment', 1, p.created_at, p.id, jsonb_build_object('stored', p.document, 'orderless', p.order_id IS NULL, 'scope', $1::text, 'key', p.key,
+      'customer', p.customer_id, 'status', p.status, 'provider', p.provider,
+      'incomplete_amount', CASE WHEN p.amount IS NULL OR p.currency IS NULL THEN jsonb_build_object('minor', p.amount, 'currency', p.currency) END,
+      'order_code', (SELECT c.code FROM its_code c),
 -- if orders.paid
       'order_state', (SELECT min(s.order_state) FROM order_states s WHERE s.id = p.id),
       'order_status', (SELECT nullif(min(s.order_status), '') FROM order_states s WHERE s.id = p.id),

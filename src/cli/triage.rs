@@ -17,9 +17,9 @@ use super::args::{self, TriageArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::several::{self, DatabaseSearchResult, MatchInOneDatabase};
 use crate::shell::export;
+use ::triage::bundle::case_to_masked_json;
 use ::triage::candidates::{PaymentSearchMatch, customer_payment_table_rows};
-use ::triage::case::SupportCase;
-use ::triage::case::file::case_to_masked_json;
+use ::triage::case::{Charge, SupportCase};
 use ::triage::lanes::CaseTimeline;
 use ::triage::page::{self, svg::render_timeline_svg};
 use ::triage::reply::{ReplyLanguage, customer_reply_text};
@@ -302,7 +302,7 @@ fn verdict_json(
         "cause": is.cause,
         "note": is.note,
         "charges": is.charges,
-        "unattributed": case.unattributed.iter().filter_map(|charge| charge.provider_ref.as_ref()).collect::<Vec<_>>(),
+        "unattributed": case.unattributed.iter().filter_map(Charge::id).collect::<Vec<_>>(),
         "lookup": case.lookup,
         "next": is.next,
         "application_steps": ::triage::inquiry::application_recovery_instructions(case, is),

@@ -234,7 +234,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Rows of one table in a bundle.",
-                    count(triage::case::file::MAX_ROWS_PER_TABLE),
+                    count(triage::bundle::MAX_ROWS_PER_TABLE),
                 ),
             ],
         ),

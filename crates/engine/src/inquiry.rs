@@ -9,7 +9,7 @@ use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
-use payments::ids::{Operator, ProviderName, ProviderRef};
+use payments::ids::{Operator, OrderId, ProviderName, ProviderRef};
 use payments::next_step::Underway;
 use payments::policy::OperatorContext;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
@@ -261,14 +261,14 @@ pub(crate) fn provider_query_for_payment(
         .find(|row| row.scope.as_ref() == Some(&id.scope) && row.key.as_ref() == Some(&id.key))?;
     let query = ProviderLookUpQuery {
         id: id.clone(),
-        provider_ref: row.provider_ref.clone(),
+        provider_ref: row.provider_ref().cloned(),
         provider_key: None,
-        payment: row.id.clone(),
-        order: row.order.clone(),
-        money: money_if_known(row.amount, row.currency.as_ref()),
-        window: row.created_at.map(|from| TimeWindow {
+        payment: row.id().cloned(),
+        order: row.order_name().map(OrderId::new),
+        money: row.money().cloned(),
+        window: row.created_at().map(|from| TimeWindow {
             from,
-            to: row.updated_at.unwrap_or(from).max(from),
+            to: row.changed_at().unwrap_or(from).max(from),
         }),
         operator: operator.clone(),
         account: None,

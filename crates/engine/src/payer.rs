@@ -13,7 +13,7 @@ use payments::query::{ProviderLookUpQuery, TimeWindow};
 use provider::HttpProvider;
 use store::postgres::PgStore;
 use triage::candidates::MatchedField;
-use triage::case::{LiveReading, PayerCharges};
+use triage::case::{Charge, PayerCharges};
 use triage::search_term::SearchTerm;
 
 /// Lists the charges of the customer who paid the newest charge that the case's lookups have just found.
@@ -97,16 +97,14 @@ pub async fn list_charges_of_payer(
             && one.reference.is_none()
             && one.made_at() > Some(at)
     };
-    let mut live = LiveReading::default();
     PayerCharges {
         without_row: (charges.iter().filter(has_no_row))
             .map(|one| one.provider_ref.clone())
             .collect(),
-        charges: (charges.iter())
-            .map(|charge| live.add_charge(charge, now))
+        charges: (charges.into_iter())
+            .map(|charge| Charge::looked_up(charge, now))
             .collect(),
         unanswered: None,
-        live,
     }
 }
 

@@ -18,7 +18,7 @@ use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
-use triage::case::{NearbyCustomerOrder, PaymentRow, SupportCase};
+use triage::case::{NearbyCustomerOrder, Payment, SupportCase};
 use triage::verdict::evidence_from_reports_or_events;
 
 /// The maximum number of rows that a support case reads from one evidence source. A source with more rows is reported
@@ -80,7 +80,7 @@ impl PgStore {
             .payments
             .iter()
             .flatten()
-            .filter_map(PaymentRow::purchase_id);
+            .filter_map(Payment::purchase_id);
         case.decisions.merge(self.own_choices(purchases));
         // What the service really does goes before what it promises.
         case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);

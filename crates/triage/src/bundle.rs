@@ -1,11 +1,26 @@
 //! Evidence bundles: a whole case in one TOML or JSON file. Their content is untrusted.
+//!
+//! The format is released and shared with other tools, so table and field names must not change. A bundle becomes a case
+//! when it is read, and a case becomes a bundle when it is exported. Nothing is judged in its types.
 
 use serde_json::{Number, Value};
 
-use crate::case::file::{self, ParsedSupportCaseFile, SupportCaseParseError};
+use crate::case::SupportCase;
 use strict::JsonWithUniqueKeys;
 
+mod charge;
+mod document;
+mod payment;
 mod strict;
+mod tables;
+
+pub use charge::{ChargeRow, PayerRows};
+pub use document::{
+    MAX_ROWS_PER_TABLE, MAX_TEXT_BYTES, ParsedSupportCaseFile, SupportCaseParseError,
+    parse_support_case_document,
+};
+pub use payment::{NearbyRow, PaymentRow};
+pub use tables::Bundle;
 
 /// The maximum size of an evidence bundle file, in bytes. Ten thousand rows of one kind need less than a tenth of it.
 pub const MAX_EVIDENCE_BUNDLE_BYTES: u64 = 64 * 1024 * 1024;
@@ -71,7 +86,18 @@ pub fn parse_evidence_bundle(text: &str) -> Result<ParsedSupportCaseFile, Eviden
             toml_to_json(toml::Value::Table(table)).map_err(|why| bundle_syntax_error(&why))?
         }
     };
-    Ok(file::parse_support_case_document(document)?)
+    Ok(parse_support_case_document(document)?)
+}
+
+/// Returns the support case as a JSON bundle, with customers masked and a final newline. The same case always gives
+/// the same text.
+pub fn case_to_masked_json(case: &SupportCase) -> Result<String, serde_json::Error> {
+    let bundle = Bundle::from(case.clone().with_personal_data_masked());
+    serde_json::to_string_pretty(&bundle).map(|text| text + "\n")
+}
+
+fn convert_rows<T, U: From<T>>(rows: Vec<T>) -> Vec<U> {
+    rows.into_iter().map(U::from).collect()
 }
 
 fn bundle_syntax_error(why: &dyn std::fmt::Display) -> EvidenceBundleReadError {

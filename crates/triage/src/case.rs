@@ -1,9 +1,9 @@
 //! A case: all the evidence for one support question, by source.
 //!
-//! The format is shared with other tools (`unstuck triage --from FILE`, TOML or JSON), so table and
-//! field names must not change. An absent source is unavailable, which differs from an empty one.
-//! Amounts are in minor units of the currency beside them, times are UTC, and an absent field is
-//! not known.
+//! Its payments and charges are those that the balance takes, as the database and the provider have returned them. A
+//! [bundle](crate::bundle) has its own rows for these two, and shares the rows of the other sources, whose field names
+//! therefore must not change. An absent source is unavailable, which differs from an empty one. Amounts are in minor
+//! units of the currency beside them, times are UTC, and an absent field is not known.
 
 use std::collections::BTreeSet;
 
@@ -12,136 +12,119 @@ use serde::{Deserialize, Serialize};
 use crate::next::SupportNextStep;
 use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict};
 use crate::zone::ShopTimeZone;
-use payments::balance::{Books, Decisions, UnpaidAttemptState};
+use payments::balance::{Decisions, UnpaidAttemptState};
 use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::{ChargeStatusClass, DisputeState, Refund, RefundVisibility};
-use payments::ids::{
-    Key, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId, Scope, Tenant,
-};
+use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, Seconds};
 
-mod bundle_rows;
+mod amount;
+mod charge;
 mod evidence;
-pub mod file;
-mod live;
 mod masked;
-mod serde_names;
+mod operations;
+mod payment;
+pub(crate) mod serde_names;
 mod warning;
 
-pub use live::LiveReading;
+pub use amount::IncompleteAmount;
+pub use charge::Charge;
+pub use operations::Operations;
+pub use payment::{
+    NearbyPayment, OrderStateAfterSuccessfulPayment, Payment, ProviderNotQueryableReason,
+};
 pub use warning::ChargeWarning;
 
 /// The default time for which idempotency keys are kept, in hours.
 const DEFAULT_KEY_RETENTION_HOURS: u32 = 24;
 
 /// A support case, which holds all the evidence about one customer's inquiry, such as whether they were charged twice.
+///
+/// It is serialised only to mask it for a recording. The format of files is [`Bundle`](crate::bundle::Bundle).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
 pub struct SupportCase {
+    pub origin: Origin,
     pub about: Option<String>,
     pub asked: Option<String>,
     /// The idempotency records that the search found. If this list is empty, the `asked` field selects the purchases.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub found: Vec<RecordId>,
     pub now: Option<Instant>,
     /// The retention of keys in hours. The default is 24.
     pub retention_hours: Option<u32>,
     /// The time for which idempotency keys are kept, in seconds. It takes precedence over `retention_hours`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub retention_s: Option<u64>,
     /// Whether an order may be paid more than once, if known.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub order_paid: Option<PaymentsAllowedPerOrder>,
-    #[serde(rename = "request", skip_serializing_if = "Option::is_none")]
     pub requests: Option<Vec<LoggedApiRequest>>,
-    #[serde(rename = "record", skip_serializing_if = "Option::is_none")]
     pub records: Option<Vec<IdempotencyKeyRecord>>,
-    #[serde(rename = "payment", skip_serializing_if = "Option::is_none")]
-    pub payments: Option<Vec<PaymentRow>>,
+    pub payments: Option<Vec<Payment>>,
     /// The payments that the same orders have in other scopes. They count in the balance, but are not looked up. A case
     /// that has this source has read its orders across scopes, so a scope alone does not tell two orders apart.
-    #[serde(
-        rename = "other_scope_payment",
-        skip_serializing_if = "Option::is_none"
-    )]
-    pub other_scope_payments: Option<Vec<PaymentRow>>,
+    pub other_scope_payments: Option<Vec<Payment>>,
     /// The logged status changes of the support case's payments.
-    #[serde(rename = "transition", skip_serializing_if = "Option::is_none")]
     pub transitions: Option<Vec<PaymentStatusChange>>,
-    #[serde(rename = "charge", skip_serializing_if = "Option::is_none")]
     pub charges: Option<Vec<Charge>>,
     /// The webhook events that were received from the provider.
-    #[serde(rename = "webhook", skip_serializing_if = "Option::is_none")]
     pub webhooks: Option<Vec<Webhook>>,
     /// The lines of the provider's settlement report that concern this support case.
-    #[serde(rename = "settlement", skip_serializing_if = "Option::is_none")]
     pub settlements: Option<Vec<SettlementLine>>,
     /// The recovery step that was decided for each idempotency record, where a decision was made.
-    #[serde(rename = "step", skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<RecommendedRecoveryStep>,
     /// The idempotency keys that were not looked up at the provider, or whose lookup failed. The provider may have
     /// more charges for them.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub not_asked: Vec<RecordId>,
     /// The evidence sources that could be read only in part, each with the reason.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub cut: Vec<String>,
     /// The result of the test that shows whether an empty provider response can be trusted. Evidence bundles and
     /// lookups from earlier releases have none.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub calibration: Option<LookUpCalibrationResult>,
     /// Charges of about the same time that no id ties to any payment or order.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unattributed: Vec<Charge>,
     /// The customer's other purchases that have the same amount. They were paid within a day of this one, or begun
     /// within minutes of it.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nearby: Vec<NearbyCustomerOrder>,
     /// The payer's charges at the provider. It is absent if the payer was not considered, as in older bundles.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub payer: Option<PayerCharges>,
     /// A summary of the provider lookups that were made for this support case, if any were requested.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub lookup: Option<ProviderLookupSummary>,
     /// The time zone for the dates in the reply to the customer. If it is not set, UTC is used.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<ShopTimeZone>,
     /// The acknowledgements, and the charges that earlier answers said to keep.
-    #[serde(skip_serializing_if = "Decisions::is_empty")]
     pub decisions: Decisions,
+    /// They are added with the lookups, so a case that was just read has none.
     #[serde(skip)]
-    pub live: LiveReading,
+    pub operations: Operations,
+}
+
+/// Where the rows and charges of a case come from.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Origin {
+    /// The database and the provider. A charge is tied to a payment by the same ids as in a plan or a finding.
+    #[default]
+    Live,
+    /// A file, which may have been written by hand. Our ids are looked for in the text of its charges.
+    Bundle,
 }
 
 /// What the provider lists for the customer who paid. It is empty where the provider cannot list by customer.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
 pub struct PayerCharges {
-    #[serde(rename = "charge", skip_serializing_if = "Vec::is_empty")]
     pub charges: Vec<Charge>,
     /// The later ones among `charges` that no payment row stores, and that name no order.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_row: Vec<ProviderRef>,
     /// The reason why the list could not be read.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub unanswered: Option<String>,
-    #[serde(skip)]
-    pub live: LiveReading,
 }
 
 /// A payment that the same customer made for another order, together with the triage verdict on that order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
 pub struct NearbyCustomerOrder {
-    pub payment: PaymentRow,
+    pub payment: NearbyPayment,
     /// The verdict on that order, or `None` until the order has been looked up at the provider.
     pub verdict: Option<DoubleChargeVerdict>,
     /// The confidence in that verdict. Bundles of earlier releases lack it.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub confidence: Option<Confidence>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<ChargedOnceNote>,
     /// The ids of the other order's charges that were captured and not refunded.
     pub charges: Vec<ProviderRef>,
@@ -225,98 +208,6 @@ pub struct IdempotencyKeyRecord {
     pub created_at: Option<Instant>,
 }
 
-/// A payment row as it is now.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct PaymentRow {
-    pub id: Option<PaymentId>,
-    pub order: Option<OrderId>,
-    /// The order number that customers quote, where the orders table has one besides its id.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub order_code: Option<OrderId>,
-    /// The state of the payment's order. It is set only if the payment has succeeded but the order is not `paid`
-    /// according to the table mapping.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub order_state: Option<OrderStateAfterSuccessfulPayment>,
-    /// The order's status as the application writes it, if the payment has succeeded and the order is not in the state
-    /// `paid`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub order_status: Option<String>,
-    /// Whether the payment's status says that it is authorised, and its order was placed on the strength of that
-    /// authorisation hold.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub holds_order: bool,
-    /// Whether the order is paid although this payment is unfinished.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub order_placed: bool,
-    /// Whether the payment has no order, so that `order` repeats its own id.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub orderless: bool,
-    /// The tenant within which the order's id is unique, if one is mapped.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub tenant: Option<Tenant>,
-    /// The scope, or namespace, of the payment's idempotency key.
-    pub scope: Option<Scope>,
-    /// The idempotency key under which the payment was made.
-    pub key: Option<Key>,
-    /// The customer, who is masked in every export.
-    pub customer: Option<String>,
-    #[serde(with = "serde_names::status")]
-    pub status: Option<PaymentStatus>,
-    /// The amount in minor units.
-    pub amount: Option<i64>,
-    pub currency: Option<String>,
-    /// The provider that handles this payment, if it is known.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub provider: Option<ProviderName>,
-    pub provider_ref: Option<ProviderRef>,
-    pub created_at: Option<Instant>,
-    pub updated_at: Option<Instant>,
-    /// Whether the payment's failure reason or a logged provider call shows a timeout. It is `None` if that was not
-    /// checked.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub timed_out: Option<bool>,
-    /// The reason why this payment cannot be looked up at any configured provider, or `None` if there is no such
-    /// reason.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub coverage: Option<ProviderNotQueryableReason>,
-    /// The refunds that the shop has booked for the payment, and those that it can book. Bundles of earlier releases
-    /// lack this.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub books: Option<Books>,
-}
-
-/// What became of an order that is not in the state `paid` although its payment has succeeded. The
-/// most serious state comes first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum OrderStateAfterSuccessfulPayment {
-    Missing,
-    Cancelled,
-    Unpaid,
-    /// The meaning of the order's status is not known, because neither its name nor other orders reveal it.
-    UnknownStatus,
-    /// The order's state may have an ordinary explanation, such as an archived order or an ended subscription.
-    Undecided,
-    /// Our database records a refund, a return or a dispute.
-    Refunded,
-    /// The payment may be a deposit, or a part of it was refunded.
-    PartlyPaid,
-    /// The order has a status that comes only after payment, such as `shipped`, and the table mapping does not list
-    /// that status.
-    LaterStatus,
-}
-
-/// The reason why a payment cannot be looked up at any configured provider.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum ProviderNotQueryableReason {
-    /// The payment was made with a method that involves no provider, such as a bank transfer, cash or a gift card.
-    OtherMethod,
-    /// The payment's provider is not in the configuration.
-    NoAdapter,
-}
-
 /// A logged change of a payment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -330,95 +221,6 @@ pub struct PaymentStatusChange {
     pub at: Option<Instant>,
     /// Who changed the payment's status and why, such as `api: provider timeout`.
     pub by: Option<String>,
-}
-
-/// A charge as the provider reports it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Charge {
-    /// The provider's id for the charge.
-    #[serde(rename = "ref")]
-    pub provider_ref: Option<ProviderRef>,
-    /// Other ids of the same charge: reports and events may use one of them.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub aliases: Vec<ProviderRef>,
-    /// The merchant reference that the provider stored with the charge, which identifies one of our orders or payments.
-    pub reference: Option<String>,
-    /// The order id that the provider stored on the charge, if the provider has a field for it besides the merchant
-    /// reference.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub order: Option<OrderId>,
-    /// The idempotency key that was sent to the provider with the charge. It is an empty string if no key was sent, and
-    /// `None` if that is not known.
-    pub provider_key: Option<ProviderKey>,
-    /// The provider-neutral state of the charge.
-    #[serde(deserialize_with = "serde_names::class::deserialize")]
-    pub class: Option<ChargeStatusClass>,
-    /// The requested amount in minor units.
-    pub amount: Option<i64>,
-    pub captured: Option<i64>,
-    pub refunded: Option<i64>,
-    pub currency: Option<String>,
-    /// The time at which the charge was created, by the provider's clock.
-    pub created_at: Option<Instant>,
-    /// The time of payment, where that can be later than the creation of the charge.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub paid_at: Option<Instant>,
-    /// The reason why the charge may not be ours, if there is one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[serde(rename = "doubt")]
-    pub warning: Option<ChargeWarning>,
-    /// The time of the lookup, if it was recorded.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub asked_at: Option<Instant>,
-    /// The provider's reason for declining the last attempt.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub declined_because: Option<String>,
-    /// The last moment at which a hold can be captured.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub hold_expires_at: Option<Instant>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub refunds: Vec<Refund>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub dispute: Option<DisputeState>,
-    /// Whether the charge's customer or card differs from that of the order's own charges. It applies only to a charge
-    /// that no id ties to a payment or order.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub other_payer: bool,
-    /// Sentences that say what the provider cannot report about this charge.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub caveats: Vec<String>,
-    #[serde(skip_serializing_if = "RefundVisibility::is_shown")]
-    pub refund_visibility: RefundVisibility,
-    /// The id that the provider's refund call takes, where that is not the main id.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub refund_by: Option<ProviderRef>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub subscription: Option<ProviderRef>,
-    /// The price before tax and discounts, where it differs from the amount.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub subtotal: Option<i64>,
-    /// Whether the money went to the customer.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub payout: bool,
-    /// The URL of the charge in the provider's dashboard.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub dashboard: Option<String>,
-    /// The provider whose lookup returned the charge.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub provider: Option<ProviderName>,
-}
-
-impl Charge {
-    /// Returns the charge's main id and its aliases.
-    pub fn ids(&self) -> impl Iterator<Item = &ProviderRef> {
-        self.provider_ref.iter().chain(&self.aliases)
-    }
-
-    /// Whether `id` is the charge's main id or one of its aliases.
-    pub fn has_id(&self, id: &ProviderRef) -> bool {
-        self.ids().any(|own| own == id)
-    }
 }
 
 /// A webhook event that the service received from the provider.
@@ -541,48 +343,34 @@ macro_rules! of_record {
 of_record!(
     LoggedApiRequest,
     IdempotencyKeyRecord,
-    PaymentRow,
+    NearbyPayment,
+    Payment,
     RecommendedRecoveryStep
 );
 
-impl PaymentRow {
-    /// Returns the payment's id for use in a sentence, or a placeholder if it has none.
-    pub(crate) fn id_for_display(&self) -> &str {
-        self.id.as_ref().map_or("without an id", PaymentId::as_str)
-    }
-
-    /// Returns the id of the payment's purchase, which is its order or else the payment itself.
-    pub fn purchase_id(&self) -> Option<&str> {
-        let order = self.order.as_ref().map(OrderId::as_str);
-        order.or(self.id.as_ref().map(PaymentId::as_str))
-    }
-
-    /// Whether the payment is in the table mapping's `refunded` state. Nothing acts on that state, so it has no
-    /// `PaymentStatus` of its own.
-    pub fn is_refunded(&self) -> bool {
-        matches!(&self.status, Some(PaymentStatus::Unrecognised(word)) if word == "refunded")
-    }
-}
-
 impl SupportCase {
+    /// Returns the payments that the case shows, and then those of other scopes.
+    pub(crate) fn all_payments(&self) -> impl Iterator<Item = &Payment> {
+        self.payments
+            .iter()
+            .chain(&self.other_scope_payments)
+            .flatten()
+    }
+
     /// Returns the links to the case's charges in the provider's dashboard, first those that moved money.
     pub fn dashboard_links(&self) -> Vec<&str> {
         let mut charges: Vec<&Charge> = self.charges.iter().flatten().collect();
-        charges.sort_by_key(|charge| {
-            !charge
-                .class
-                .is_some_and(ChargeStatusClass::has_ever_moved_money)
-        });
+        charges.sort_by_key(|charge| !charge.observed.class.has_ever_moved_money());
         let links = charges
             .into_iter()
-            .map(|charge| charge.dashboard.as_deref());
+            .map(|charge| charge.observed.details.dashboard.as_deref());
         links.flatten().collect()
     }
 
     /// Returns the time of the case's first payment, or else the time at which the case was read.
     pub fn first_payment_time(&self) -> Option<Instant> {
         let rows = self.payments.iter().flatten();
-        rows.filter_map(|row| row.created_at).min().or(self.now)
+        rows.filter_map(Payment::created_at).min().or(self.now)
     }
 
     /// Returns the distinct idempotency keys of the case's payments and records.
@@ -591,7 +379,7 @@ impl SupportCase {
             .payments
             .iter()
             .flatten()
-            .filter_map(PaymentRow::record_id);
+            .filter_map(Payment::record_id);
         payments
             .chain(
                 self.records
@@ -660,7 +448,7 @@ impl SupportCase {
         self.cut.extend(other.cut);
         self.decisions.merge(other.decisions);
         self.nearby.extend(other.nearby);
-        self.live.merge(other.live);
+        self.operations.merge(other.operations);
     }
 
     /// Returns the payer's charges that no row stores, if the question names the customer and not one purchase.

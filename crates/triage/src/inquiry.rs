@@ -16,7 +16,7 @@ mod outdated;
 pub use lookup_summary::summarise_provider_lookups;
 
 use super::case::{
-    ChargeWarning, OrderStateAfterSuccessfulPayment, PayerCharges, PaymentRow,
+    ChargeWarning, OrderStateAfterSuccessfulPayment, PayerCharges, Payment,
     RecommendedRecoveryStep, SupportCase,
 };
 use crate::verdict::{
@@ -90,7 +90,7 @@ pub fn answer_support_question(
     for (key, evidence) in keys.iter().zip(&current) {
         let key = &IdempotencyKeyEvidence { evidence, ..*key };
         if let Some(detail) = key.detail {
-            case.live.add_operation(detail);
+            case.add_operation(detail);
         }
         for lookup in evidence {
             case.add_provider_lookup_for_key(key.id, lookup);
@@ -200,8 +200,7 @@ fn flag_charges_of_uncertain_owner(case: &mut SupportCase, keys: &[IdempotencyKe
     }
     for row in case.charges.iter_mut().flatten() {
         row.warning = row
-            .provider_ref
-            .as_ref()
+            .id()
             .and_then(|of| warnings.remove(of))
             .flatten()
             .map(ChargeWarning::Other);
@@ -211,11 +210,10 @@ fn flag_charges_of_uncertain_owner(case: &mut SupportCase, keys: &[IdempotencyKe
 /// Marks the charges that match only by order id. If databases share a provider, such a charge may
 /// pay an order in another database.
 fn flag_charges_matched_by_order_only(case: &mut SupportCase, keys: &[IdempotencyKeyEvidence<'_>]) {
-    let carries = |row: &PaymentRow, hit: &ObservedCharge| {
-        row.provider_ref
-            .as_ref()
+    let carries = |row: &Payment, hit: &ObservedCharge| {
+        row.provider_ref()
             .is_some_and(|stored| hit.is_known_by_id(stored))
-            || (row.id.is_some() && row.id == hit.reference)
+            || (row.id().is_some() && row.id() == hit.reference.as_ref())
     };
     let is_ours = |hit: &ObservedCharge| {
         keys.iter()
@@ -229,7 +227,7 @@ fn flag_charges_matched_by_order_only(case: &mut SupportCase, keys: &[Idempotenc
             .flat_map(Evidence::charges)
     };
     for row in case.charges.iter_mut().flatten() {
-        if !hits().any(|hit| row.provider_ref.as_ref() == Some(&hit.provider_ref) && is_ours(hit)) {
+        if !hits().any(|hit| row.id() == Some(&hit.provider_ref) && is_ours(hit)) {
             row.warning = Some(ChargeWarning::OtherDatabase);
         }
     }
@@ -332,7 +330,7 @@ fn order_completion_instruction(
                 )
             )
     })?;
-    let stored = row.provider_ref.as_ref()?;
+    let stored = row.provider_ref()?;
     let mut charges = latest_lookup_with_response(key)
         .into_iter()
         .flat_map(Evidence::charges);
@@ -467,7 +465,7 @@ fn latest_possible_attempt_time(
         .flatten()
         .filter(|row| row.belongs_to_record(key.id));
     let others = payments
-        .filter_map(|row| row.created_at)
+        .filter_map(Payment::created_at)
         .chain(requests.filter_map(|row| row.at));
     record.into_iter().chain(others).max()
 }

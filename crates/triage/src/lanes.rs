@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::case::{
-    Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, SupportCase, money_if_known,
+    Charge, IdempotencyKeyRecord, LoggedApiRequest, Payment, SupportCase, money_if_known,
 };
-use payments::ids::RecordId;
+use payments::ids::{ProviderKey, RecordId};
+use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, age, format_duration};
 
@@ -117,7 +118,8 @@ impl CaseTimeline {
         add_webhooks_to_timeline(case, &mut found);
         found.extend(case.settlements.iter().flatten().map(|line| {
             let what = format!("{} settled", line.kind.as_deref().unwrap_or("line"));
-            let what = label_with_amount(&what, line.amount, line.currency.as_ref());
+            let what =
+                label_with_amount(&what, money_if_known(line.amount, line.currency.as_ref()));
             let reference = line.provider_ref.as_ref().map(ToString::to_string);
             (
                 TimelineEntrySortRank::Settled,
@@ -175,9 +177,8 @@ fn has_evidence_for_timeline_lane(case: &SupportCase, lane: TimelineLane) -> boo
     }
 }
 
-fn label_with_amount(what: &str, amount: Option<i64>, currency: Option<&String>) -> String {
-    money_if_known(amount, currency)
-        .map_or_else(|| what.to_owned(), |money| format!("{what} {money}"))
+fn label_with_amount(what: &str, money: Option<Money>) -> String {
+    money.map_or_else(|| what.to_owned(), |money| format!("{what} {money}"))
 }
 
 /// Returns the time of a request. A service may log a request only when it responds, so the first
@@ -219,7 +220,7 @@ fn add_requests_to_timeline(
     } else {
         asked
     };
-    let what = label_with_amount(&asked, row.amount, row.currency.as_ref());
+    let what = label_with_amount(&asked, money_if_known(row.amount, row.currency.as_ref()));
     found.push((
         TimelineEntrySortRank::Asked,
         CaseTimelineEntry {
@@ -332,13 +333,13 @@ fn unfinished_record_label(row: &IdempotencyKeyRecord) -> Option<&'static str> {
 }
 
 fn add_payments_to_timeline(case: &SupportCase, found: &mut UnsortedTimelineEntries) {
-    let name = |row: &PaymentRow| row.id.as_ref().map(ToString::to_string);
+    let name = |row: &Payment| row.id().map(ToString::to_string);
     for row in case.payments.iter().flatten() {
-        let what = label_with_amount("payment created", row.amount, row.currency.as_ref());
+        let what = label_with_amount("payment created", row.money().cloned());
         found.push((
             TimelineEntrySortRank::Made,
             CaseTimelineEntry {
-                at: row.created_at,
+                at: row.created_at(),
                 lane: TimelineLane::Record,
                 what,
                 reference: name(row),
@@ -351,7 +352,7 @@ fn add_payments_to_timeline(case: &SupportCase, found: &mut UnsortedTimelineEntr
                 .as_ref()
                 .map_or_else(|| "not known".to_owned(), ToString::to_string);
             let (at, what) = (
-                row.updated_at.or(row.created_at),
+                row.changed_at().or(row.created_at()),
                 format!("payment is {status}"),
             );
             found.push((
@@ -398,22 +399,19 @@ fn add_payments_to_timeline(case: &SupportCase, found: &mut UnsortedTimelineEntr
 /// Returns the time of a charge on the timeline. Providers report whole seconds, so within one
 /// second the charge is placed after its payment was created and sent.
 fn charge_time_on_timeline(case: &SupportCase, row: &Charge) -> Option<Instant> {
-    let (at, mut payments) = (row.created_at?, case.payments.iter().flatten());
-    let Some(payment) = payments.find(|payment| {
-        payment
-            .id
-            .as_ref()
-            .is_some_and(|id| Some(id.as_str()) == row.reference.as_deref())
-    }) else {
+    let at = row.observed.created_at?;
+    let reference = row.observed.reference.as_ref();
+    let mut payments = case.payments.iter().flatten();
+    let Some(payment) = payments.find(|payment| reference.is_some() && payment.id() == reference)
+    else {
         return Some(at);
     };
-    let sent =
-        case.transitions.iter().flatten().filter(|change| {
-            change.payment == payment.id && change.to == Some(PaymentStatus::Pending)
-        });
+    let sent = case.transitions.iter().flatten().filter(|change| {
+        change.payment.as_ref() == payment.id() && change.to == Some(PaymentStatus::Pending)
+    });
     let before = sent
         .filter_map(|change| change.at)
-        .chain(payment.created_at);
+        .chain(payment.created_at());
     before
         .filter(|other| other.timestamp() == at.timestamp())
         .chain([at])
@@ -421,33 +419,24 @@ fn charge_time_on_timeline(case: &SupportCase, row: &Charge) -> Option<Instant> 
 }
 
 fn charge_timeline_entry(case: &SupportCase, row: &Charge) -> CaseTimelineEntry {
-    let class = row.class.map_or(
-        "state not known",
-        payments::evidence::ChargeStatusClass::display_label,
-    );
-    let key = match row
-        .provider_key
-        .as_ref()
-        .map(payments::ids::ProviderKey::as_str)
-    {
+    let observed = &row.observed;
+    let class = observed.class.display_label();
+    let key = match observed.provider_key.as_ref().map(ProviderKey::as_str) {
         Some("") => ", sent without a key".to_owned(),
         Some(key) => format!(", key {key}"),
         None => String::new(),
     };
-    let back = row.refunded.filter(|back| *back > 0);
+    let back = observed.money.refunded.filter(|back| *back > 0);
     let back = back
-        .map(|back| label_with_amount(", refunded", Some(back), row.currency.as_ref()))
+        .map(|back| label_with_amount(", refunded", row.money_of(Some(back))))
         .unwrap_or_default();
     // Show the captured amount, which may be less than the requested one.
-    let moved = row
-        .class
-        .is_some_and(payments::evidence::ChargeStatusClass::has_ever_moved_money);
-    let what = match row
-        .captured
-        .filter(|taken| moved && Some(*taken) != row.amount)
+    let moved = observed.class.has_ever_moved_money();
+    let requested = row.money_of(row.amount());
+    let what = match (observed.money.captured).filter(|taken| moved && Some(*taken) != row.amount())
     {
         Some(taken) => {
-            let of = label_with_amount("", row.amount, row.currency.as_ref());
+            let of = label_with_amount("", requested);
             let of = if of.is_empty() {
                 of
             } else {
@@ -455,16 +444,16 @@ fn charge_timeline_entry(case: &SupportCase, row: &Charge) -> CaseTimelineEntry 
             };
             format!(
                 "{}{of}",
-                label_with_amount(class, Some(taken), row.currency.as_ref())
+                label_with_amount(class, row.money_of(Some(taken)))
             )
         }
-        None => label_with_amount(class, row.amount, row.currency.as_ref()),
+        None => label_with_amount(class, requested),
     };
     CaseTimelineEntry {
         at: charge_time_on_timeline(case, row),
         lane: TimelineLane::Provider,
         what: format!("charge {what}{back}{key}"),
-        reference: row.provider_ref.as_ref().map(ToString::to_string),
+        reference: row.id().map(ToString::to_string),
     }
 }
 

@@ -191,7 +191,7 @@ fn provider_of_charge(case: &SupportCase, charge: &ProviderRef) -> Option<Provid
     let known = case.charges.iter().flatten().find(|one| one.has_id(charge));
     let is_its_id = |id: &ProviderRef| id == charge || known.is_some_and(|one| one.has_id(id));
     let own = payments()
-        .find(|row| row.provider_ref.as_ref().is_some_and(is_its_id))
+        .find(|row| row.provider_ref().is_some_and(is_its_id))
         .and_then(|row| row.provider.clone());
     own.or_else(|| known?.provider.clone()).or_else(|| {
         let mut all = payments().filter_map(|row| row.provider.as_ref());

@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::case::{Charge, RecommendedRecoveryStep, SupportCase, money_if_known};
+use super::case::{Charge, RecommendedRecoveryStep, SupportCase};
 use crate::verdict::{
     ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict, SupportNextStep,
 };
-use payments::evidence::{ChargeStatusClass, OrderChargeSearchCoverage};
+use payments::evidence::OrderChargeSearchCoverage;
 use payments::ids::ProviderRef;
 use payments::money::{Money, Totals};
 use payments::time::{Instant, format_time_of_day};
@@ -26,7 +26,7 @@ pub fn customer_reply_text(
 ) -> String {
     let message = language.kind_or_stand_in(choose_reply_kind(case, triage));
     let made: Option<Vec<Instant>> = rows_of_charges(case, triage)
-        .map(|charge| charge?.created_at)
+        .map(|charge| charge?.observed.created_at)
         .collect();
     let first = made.and_then(|made| made.into_iter().min());
     // These texts never name an amount or a date, even if a team's own file has the placeholders.
@@ -199,14 +199,15 @@ fn reply_for_refunded_charge(case: &SupportCase, triage: &SupportCaseVerdict) ->
 
 /// Whether any charge of the support case has ever taken money. If so, the reply must not say "we found no charge".
 fn has_any_charge_taken_money(case: &SupportCase) -> bool {
-    case.charges.iter().flatten().any(|row| {
-        row.class
-            .is_some_and(ChargeStatusClass::has_ever_moved_money)
-    }) || case
-        .settlements
+    case.charges
         .iter()
         .flatten()
-        .any(|line| line.kind.as_deref() == Some("charge"))
+        .any(|row| row.observed.class.has_ever_moved_money())
+        || case
+            .settlements
+            .iter()
+            .flatten()
+            .any(|line| line.kind.as_deref() == Some("charge"))
 }
 
 /// Returns what the provider has refunded for the orders of the verdict, if that is one sum.
@@ -240,7 +241,9 @@ fn partial_refunds(case: &SupportCase, triage: &SupportCaseVerdict) -> Vec<Parti
             .map(|line| line.amount)
             .try_fold(0_i64, |sum, amount| sum.checked_add(amount?))
             != Some(0);
-        let back = charge.and_then(|row| row.refunded).filter(|back| *back > 0);
+        let back = charge
+            .and_then(|row| row.observed.money.refunded)
+            .filter(|back| *back > 0);
         if reported {
             Some(PartialRefundAmount::InReport)
         } else {
@@ -258,7 +261,7 @@ fn rows_of_charges<'a>(
 ) -> impl Iterator<Item = Option<&'a Charge>> {
     let mut rows = BTreeMap::new();
     for row in case.charges.iter().flatten() {
-        rows.entry(row.provider_ref.as_ref()).or_insert(row);
+        rows.entry(row.id()).or_insert(row);
     }
     let names = triage.charges.iter();
     names.map(move |name| rows.get(&Some(name)).copied())
@@ -269,7 +272,8 @@ fn rows_of_charges<'a>(
 fn amount_for_reply(case: &SupportCase, triage: &SupportCaseVerdict) -> Option<Money> {
     let took = |charge: Option<&Charge>| {
         let charge = charge?;
-        money_if_known(charge.captured.or(charge.amount), charge.currency.as_ref())
+        charge
+            .money_of(charge.observed.money.captured.or(charge.amount()))
             .filter(|money| money.minor > 0)
     };
     let mut parts = rows_of_charges(case, triage).map(took);

@@ -1,7 +1,7 @@
 -- All that the database holds about some purchases. Findings, tickets and plans read it here, and nowhere else.
 -- It follows an entry `wanted` with `payment_id`, `order_id`, their `tenant`, and `since`, the time at which the operation began.
 -- Each may be NULL.
--- `purchase_rows` has those payments and the payments of those orders, each once.
+-- `purchase_rows` has those payments and the payments of those orders, each once. `stored_rows` adds to each its `document`, a `StoredRow`.
 -- `purchases` has one `document`: a `StoredPurchases` of crates/payments/src/balance/stored.rs.
 purchase_payments AS MATERIALIZED (
   SELECT
@@ -74,7 +74,7 @@ order_states AS (
 ),
 -- end
 stored_rows AS MATERIALIZED (
-  SELECT p.created_at, p.id_raw, jsonb_build_object(
+  SELECT p.*, jsonb_build_object(
     'payment', p.id, 'tenant', p.purchase_tenant, 'order', p.order_id, 'operation', jsonb_build_object('scope', p.scope, 'key',
     {operation_key}
     ),
@@ -113,11 +113,10 @@ stored_rows AS MATERIALIZED (
     SELECT x.id, x.tenant, x.order_id, min(x.order_state) AS order_state FROM order_states x
     WHERE x.order_state IN ('unpaid', 'cancelled', 'missing') GROUP BY x.id, x.tenant, x.order_id
   ) u ON u.id = p.id AND u.order_id = p.order_id AND (u.tenant = p.tenant) IS NOT FALSE
-  WHERE p.id IS NOT NULL
 ),
 purchases AS MATERIALIZED (
   SELECT jsonb_strip_nulls(jsonb_build_object(
-    'rows', (SELECT jsonb_agg(s.document ORDER BY s.created_at, s.id_raw) FROM stored_rows s),
+    'rows', (SELECT jsonb_agg(s.document ORDER BY s.created_at, s.id_raw) FROM stored_rows s WHERE s.id IS NOT NULL),
     'decisions', jsonb_build_object(
 -- if installed
       -- An acknowledgement names a charge, which no row may store, so the balance picks its own. The day allows for a wrong time zone.

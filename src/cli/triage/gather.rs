@@ -16,7 +16,7 @@ use payments::mask::SensitiveDataMasker;
 use payments::policy::OperatorContext;
 use pgconnect::EnvVarReader;
 use store::postgres::PgStore;
-use triage::case::{ProviderLookupSummary, SupportCase};
+use triage::case::{Charge, ProviderLookupSummary, SupportCase};
 use triage::inquiry::summarise_provider_lookups;
 use triage::verdict::{SupportCaseVerdict, decide_support_case_verdict};
 
@@ -126,9 +126,9 @@ pub(super) async fn find_and_triage_case(
     // The order's own lookup may miss the charge that was searched for, which must be part of the
     // verdict.
     if let Some(found) = searched {
-        let charge = inquiry.case.live.add_charge(&found.charge, found.asked_at);
+        let charge = Charge::looked_up(found.charge, found.asked_at);
         let charges = inquiry.case.charges.get_or_insert_default();
-        charges.retain(|known| known.provider_ref != charge.provider_ref);
+        charges.retain(|known| known.id() != charge.id());
         charges.push(charge);
     }
     if asks {

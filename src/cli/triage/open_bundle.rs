@@ -4,10 +4,10 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::Path;
 
+use triage::bundle::ParsedSupportCaseFile;
 use triage::bundle::{
     EvidenceBundleReadError, MAX_EVIDENCE_BUNDLE_BYTES, parse_evidence_bundle_bytes,
 };
-use triage::case::file::ParsedSupportCaseFile;
 
 /// Reads a file of saved triage evidence, or standard input if the file name is `-`.
 pub fn read_evidence_bundle(file: &Path) -> Result<ParsedSupportCaseFile, EvidenceBundleReadError> {

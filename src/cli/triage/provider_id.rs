@@ -98,14 +98,14 @@ pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> Supp
                 .to_owned()
         }),
     };
-    let shown = case.live.add_charge(charge, found.asked_at);
+    let looked_up = Charge::looked_up(charge.clone(), found.asked_at);
     if is_kept && warning.is_some() {
         case.charges = Some(vec![Charge {
             warning: warning.map(ChargeWarning::Other),
-            ..shown
+            ..looked_up
         }]);
     } else {
-        case.unattributed.push(shown);
+        case.unattributed.push(looked_up);
     }
     case
 }

@@ -61,18 +61,14 @@ pub fn hostile(look: &str) -> Console {
     let mut bad = case("three");
     bad.asked = Some(NASTY.repeat(50));
     for charge in bad.charges.iter_mut().flatten() {
-        charge.provider_ref = charge
-            .provider_ref
-            .as_ref()
-            .map(|id| ProviderRef::new(format!("{id}{NASTY}")));
-        charge.currency = Some(NASTY.into());
+        let observed = &mut charge.observed;
+        observed.provider_ref = ProviderRef::new(format!("{}{NASTY}", observed.provider_ref));
+        observed.money.currency = NASTY.into();
+        observed.order = (observed.reference.take()).map(|order| OrderId::new(order.as_str()));
     }
     for payment in bad.payments.iter_mut().flatten() {
-        payment.id = payment
-            .id
-            .as_ref()
-            .map(|id| PaymentId::new(format!("{id}{NASTY}")));
-        payment.order = Some(OrderId::new(NASTY.repeat(40)));
+        payment.stored.payment = (payment.id()).map(|id| PaymentId::new(format!("{id}{NASTY}")));
+        payment.stored.order = Some(OrderId::new(NASTY.repeat(40)));
     }
     for transition in bad.transitions.iter_mut().flatten() {
         transition.by = Some(NASTY.repeat(40));
@@ -445,8 +441,9 @@ fn the_export_is_three_files_with_nobody_in_them() {
         );
         assert!(!file.text.contains("dana"), "{}", file.text);
     }
-    let again: triage::case::SupportCase =
-        serde_json::from_str(&console.store.exported[0].text).expect("a bundle that can be read");
+    let again = triage::bundle::parse_evidence_bundle(&console.store.exported[0].text)
+        .expect("a bundle that can be read")
+        .case;
     assert_eq!(
         triage::verdict::decide_support_case_verdict(&again).verdict,
         DoubleChargeVerdict::ChargedTwice

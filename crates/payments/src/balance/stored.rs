@@ -89,7 +89,7 @@ fn time_if_valid<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Instant>, 
 }
 
 /// A stored row, and what one reader has learned about its attempt.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadRow {
     pub stored: StoredRow,
     pub relevance: Relevance,

@@ -1,11 +1,10 @@
-//! Adds the results of lookups to a case.
+//! Adds the results of lookups to a case, and gives their charges to the balance.
 
-use super::file::MAX_LIST_ITEMS_PER_ROW;
-use super::{Charge, SupportCase};
+use super::{Charge, Origin, SupportCase};
 use payments::evidence::{
     AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
 };
-use payments::ids::RecordId;
+use payments::ids::{OrderId, PaymentId, RecordId};
 
 impl SupportCase {
     /// Adds the result of a provider lookup for one of the support case's idempotency keys. The charges are added with
@@ -41,15 +40,14 @@ impl SupportCase {
         match &evidence.outcome {
             LookupOutcome::Found { observed, .. } => {
                 let charges = self.charges.get_or_insert_default();
-                for one in observed {
+                for seen in observed {
                     let charge = Charge {
-                        asked_at: Some(evidence.started_at),
                         provider: Some(evidence.provider.clone()),
-                        ..Charge::from(one)
+                        ..Charge::looked_up(seen.clone(), evidence.started_at)
                     };
                     let position = charges
                         .iter()
-                        .position(|known| known.provider_ref == charge.provider_ref)
+                        .position(|known| known.id() == charge.id())
                         .or_else(|| {
                             charges
                                 .iter()
@@ -58,12 +56,10 @@ impl SupportCase {
                     match position.and_then(|position| charges.get_mut(position)) {
                         // Lookups for two keys of one order may both have found the charge. Keep
                         // the newer result.
-                        Some(known) if known.asked_at > charge.asked_at => continue,
+                        Some(known) if known.asked_at > charge.asked_at => {}
                         Some(known) => *known = charge,
                         None => charges.push(charge),
                     }
-                    let id = one.provider_ref.clone();
-                    self.live.charges.insert(id, one.clone());
                 }
             }
             LookupOutcome::NotFound {
@@ -79,6 +75,40 @@ impl SupportCase {
             | LookupOutcome::Unreachable { .. } => {}
         }
     }
+
+    /// Returns a charge with the ids by which the balance may tie it. A bundle's ids are matched as text instead, so
+    /// its charge keeps only its main id.
+    pub(crate) fn charge_for_balance(&self, charge: &Charge) -> ObservedCharge {
+        let mut observed = charge.observed.clone();
+        match self.origin {
+            Origin::Live => self.replace_order_code(&mut observed),
+            Origin::Bundle => {
+                observed.aliases.clear();
+                observed.reference = None;
+                observed.order = None;
+                observed.provider_key = None;
+            }
+        }
+        observed
+    }
+
+    /// Replaces the order number that customers quote with the order's id, where no link has done that.
+    fn replace_order_code(&self, charge: &mut ObservedCharge) {
+        let reference = charge.reference.as_ref().map(PaymentId::as_str);
+        let Some(named) = charge.order.as_ref().map(OrderId::as_str).or(reference) else {
+            return;
+        };
+        let mut payments = self.payments.iter().flatten();
+        let Some(row) =
+            payments.find(|row| row.order_code.as_ref().map(OrderId::as_str) == Some(named))
+        else {
+            return;
+        };
+        if reference == Some(named) {
+            charge.reference = None;
+        }
+        charge.order.clone_from(&row.stored.order);
+    }
 }
 
 /// Whether two lookups saw one charge before and after it got its id. Until it is paid, some providers
@@ -86,61 +116,12 @@ impl SupportCase {
 fn is_same_charge_with_new_id(one: &Charge, other: &Charge) -> bool {
     let became = |earlier: &Charge, later: &Charge| {
         earlier.asked_at < later.asked_at
-            && earlier.aliases.is_empty()
+            && earlier.observed.aliases.is_empty()
             && matches!(
-                earlier.class,
-                Some(ChargeStatusClass::Open | ChargeStatusClass::Pending)
+                earlier.observed.class,
+                ChargeStatusClass::Open | ChargeStatusClass::Pending
             )
-            && earlier
-                .provider_ref
-                .as_ref()
-                .is_some_and(|id| later.has_id(id))
+            && earlier.id().is_some_and(|id| later.has_id(id))
     };
     became(one, other) || became(other, one)
-}
-
-impl From<&ObservedCharge> for Charge {
-    fn from(seen: &ObservedCharge) -> Self {
-        Self {
-            provider_ref: Some(seen.provider_ref.clone()),
-            aliases: seen.aliases.clone(),
-            reference: seen.reference.as_ref().map(ToString::to_string),
-            order: seen.order.clone(),
-            provider_key: seen.provider_key.clone(),
-            class: Some(seen.class),
-            amount: Some(seen.money.amount),
-            subtotal: seen.details.subtotal,
-            captured: seen.money.captured,
-            refunded: seen.money.refunded,
-            currency: Some(seen.money.currency.clone()),
-            created_at: seen.created_at,
-            paid_at: seen.details.paid_at,
-            asked_at: None,
-            warning: None,
-            declined_because: seen.details.declined_because.clone(),
-            hold_expires_at: seen.details.hold_expires_at,
-            refunds: seen
-                .details
-                .refunds
-                .iter()
-                .take(MAX_LIST_ITEMS_PER_ROW)
-                .cloned()
-                .collect(),
-            dispute: seen.details.dispute,
-            other_payer: false,
-            caveats: seen
-                .details
-                .caveats
-                .iter()
-                .take(MAX_LIST_ITEMS_PER_ROW)
-                .cloned()
-                .collect(),
-            refund_visibility: seen.details.refund_visibility,
-            refund_by: seen.details.refund_by.clone(),
-            subscription: seen.details.subscription.clone(),
-            payout: seen.details.is_payout,
-            dashboard: seen.details.dashboard.clone(),
-            provider: None,
-        }
-    }
 }

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::{Charge, ChargeWarning, LiveReading, PaymentRow, SupportCase};
+use super::{Charge, ChargeWarning, Operations, Payment, SupportCase};
 use payments::balance::StoredRow;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{ChargeExtras, ObservedCharge};
@@ -71,13 +71,6 @@ impl SupportCase {
         self
     }
 
-    fn all_payments(&self) -> impl Iterator<Item = &PaymentRow> {
-        self.payments
-            .iter()
-            .chain(&self.other_scope_payments)
-            .flatten()
-    }
-
     /// Returns every text of the support case that may already contain a placeholder for masked data.
     fn texts_that_may_contain_masks(&self) -> impl Iterator<Item = &str> {
         let customers = self
@@ -94,7 +87,7 @@ impl SupportCase {
             .flatten()
             .filter_map(|request| request.path.as_deref());
         let ids = self.all_payments().flat_map(|row| {
-            let id = row.id.as_ref().map(PaymentId::as_str);
+            let id = row.id().map(PaymentId::as_str);
             [
                 id,
                 row.scope.as_ref().map(Scope::as_str),
@@ -135,23 +128,21 @@ impl SupportCase {
         for row in self.records.iter_mut().flatten() {
             hide_ids!(masks: Scope row.scope, Key row.key, ProviderRef row.provider_ref);
         }
+        let payments = self
+            .payments
+            .iter_mut()
+            .chain(&mut self.other_scope_payments);
+        for row in payments.flatten() {
+            mask_stored_row(&mut row.stored, masks);
+            hide_ids!(masks: OrderId row.order_code, Scope row.scope, Key row.key);
+        }
         for nearby in &mut self.nearby {
-            nearby.payment.customer = None;
+            let row = &mut nearby.payment;
+            hide_ids!(masks: PaymentId row.id, OrderId row.order, OrderId row.order_code, Scope row.scope,
+                Key row.key, ProviderRef row.provider_ref);
             for charge in &mut nearby.charges {
                 *charge = ProviderRef::new(masks.mask_personal_data_in_id(charge.as_str()));
             }
-        }
-        let nearby = self.nearby.iter_mut().map(|nearby| &mut nearby.payment);
-        let other_scopes = self.other_scope_payments.iter_mut().flatten();
-        for row in self
-            .payments
-            .iter_mut()
-            .flatten()
-            .chain(nearby)
-            .chain(other_scopes)
-        {
-            hide_ids!(masks: PaymentId row.id, OrderId row.order, OrderId row.order_code, Tenant row.tenant,
-                Scope row.scope, Key row.key, ProviderRef row.provider_ref);
         }
         for row in self.transitions.iter_mut().flatten() {
             hide_ids!(masks: PaymentId row.payment);
@@ -163,16 +154,9 @@ impl SupportCase {
             .chain(&mut self.unattributed)
             .chain(self.payer.iter_mut().flat_map(|payer| &mut payer.charges))
         {
-            hide_ids!(masks: ProviderRef row.provider_ref, ProviderKey row.provider_key, OrderId row.order,
-                ProviderRef row.refund_by, ProviderRef row.subscription);
+            mask_charge(&mut row.observed, masks);
             if let Some(ChargeWarning::Other(why)) = &mut row.warning {
                 *why = masks.mask_text(why).into_owned();
-            }
-            for text in [&mut row.reference, &mut row.dashboard]
-                .into_iter()
-                .flatten()
-            {
-                *text = masks.mask_personal_data_in_id(text).into_owned();
             }
         }
         for row in self.webhooks.iter_mut().flatten() {
@@ -180,21 +164,9 @@ impl SupportCase {
         }
         for row in self.settlements.iter_mut().flatten() {
             hide_ids!(masks: ProviderRef row.provider_ref, OrderId row.order);
-        }
-        let charges = self
-            .charges
-            .iter_mut()
-            .flatten()
-            .chain(&mut self.unattributed)
-            .chain(self.payer.iter_mut().flat_map(|payer| &mut payer.charges))
-            .flat_map(|row| &mut row.aliases);
-        for alias in charges.chain(
-            self.settlements
-                .iter_mut()
-                .flatten()
-                .flat_map(|row| &mut row.aliases),
-        ) {
-            *alias = ProviderRef::new(masks.mask_personal_data_in_id(alias.as_str()));
+            for alias in &mut row.aliases {
+                *alias = ProviderRef::new(masks.mask_personal_data_in_id(alias.as_str()));
+            }
         }
         for row in &mut self.steps {
             row.instruction = row
@@ -217,21 +189,20 @@ impl SupportCase {
             }
             payer.unanswered =
                 (payer.unanswered.as_ref()).map(|why| masks.mask_text(why).into_owned());
-            mask_live_reading(&mut payer.live, masks);
         }
         if let Some(LookUpCalibrationResult::Failed { why }) = &mut self.calibration {
             *why = masks.mask_text(why).into_owned();
         }
-        mask_live_reading(&mut self.live, masks);
+        mask_operations(&mut self.operations, masks);
     }
 
     /// Drops the decisions about other customers' purchases, once the charges are known.
     fn drop_unrelated_decisions(&mut self) {
         let rows = || self.all_payments();
         self.decisions = self.decisions.naming(
-            |id| rows().flat_map(|row| &row.id).any(|own| own.as_str() == id),
+            |id| rows().filter_map(Payment::id).any(|own| own.as_str() == id),
             |id| {
-                let stored = rows().flat_map(|row| &row.provider_ref);
+                let stored = rows().filter_map(Payment::provider_ref);
                 let seen = self.charges.iter().flatten().flat_map(Charge::ids);
                 stored.chain(seen).any(|own| own.as_str() == id)
             },
@@ -246,29 +217,22 @@ fn mask_record_id(id: &mut RecordId, masks: &mut SensitiveDataMasker) {
     );
 }
 
-/// Masks the ids that the balance compares and names, so that they still match each other and the rows of the case.
-fn mask_live_reading(live: &mut LiveReading, masks: &mut SensitiveDataMasker) {
-    for row in &mut live.rows {
-        mask_stored_row(row, masks);
-    }
-    for row in &mut live.operations {
+/// No export shows the operations, but their ids must still match those of the masked payments and charges.
+fn mask_operations(operations: &mut Operations, masks: &mut SensitiveDataMasker) {
+    for row in &mut operations.rows {
         mask_stored_row(&mut row.stored, masks);
         hide_ids!(masks: ProviderKey row.provider_key, PaymentId row.ref_owner);
     }
-    for owner in &mut live.key_owners {
+    for owner in &mut operations.key_owners {
         mask_record_id(&mut owner.id, masks);
         hide_ids!(masks: OrderId owner.order);
         let key = masks.mask_personal_data_in_id(owner.provider_key.as_str());
         owner.provider_key = ProviderKey::new(key);
     }
-    for mut charge in std::mem::take(&mut live.charges).into_values() {
-        mask_charge(&mut charge, masks);
-        live.charges.insert(charge.provider_ref.clone(), charge);
-    }
 }
 
 fn mask_stored_row(row: &mut StoredRow, masks: &mut SensitiveDataMasker) {
-    hide_ids!(masks: PaymentId row.payment, OrderId row.order, ProviderRef row.provider_ref);
+    hide_ids!(masks: PaymentId row.payment, OrderId row.order, Tenant row.tenant, ProviderRef row.provider_ref);
     if let Some(operation) = &mut row.operation {
         mask_record_id(operation, masks);
     }
@@ -276,8 +240,8 @@ fn mask_stored_row(row: &mut StoredRow, masks: &mut SensitiveDataMasker) {
 
 fn mask_charge(charge: &mut ObservedCharge, masks: &mut SensitiveDataMasker) {
     let details = &mut charge.details;
-    let ids = charge.aliases.iter_mut().chain(&mut details.checkouts);
-    for id in ids.chain([&mut charge.provider_ref]) {
+    let aliases = charge.aliases.iter_mut().chain(&mut details.checkouts);
+    for id in [&mut charge.provider_ref].into_iter().chain(aliases) {
         *id = ProviderRef::new(masks.mask_personal_data_in_id(id.as_str()));
     }
     hide_ids!(masks: PaymentId charge.reference, OrderId charge.order, ProviderKey charge.provider_key,

@@ -44,5 +44,5 @@ fn paid_at(case: &SupportCase, key: &IdempotencyKeyEvidence<'_>) -> Option<Insta
     }
     let mut rows = case.payments.iter().flatten();
     rows.find(|row| row.belongs_to_record(key.id) && row.status == Some(PaymentStatus::Succeeded))?
-        .updated_at
+        .changed_at()
 }

@@ -1,10 +1,10 @@
 //! The charges of a purchase as the customer sees them, each with what is to be done about it.
 
-use payments::evidence::{ChargeStatusClass, DisputeState, RefundState};
+use payments::evidence::{ChargeStatusClass, DisputeState, ObservedCharge, RefundState};
 use payments::ids::ProviderRef;
 
 use super::summary::Tone;
-use crate::case::{Charge, PaymentRow, SupportCase, money_if_known};
+use crate::case::{Charge, Payment, SupportCase};
 use crate::verdict::SupportCaseVerdict;
 use crate::zone::{ShopTimeZone, shop_local_time};
 
@@ -50,10 +50,13 @@ pub(super) fn charge_rows(
     let possible = (case.unattributed.iter()).map(|charge| (charge, "unattributed".to_owned()));
     let zone = case.zone.as_ref();
     let row = |(charge, ours): (&Charge, String)| {
-        let (tone, status) = describe_charge_state(charge, zone);
-        let minor = charge.captured.filter(|sum| *sum > 0).or(charge.amount);
-        let amount = money_if_known(minor, charge.currency.as_ref());
-        let when = (charge.created_at).map(|at| shop_local_time(zone, at).0.format("%m-%d %H:%M"));
+        let (tone, status) = describe_charge_state(&charge.observed, zone);
+        let minor = (charge.observed.money.captured)
+            .filter(|sum| *sum > 0)
+            .or(charge.amount());
+        let amount = charge.money_of(minor);
+        let when = (charge.observed.created_at)
+            .map(|at| shop_local_time(zone, at).0.format("%m-%d %H:%M"));
         ChargeRow {
             advice: advice(charge, verdict),
             tone,
@@ -61,7 +64,8 @@ pub(super) fn charge_rows(
             when: when.map_or_else(|| NOT_KNOWN.to_owned(), |when| when.to_string()),
             status,
             ours,
-            id: (charge.provider_ref.as_ref())
+            id: charge
+                .id()
                 .map_or_else(|| "-".to_owned(), ProviderRef::to_string),
         }
     };
@@ -83,14 +87,15 @@ fn advice(charge: &Charge, verdict: &SupportCaseVerdict) -> Option<Advice> {
 }
 
 /// Describes the state of a charge from the customer's point of view.
-fn describe_charge_state(charge: &Charge, zone: Option<&ShopTimeZone>) -> (Tone, String) {
-    let refunded = charge.refunded.unwrap_or(0) > 0;
+fn describe_charge_state(charge: &ObservedCharge, zone: Option<&ShopTimeZone>) -> (Tone, String) {
+    let refunded = charge.money.refunded.unwrap_or(0) > 0;
     let has_failed_refund = charge
+        .details
         .refunds
         .iter()
         .any(|refund| refund.state == RefundState::Failed);
-    if let (Some(ChargeStatusClass::Authorised), Some(expiry)) =
-        (charge.class, charge.hold_expires_at)
+    if let (ChargeStatusClass::Authorised, Some(expiry)) =
+        (charge.class, charge.details.hold_expires_at)
     {
         return (
             Tone::Caution,
@@ -101,27 +106,27 @@ fn describe_charge_state(charge: &Charge, zone: Option<&ShopTimeZone>) -> (Tone,
         );
     }
     let (tone, word) = match charge.class {
-        Some(ChargeStatusClass::Succeeded) if refunded => (Tone::Caution, "charged, part refunded"),
-        Some(ChargeStatusClass::Succeeded) if has_failed_refund => {
+        ChargeStatusClass::Succeeded if refunded => (Tone::Caution, "charged, part refunded"),
+        ChargeStatusClass::Succeeded if has_failed_refund => {
             (Tone::Caution, "charged, refund failed")
         }
-        Some(ChargeStatusClass::Succeeded) if charge.dispute == Some(DisputeState::Won) => {
+        ChargeStatusClass::Succeeded if charge.details.dispute == Some(DisputeState::Won) => {
             (Tone::Plain, "charged, dispute won")
         }
-        Some(ChargeStatusClass::Open) if charge.declined_because.is_some() => {
+        ChargeStatusClass::Open if charge.details.declined_because.is_some() => {
             (Tone::Faint, "declined, still open")
         }
-        Some(ChargeStatusClass::Succeeded) => (Tone::Plain, "charged"),
-        Some(ChargeStatusClass::Authorised) => (Tone::Faint, "authorised, not charged"),
-        Some(ChargeStatusClass::Pending) => (Tone::Caution, "not final yet"),
-        Some(ChargeStatusClass::Open) => (Tone::Faint, "waiting for customer"),
-        Some(ChargeStatusClass::Failed) => (Tone::Faint, "declined, not charged"),
-        Some(ChargeStatusClass::Settled) => (Tone::Faint, "settled, not charged"),
-        Some(ChargeStatusClass::Reversed) => (Tone::Faint, "refunded"),
-        Some(ChargeStatusClass::Refunding) => (Tone::Caution, "being refunded"),
-        Some(ChargeStatusClass::Disputed) => (Tone::Caution, "disputed with the bank"),
-        Some(ChargeStatusClass::ChargedBack) => (Tone::Faint, "charged back"),
-        Some(ChargeStatusClass::Unrecognised) | None => (Tone::Unknown, "NOT KNOWN"),
+        ChargeStatusClass::Succeeded => (Tone::Plain, "charged"),
+        ChargeStatusClass::Authorised => (Tone::Faint, "authorised, not charged"),
+        ChargeStatusClass::Pending => (Tone::Caution, "not final yet"),
+        ChargeStatusClass::Open => (Tone::Faint, "waiting for customer"),
+        ChargeStatusClass::Failed => (Tone::Faint, "declined, not charged"),
+        ChargeStatusClass::Settled => (Tone::Faint, "settled, not charged"),
+        ChargeStatusClass::Reversed => (Tone::Faint, "refunded"),
+        ChargeStatusClass::Refunding => (Tone::Caution, "being refunded"),
+        ChargeStatusClass::Disputed => (Tone::Caution, "disputed with the bank"),
+        ChargeStatusClass::ChargedBack => (Tone::Faint, "charged back"),
+        ChargeStatusClass::Unrecognised => (Tone::Unknown, "NOT KNOWN"),
     };
     (tone, word.to_owned())
 }
@@ -135,7 +140,7 @@ fn status_of_payment(case: &SupportCase, verdict: &SupportCaseVerdict, charge: &
         return status.to_string();
     }
     // The verdict may not be about this charge's order.
-    let stores_charge = |row: &&PaymentRow| row.provider_ref.iter().any(|id| charge.has_id(id));
+    let stores_charge = |row: &&Payment| row.provider_ref().is_some_and(|id| charge.has_id(id));
     let row = payments.iter().find(stores_charge);
     row.and_then(|row| row.status.as_ref())
         .map_or_else(|| "no payment".to_owned(), ToString::to_string)

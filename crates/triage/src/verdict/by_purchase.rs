@@ -9,7 +9,7 @@ use super::names::{ChargeAliases, IdPrefixMatch, compare_id_prefixes};
 use super::owners::{CaseOwners, Claim};
 use super::purchase::balance_of;
 use crate::case::{
-    Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
+    Charge, IdempotencyKeyRecord, LoggedApiRequest, Payment, PaymentStatusChange,
     ProviderNotQueryableReason, RecommendedRecoveryStep, SupportCase, Webhook,
     is_keyless_payment_id,
 };
@@ -29,9 +29,9 @@ pub(super) struct Purchase<'a> {
     pub order_code: Option<&'a OrderId>,
     pub scope: Option<&'a str>,
     pub charges: Vec<LinkedCharge<'a>>,
-    pub payments: Vec<&'a PaymentRow>,
+    pub payments: Vec<&'a Payment>,
     /// The purchase's payments that involve no provider. They are not in `payments`.
-    pub other_methods: Vec<&'a PaymentRow>,
+    pub other_methods: Vec<&'a Payment>,
     /// The state of each payment attempt that is known to have taken no money, by idempotency key.
     pub attempts: BTreeMap<RecordId, UnpaidAttemptState>,
     pub keys: BTreeSet<RecordId>,
@@ -39,12 +39,12 @@ pub(super) struct Purchase<'a> {
     /// The logged API requests that used one of the purchase's idempotency keys, or that named its order.
     pub requests: Vec<&'a LoggedApiRequest>,
     /// The purchase's payments that store the provider id of another purchase's charge, each with that charge.
-    pub claims: Vec<(&'a PaymentRow, String)>,
+    pub claims: Vec<(&'a Payment, String)>,
     /// The judgement of all this. Its first entries are `charges`, and its first rows are `payments`.
     pub balance: Balance,
     /// Maps each provider id to the index of its charge in `charges`. `by_payment` does the same for payment rows.
     by_name: HashMap<String, usize>,
-    by_payment: HashMap<*const PaymentRow, usize>,
+    by_payment: HashMap<*const Payment, usize>,
 }
 
 /// A charge, with the idempotency key and the payment that it belongs to.
@@ -54,13 +54,13 @@ pub(super) struct LinkedCharge<'a> {
     /// Our idempotency key for the charge, if it can be determined.
     pub key: Option<RecordId>,
     /// The payment that records the charge.
-    pub payment: Option<&'a PaymentRow>,
+    pub payment: Option<&'a Payment>,
     /// The payment that records the charge in another scope, which the purchase does not show.
-    pub other_scope_payment: Option<&'a PaymentRow>,
+    pub other_scope_payment: Option<&'a Payment>,
 }
 
 impl<'a> LinkedCharge<'a> {
-    pub(super) fn payment_in_any_scope(&self) -> Option<&'a PaymentRow> {
+    pub(super) fn payment_in_any_scope(&self) -> Option<&'a Payment> {
         self.payment.or(self.other_scope_payment)
     }
 
@@ -203,7 +203,7 @@ pub(super) fn group_rows_alone(case: &SupportCase) -> BTreeMap<PurchaseGroupingK
 fn group_rows<'a>(
     case: &'a SupportCase,
     index: &CaseRowIndex<'a>,
-    payments: &[&'a PaymentRow],
+    payments: &[&'a Payment],
 ) -> BTreeMap<PurchaseGroupingKey, Purchase<'a>> {
     let mut purchases: BTreeMap<PurchaseGroupingKey, Purchase<'a>> = BTreeMap::new();
 
@@ -223,7 +223,7 @@ fn group_rows<'a>(
     for request in case.requests.as_deref().unwrap_or_default() {
         let id = request.record_id();
         let at = match (&id, &request.order) {
-            (_, Some(order)) => index.purchase_of_order(order, request.scope.as_ref()),
+            (_, Some(order)) => index.purchase_of_order(order.as_str(), request.scope.as_ref()),
             (Some(id), None) => index.purchase_of_idempotency_key(id),
             (None, None) => continue,
         };
@@ -262,7 +262,7 @@ fn group_rows<'a>(
     for purchase in purchases.values_mut() {
         purchase
             .payments
-            .sort_by_key(|row| (row.created_at, row.id.clone(), row.key.clone()));
+            .sort_by_key(|row| (row.created_at(), row.id().cloned(), row.key.clone()));
         purchase
             .records
             .sort_by_key(|row| (row.key.clone(), row.created_at, row.attempt));
@@ -280,8 +280,8 @@ fn attribute_charge<'a>(
     owners: &CaseOwners<'a>,
     seen: &MergedCharge<'a>,
 ) -> ChargeAttribution<'a> {
-    let looked_up = seen.row.and_then(|row| case.live.charge_shown_by(row));
-    match looked_up.map(|charge| owners.claim_on(charge)) {
+    let claim = (seen.row).map(|row| owners.claim_on(&case.charge_for_balance(row)));
+    match claim {
         Some(Claim::Owned(owner)) => index.attribute_charge_to_owner(seen, owner),
         Some(Claim::Contested | Claim::Foreign | Claim::Nobody) | None => {
             index.attribute_charge_to_purchase(seen)
@@ -377,32 +377,32 @@ fn status_changes_by_payment(case: &SupportCase) -> BTreeMap<&str, Vec<&PaymentS
 /// Returns the latest version of each payment. Two different versions with the same time are a
 /// contradiction.
 fn latest_payment_versions<'a>(
-    rows: &'a [PaymentRow],
+    rows: &'a [Payment],
     contradictions: &mut Vec<Contradiction>,
-) -> Vec<&'a PaymentRow> {
-    let mut by_id: BTreeMap<&str, &PaymentRow> = BTreeMap::new();
+) -> Vec<&'a Payment> {
+    let mut by_id: BTreeMap<&str, &Payment> = BTreeMap::new();
     let mut kept = Vec::new();
-    let mut rows: Vec<&PaymentRow> = rows.iter().collect();
+    let mut rows: Vec<&Payment> = rows.iter().collect();
     rows.sort_by_cached_key(|row| {
         let status = row.status.as_ref().map(ToString::to_string);
         (
-            row.updated_at,
+            row.changed_at(),
             status,
-            row.provider_ref.clone(),
-            row.amount,
-            row.order.clone(),
+            row.provider_ref().cloned(),
+            row.amount(),
+            row.order_name().map(str::to_owned),
             row.key.clone(),
         )
     });
     for row in rows {
-        let Some(id) = &row.id else {
+        let Some(id) = row.id() else {
             kept.push(row);
             continue;
         };
         if let Some(before) = by_id.insert(id.as_str(), row) {
             let later = before
-                .updated_at
-                .zip(row.updated_at)
+                .changed_at()
+                .zip(row.changed_at())
                 .is_some_and(|(before, then)| before < then);
             if before != row && !later {
                 contradictions.push(Contradiction::about_charge_or_payment(
@@ -447,7 +447,7 @@ impl<'a> Purchase<'a> {
             })
     }
 
-    pub(super) fn charge_for_payment(&self, payment: &PaymentRow) -> Option<&LinkedCharge<'a>> {
+    pub(super) fn charge_for_payment(&self, payment: &Payment) -> Option<&LinkedCharge<'a>> {
         self.by_payment
             .get(&std::ptr::from_ref(payment))
             .and_then(|nth| self.charges.get(*nth))
@@ -483,7 +483,7 @@ impl<'a> Purchase<'a> {
                 .row
                 .and_then(|index| self.payments.get(index).copied());
             charge.payment = row.filter(|row| {
-                let Some(stored) = &row.provider_ref else {
+                let Some(stored) = row.provider_ref() else {
                     return true;
                 };
                 self.by_name.get(names.main(stored.as_str())) == Some(&entry.index)
@@ -505,8 +505,9 @@ impl<'a> Purchase<'a> {
             if charge.payment.is_some() || !records_charge {
                 continue;
             }
-            let is_row =
-                |other: &&PaymentRow| other.id == row.payment && other.record_id() == row.operation;
+            let is_row = |other: &&Payment| {
+                other.stored.payment == row.payment && other.record_id() == row.operation
+            };
             if let Some(other) = others.iter().find(is_row) {
                 charge.key = other.record_id();
                 charge.other_scope_payment = Some(other);
@@ -539,7 +540,7 @@ impl<'a> Purchase<'a> {
         let payments = self.payments.iter().filter(|row| row.belongs_to_record(id));
         requests
             .filter_map(|row| row.at)
-            .chain(payments.filter_map(|row| row.created_at))
+            .chain(payments.filter_map(|row| row.created_at()))
             .min()
     }
 
@@ -562,6 +563,6 @@ pub(super) fn provider_key_of_charge<'a>(charge: &LinkedCharge<'a>) -> Option<&'
     charge
         .seen
         .row
-        .and_then(|row: &'a Charge| row.provider_key.as_ref())
+        .and_then(|row: &'a Charge| row.observed.provider_key.as_ref())
         .map(payments::ids::ProviderKey::as_str)
 }

@@ -19,7 +19,7 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         let was_reversed_by_provider = seen.status().has_ever_moved_money()
             && seen
                 .row
-                .is_some_and(|row| row.class != Some(ChargeStatusClass::Succeeded));
+                .is_some_and(|row| row.observed.class != ChargeStatusClass::Succeeded);
         if seen.charge.holds_money() {
             all.extend(caveats);
             let is_hidden = claims_money && !details.refund_visibility.is_shown();

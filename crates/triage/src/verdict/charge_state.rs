@@ -94,9 +94,9 @@ impl MergedCharge<'_> {
         }
     }
 
-    fn with_amount(mut self, amount: Option<i64>, currency: Option<&String>) -> Self {
+    fn with_amount(mut self, amount: Option<i64>, currency: Option<&str>) -> Self {
         self.charge.money.amount = amount.unwrap_or(0);
-        self.charge.money.currency = amount.and(currency.cloned()).unwrap_or_default();
+        self.charge.money.currency = amount.and(currency).map(str::to_owned).unwrap_or_default();
         self
     }
 
@@ -136,14 +136,14 @@ pub(super) fn merge_case_charges<'a>(
     let mut rows: BTreeMap<&'a str, Vec<&'a Charge>> = BTreeMap::new();
     let mut nameless = Vec::new();
     for charge in case.charges.iter().flatten() {
-        match non_empty_provider_ref(charge.provider_ref.as_ref()) {
+        match charge.id().map(ProviderRef::as_str) {
             Some(name) => rows.entry(names.main(name)).or_default().push(charge),
             None => nameless.push(charge),
         }
     }
     let mut all: BTreeMap<&'a str, MergedCharge<'a>> = BTreeMap::new();
     for (name, rows) in &rows {
-        if let Some(seen) = merge_rows::merge_charge_rows(name, rows, &case.live, contradictions) {
+        if let Some(seen) = merge_rows::merge_charge_rows(case, name, rows, contradictions) {
             all.insert(name, seen);
         }
     }
@@ -161,10 +161,10 @@ pub(super) fn merge_case_charges<'a>(
         all.extend(nameless.into_iter().map(|charge| MergedCharge {
             charge: ObservedCharge {
                 class: ChargeStatusClass::Pending,
-                ..charge.to_observed("")
+                ..case.charge_for_balance(charge)
             },
             row: Some(charge),
-            ..MergedCharge::new("", ChargeStateSource::Provider, charge.created_at)
+            ..MergedCharge::new("", ChargeStateSource::Provider, charge.observed.created_at)
         }));
     }
     all
@@ -182,16 +182,16 @@ fn add_charges_from_database<'a>(
         .flatten()
         .filter(|row| row.status == Some(PaymentStatus::Succeeded))
         .collect();
-    paid.sort_by_key(|row| (row.created_at, &row.id));
+    paid.sort_by_key(|row| (row.created_at(), row.id()));
     for payment in paid {
-        if let Some(name) = non_empty_provider_ref(payment.provider_ref.as_ref()) {
+        if let Some(name) = non_empty_provider_ref(payment.provider_ref()) {
             all.entry(names.main(name)).or_insert_with(|| {
                 MergedCharge::new(
                     names.main(name),
                     ChargeStateSource::Database,
-                    payment.created_at,
+                    payment.created_at(),
                 )
-                .with_amount(payment.amount, payment.currency.as_ref())
+                .with_amount(payment.amount(), payment.currency())
             });
         }
     }
@@ -239,7 +239,7 @@ fn apply_settlement_report<'a>(
             name,
             amount: (seen.charge.captured_minor())
                 .filter(|captured| *captured != 0)
-                .or(seen.row.and_then(|row| row.amount)),
+                .or(seen.row.and_then(Charge::amount)),
             currency: Some(seen.charge.money.currency.clone()).filter(|code| !code.is_empty()),
             at: seen.at,
             is_upper_limit: seen.source == ChargeStateSource::Database,
@@ -266,7 +266,7 @@ fn apply_settlement_report<'a>(
             None => {
                 if let Some(line) = lines.charge {
                     let mut seen = MergedCharge::new(name, ChargeStateSource::Reported, line.at)
-                        .with_amount(lines.captured_amount(), line.currency.as_ref());
+                        .with_amount(lines.captured_amount(), line.currency.as_deref());
                     seen.line = Some(line);
                     if is_reversed_as_failed(&seen, lines) {
                         seen.charge.class = ChargeStatusClass::Failed;
@@ -356,7 +356,7 @@ fn apply_settlement_lines<'a>(
 
 /// Whether the report reverses the whole charge as failed, as it does for a debit that bounced.
 fn is_reversed_as_failed(seen: &MergedCharge<'_>, lines: &ChargeSettlementLines<'_>) -> bool {
-    let asked_for = seen.row.and_then(|row| row.amount);
+    let asked_for = seen.row.and_then(Charge::amount);
     let whole = lines
         .gross_amount()
         .or(asked_for)
@@ -436,7 +436,7 @@ fn apply_webhook_events<'a>(
         .payments
         .iter()
         .flatten()
-        .filter_map(|row| non_empty_provider_ref(row.provider_ref.as_ref()))
+        .filter_map(|row| non_empty_provider_ref(row.provider_ref()))
         .chain(
             case.records
                 .iter()
@@ -482,7 +482,7 @@ fn apply_webhook_events<'a>(
                         || (ours.is_empty() && !has_id_with_other_prefix(all, name)) =>
                 {
                     let seen = MergedCharge::new(name, ChargeStateSource::Reported, event.at)
-                        .with_amount(event.amount, event.currency.as_ref());
+                        .with_amount(event.amount, event.currency.as_deref());
                     all.insert(name, seen);
                 }
                 (Some(ChargeChangeKind::Taken) | None, _) => continue,

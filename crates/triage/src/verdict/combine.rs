@@ -12,7 +12,7 @@ use super::{
     Confidence, DoubleChargeVerdict, LooseEnd, OrderBalance, OrderVerdict, SupportCaseVerdict,
     SupportNextStep, declined, nearby, payer, unattributed,
 };
-use crate::case::{LoggedApiRequest, money_if_known};
+use crate::case::LoggedApiRequest;
 use payments::calibration::LookUpCalibrationResult;
 use payments::money::Totals;
 use payments::time::{Seconds, age};
@@ -157,9 +157,9 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
     let next = next(&judged.needs());
     let listed = purchase.charges.iter().filter_map(|one| one.seen.row);
     let refunded = listed.filter_map(|row| {
-        let whole =
-            (row.refunded).filter(|back| *back > 0 && Some(*back) == row.captured.or(row.amount));
-        money_if_known(whole, row.currency.as_ref())
+        let money = &row.observed.money;
+        let taken = money.captured.or(row.amount());
+        row.money_of((money.refunded).filter(|back| *back > 0 && Some(*back) == taken))
     });
     OrderVerdict {
         order: (purchase.order.clone())

@@ -32,7 +32,7 @@ pub(super) fn find_contradictions(
     }
     for row in paid {
         let id = row.id_for_display();
-        let Some(of) = &row.provider_ref else {
+        let Some(of) = row.provider_ref() else {
             continue;
         };
         match purchase.charge_by_provider_id(case_facts.names.main(of.as_str())) {
@@ -85,7 +85,7 @@ fn contradictions_between_rows(
     let ids: BTreeSet<&str> = purchase
         .payments
         .iter()
-        .filter_map(|row| row.id.as_ref().map(payments::ids::PaymentId::as_str))
+        .filter_map(|row| row.id().map(payments::ids::PaymentId::as_str))
         .collect();
     let touches =
         |about: &str| purchase.charge_by_provider_id(about).is_some() || ids.contains(about);
@@ -99,8 +99,7 @@ fn contradictions_between_rows(
 /// Describes a charge whose amount or currency differs from its payment's.
 pub(super) fn describe_amount_mismatch(charge: &LinkedCharge<'_>) -> Option<String> {
     let (paid, charge) = (charge.payment?, &charge.seen.charge);
-    let ours = crate::case::money_if_known(paid.amount, paid.currency.as_ref())?;
-    let ours = charge.due_for_price(&ours);
+    let ours = charge.due_for_price(paid.money()?);
     let (requested, kept) = (charge.requested()?, charge.kept()?);
     if requested == ours && kept.minor > ours.minor {
         return Some(format!(

@@ -239,7 +239,7 @@ fn how_often(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             let changed = purchase
                 .payments
                 .iter()
-                .filter_map(|row| row.updated_at)
+                .filter_map(|row| row.changed_at())
                 .max();
             let is_recent = (changed.zip(evidence.case.now))
                 .is_some_and(|(at, now)| age(at, now) <= MAX_FRESH_LOOKUP_AGE);

@@ -7,7 +7,7 @@ use super::conclude::Ticket;
 use super::next::Need;
 use super::remark::{Place, Remark, sentence};
 use super::{Confidence, DoubleChargeVerdict, LooseEnd, contradictions};
-use crate::case::PaymentRow;
+use crate::case::Payment;
 use payments::balance::{Charged, Discrepancy, FindingKind, OpenEnd, Role};
 use payments::evidence::{ChargeStatusClass, DisputeState, ObservedCharge, Refund, RefundState};
 use payments::money::Money;
@@ -22,9 +22,9 @@ const DUPLICATE_REFUND_WINDOW: Seconds = Seconds(600);
 fn is_provider_state_newer_than_row(
     case_facts: &EvidenceByPurchase<'_>,
     charge: &LinkedCharge<'_>,
-    row: &PaymentRow,
+    row: &Payment,
 ) -> bool {
-    let changed_at = row.updated_at.or(row.created_at);
+    let changed_at = row.changed_at().or(row.created_at());
     case_facts.case.calibration.is_some()
         && charge.seen.source == ChargeStateSource::Provider
         && (charge.seen.asked_at.zip(changed_at)).is_none_or(|(asked, changed)| asked >= changed)
@@ -34,7 +34,7 @@ fn is_provider_state_newer_than_row(
 pub(super) fn paid_row_without_capture<'a>(
     case_facts: &EvidenceByPurchase<'_>,
     charge: &LinkedCharge<'a>,
-) -> Option<&'a PaymentRow> {
+) -> Option<&'a Payment> {
     charge.payment.filter(|row| {
         row.status == Some(PaymentStatus::Succeeded)
             && !charge.seen.status().has_ever_moved_money()
@@ -201,7 +201,7 @@ fn explain_open_end(ticket: Ticket<'_, '_>, end: OpenEnd) -> Option<Remark> {
     }
 }
 
-fn paid_without_capture(charge: &ObservedCharge, row: &PaymentRow) -> Remark {
+fn paid_without_capture(charge: &ObservedCharge, row: &Payment) -> Remark {
     let name = &charge.provider_ref;
     let reason = charge
         .details

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use super::charge_state::MergedCharge;
 use super::names::{ChargeAliases, non_empty_provider_ref};
 use super::owners::CaseOwner;
-use crate::case::{PaymentRow, SupportCase};
+use crate::case::{Payment, SupportCase};
 use payments::ids::{Key, OrderId, RecordId, Scope, Tenant};
 use payments::payment::PaymentStatus;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
@@ -41,9 +41,9 @@ pub(super) struct ChargeAttribution<'a> {
     pub place: Option<PurchaseGroupingKey>,
     /// Our idempotency key for the charge, if it is known.
     pub key: Option<RecordId>,
-    pub payment: Option<&'a PaymentRow>,
+    pub payment: Option<&'a Payment>,
     /// The payments of other purchases that also store the charge's provider id.
-    pub claimed_by: Vec<&'a PaymentRow>,
+    pub claimed_by: Vec<&'a Payment>,
     pub warning: Option<&'static str>,
 }
 
@@ -61,10 +61,10 @@ enum ChargeIdMatchStrength {
 /// The database rows of a support case, indexed by their ids.
 #[derive(Default)]
 pub(super) struct CaseRowIndex<'a> {
-    by_ref: HashMap<&'a str, Vec<&'a PaymentRow>>,
-    by_id: HashMap<&'a str, &'a PaymentRow>,
-    by_key: HashMap<RecordId, &'a PaymentRow>,
-    orders: HashMap<RecordId, &'a OrderId>,
+    by_ref: HashMap<&'a str, Vec<&'a Payment>>,
+    by_id: HashMap<&'a str, &'a Payment>,
+    by_key: HashMap<RecordId, &'a Payment>,
+    orders: HashMap<RecordId, &'a str>,
     /// The scope (tenant) that each order belongs to. One customer's order is one order even if it was paid through
     /// several scopes.
     homes: HashMap<(&'a str, Option<&'a str>), Option<&'a str>>,
@@ -77,37 +77,40 @@ impl<'a> CaseRowIndex<'a> {
     pub(super) fn new(
         case: &'a SupportCase,
         names: &ChargeAliases<'a>,
-        payments: &[&'a PaymentRow],
+        payments: &[&'a Payment],
     ) -> Self {
         let mut index = Self {
             homes: resolve_order_scopes(case, payments),
             ..Self::default()
         };
         for payment in payments {
-            if let Some(of) = non_empty_provider_ref(payment.provider_ref.as_ref()) {
+            if let Some(of) = non_empty_provider_ref(payment.provider_ref()) {
                 index
                     .by_ref
                     .entry(names.main(of))
                     .or_default()
                     .push(payment);
             }
-            if let Some(id) = &payment.id {
+            if let Some(id) = payment.id() {
                 index.by_id.entry(id.as_str()).or_insert(payment);
             }
             index.add_idempotency_key(payment.key.as_ref(), payment.record_id());
             if let Some(id) = payment.record_id() {
-                if let Some(order) = &payment.order {
+                if let Some(order) = payment.order_name() {
                     index.orders.entry(id.clone()).or_insert(order);
                 }
                 let known = index.by_key.entry(id).or_insert(payment);
-                if known.provider_ref.is_some() && payment.provider_ref.is_none() {
+                if known.provider_ref().is_some() && payment.provider_ref().is_none() {
                     *known = payment;
                 }
             }
         }
         for request in case.requests.as_deref().unwrap_or_default() {
             index.add_idempotency_key(request.key.as_ref(), request.record_id());
-            if let (Some(id), Some(order)) = (request.record_id(), &request.order) {
+            if let (Some(id), Some(order)) = (
+                request.record_id(),
+                request.order.as_ref().map(OrderId::as_str),
+            ) {
                 // If a key has several orders, choose the smallest id, so that row order does not
                 // matter.
                 let known = index.orders.entry(id.clone()).or_insert(order);
@@ -124,16 +127,16 @@ impl<'a> CaseRowIndex<'a> {
             .requests
             .iter()
             .flatten()
-            .map(|row| (row.order.as_ref(), row.scope.as_ref()));
+            .map(|row| (row.order.as_ref().map(OrderId::as_str), row.scope.as_ref()));
         let orders = orders.chain(
             payments
                 .iter()
-                .map(|row| (row.order.as_ref(), row.scope.as_ref())),
+                .map(|row| (row.order_name(), row.scope.as_ref())),
         );
         for (order, scope) in orders {
             if let Some(order) = order {
                 let at = index.purchase_of_order(order, scope);
-                index.places.entry(order.as_str()).or_default().insert(at);
+                index.places.entry(order).or_default().insert(at);
             }
         }
         for row in payments {
@@ -153,13 +156,12 @@ impl<'a> CaseRowIndex<'a> {
 
     /// Infers which order an idempotency key belongs to, from the key's charges, if our database does not say.
     fn infer_orders_from_charges(&mut self, case: &'a SupportCase) {
-        let mut reported: BTreeMap<RecordId, &'a OrderId> = BTreeMap::new();
+        let mut reported: BTreeMap<RecordId, &'a str> = BTreeMap::new();
         for charge in case.charges.iter().flatten() {
-            let order = charge
-                .order
-                .as_ref()
-                .filter(|order| !order.as_str().is_empty());
+            let order = (charge.observed.order.as_ref().map(OrderId::as_str))
+                .filter(|order| !order.is_empty());
             let sent = charge
+                .observed
                 .provider_key
                 .as_ref()
                 .and_then(|sent| self.extract_our_idempotency_key(sent.as_str()));
@@ -175,16 +177,12 @@ impl<'a> CaseRowIndex<'a> {
 
     pub(super) fn purchase_of_order(
         &self,
-        order: &OrderId,
+        order: &str,
         scope: Option<&Scope>,
     ) -> PurchaseGroupingKey {
         let scope = scope.map(Scope::as_str);
-        let home = self
-            .homes
-            .get(&(order.as_str(), scope))
-            .copied()
-            .unwrap_or(scope);
-        PurchaseGroupingKey::Order(home.map(str::to_owned), order.to_string())
+        let home = self.homes.get(&(order, scope)).copied().unwrap_or(scope);
+        PurchaseGroupingKey::Order(home.map(str::to_owned), order.to_owned())
     }
 
     /// Returns the purchase that an idempotency key belongs to, which is the key's order if that is known.
@@ -195,17 +193,11 @@ impl<'a> CaseRowIndex<'a> {
         }
     }
 
-    pub(super) fn purchase_of_payment(&self, payment: &PaymentRow) -> PurchaseGroupingKey {
-        if let Some(order) = &payment.order {
+    pub(super) fn purchase_of_payment(&self, payment: &Payment) -> PurchaseGroupingKey {
+        if let Some(order) = payment.order_name() {
             return self.purchase_of_order(order, payment.scope.as_ref());
         }
-        let id = || {
-            payment
-                .id
-                .as_ref()
-                .map(ToString::to_string)
-                .unwrap_or_default()
-        };
+        let id = || payment.id().map(ToString::to_string).unwrap_or_default();
         payment.record_id().map_or_else(
             || PurchaseGroupingKey::Payment(id()),
             |id| self.purchase_of_idempotency_key(&id),
@@ -221,8 +213,8 @@ impl<'a> CaseRowIndex<'a> {
     ) -> ChargeAttribution<'a> {
         let (_, named) = self.find_purchase_by_ids_on_charge(seen);
         let claims = self.payments_storing(seen);
-        let records_charge = |row: &&PaymentRow| {
-            row.provider_ref.is_none() || claims.iter().any(|claim| std::ptr::eq(*claim, *row))
+        let records_charge = |row: &&Payment| {
+            row.provider_ref().is_none() || claims.iter().any(|claim| std::ptr::eq(*claim, *row))
         };
         let mut claimed_by = claims.to_vec();
         claimed_by.retain(|row| self.purchase_of_payment(row) != owner.place);
@@ -236,7 +228,7 @@ impl<'a> CaseRowIndex<'a> {
         }
     }
 
-    fn payments_storing(&self, seen: &MergedCharge<'a>) -> &[&'a PaymentRow] {
+    fn payments_storing(&self, seen: &MergedCharge<'a>) -> &[&'a Payment] {
         self.by_ref
             .get(seen.name.as_str())
             .map_or(&[], Vec::as_slice)
@@ -252,7 +244,7 @@ impl<'a> CaseRowIndex<'a> {
         let (sure, named) = self.find_purchase_by_ids_on_charge(seen);
         // If several payments store the charge, prefer the one that it names, then one of the same
         // order, then one that is marked as paid.
-        let fits = |payment: &&&PaymentRow| {
+        let fits = |payment: &&&Payment| {
             let of_key = named.key.is_some() && payment.record_id() == named.key;
             let of_order = named.place.as_ref() == Some(&self.purchase_of_payment(payment));
             (
@@ -277,8 +269,7 @@ impl<'a> CaseRowIndex<'a> {
             }
             Some(_) | None => named,
         };
-        let elsewhere =
-            |payment: &&PaymentRow| Some(self.purchase_of_payment(payment)) != owner.place;
+        let elsewhere = |payment: &&Payment| Some(self.purchase_of_payment(payment)) != owner.place;
         owner.claimed_by = claims.iter().copied().filter(elsewhere).collect();
         owner
     }
@@ -289,11 +280,11 @@ impl<'a> CaseRowIndex<'a> {
         seen: &MergedCharge<'a>,
     ) -> (ChargeIdMatchStrength, ChargeAttribution<'a>) {
         // A payment that stores another charge does not record this one.
-        let free = |payment: &&PaymentRow| payment.provider_ref.is_none();
+        let free = |payment: &&Payment| payment.provider_ref().is_none();
         let reference = seen
             .row
-            .and_then(|charge| charge.reference.as_deref())
-            .map(str::trim);
+            .and_then(|charge| charge.observed.reference.as_ref())
+            .map(|id| id.as_str().trim());
         let reference = reference.filter(|text| !text.is_empty());
         if let Some(payment) = reference
             .and_then(|reference| self.by_id.get(reference))
@@ -327,7 +318,7 @@ impl<'a> CaseRowIndex<'a> {
                 },
             );
         }
-        let on_charge = seen.row.and_then(|charge| charge.order.as_ref());
+        let on_charge = seen.row.and_then(|charge| charge.observed.order.as_ref());
         let on_line = seen.line.and_then(|line| line.order.as_ref());
         let text =
             |order: Option<&'a OrderId>| order.map(OrderId::as_str).filter(|id| !id.is_empty());
@@ -412,6 +403,7 @@ impl<'a> CaseRowIndex<'a> {
 /// Returns the idempotency key that was sent to the provider for a charge, if it is not empty.
 fn charge_provider_key<'a>(seen: &MergedCharge<'a>) -> Option<&'a str> {
     seen.row?
+        .observed
         .provider_key
         .as_ref()
         .map(payments::ids::ProviderKey::as_str)
@@ -452,14 +444,14 @@ struct StoredOwner<'a> {
 }
 
 impl<'a> StoredOwner<'a> {
-    fn of(case: &SupportCase, row: &'a PaymentRow) -> Option<Self> {
+    fn of(case: &SupportCase, row: &'a Payment) -> Option<Self> {
         // Bundles of earlier releases were not read across scopes.
-        if case.other_scope_payments.is_none() || row.orderless {
+        if case.other_scope_payments.is_none() || row.orderless || row.lacks_books {
             return None;
         }
         Some(Self {
-            tenant: row.tenant.as_ref(),
-            buyer: row.books.as_ref()?.buyer,
+            tenant: row.stored.tenant.as_ref(),
+            buyer: row.stored.books.buyer,
         })
     }
 }
@@ -468,36 +460,37 @@ impl<'a> StoredOwner<'a> {
 /// and one customer's order is one order even if it was paid through several scopes.
 fn resolve_order_scopes<'a>(
     case: &'a SupportCase,
-    payments: &[&'a PaymentRow],
+    payments: &[&'a Payment],
 ) -> HashMap<(&'a str, Option<&'a str>), Option<&'a str>> {
     let mut scopes: BTreeMap<&str, BTreeSet<Option<&str>>> = BTreeMap::new();
     let mut customers: HashMap<(&str, &str), BTreeSet<&str>> = HashMap::new();
     let mut stored_orders: HashMap<(&str, StoredOwner<'a>), BTreeSet<&str>> = HashMap::new();
-    let mut note = |order: Option<&'a OrderId>, scope: Option<&'a Scope>| {
+    let mut note = |order: Option<&'a str>, scope: Option<&'a Scope>| {
         if let Some(order) = order {
             scopes
-                .entry(order.as_str())
+                .entry(order)
                 .or_default()
                 .insert(scope.map(Scope::as_str));
         }
     };
     for row in case.requests.as_deref().unwrap_or_default() {
-        note(row.order.as_ref(), row.scope.as_ref());
+        note(row.order.as_ref().map(OrderId::as_str), row.scope.as_ref());
     }
     for row in payments {
-        note(row.order.as_ref(), row.scope.as_ref());
-        if let (Some(order), Some(customer), Some(scope)) = (&row.order, &row.customer, &row.scope)
+        note(row.order_name(), row.scope.as_ref());
+        if let (Some(order), Some(customer), Some(scope)) =
+            (row.order_name(), &row.customer, &row.scope)
         {
             customers
-                .entry((order.as_str(), customer.as_str()))
+                .entry((order, customer.as_str()))
                 .or_default()
                 .insert(scope.as_str());
         }
         if let (Some(order), Some(owner), Some(scope)) =
-            (&row.order, StoredOwner::of(case, row), &row.scope)
+            (row.order_name(), StoredOwner::of(case, row), &row.scope)
         {
             stored_orders
-                .entry((order.as_str(), owner))
+                .entry((order, owner))
                 .or_default()
                 .insert(scope.as_str());
         }

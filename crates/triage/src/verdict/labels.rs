@@ -3,7 +3,7 @@
 use super::by_purchase::{LinkedCharge, Purchase};
 use super::cause::format_optional_time;
 use super::charge_state::ChargeStateSource;
-use crate::case::PaymentRow;
+use crate::case::Payment;
 use payments::evidence::ChargeStatusClass;
 
 /// The maximum number of charges and payments of a purchase that are described one by one. The rest are only counted.
@@ -44,7 +44,7 @@ pub(super) fn describe_charge(one: &LinkedCharge<'_>) -> String {
     };
     let belongs = one
         .payment_in_any_scope()
-        .and_then(|payment| payment.id.as_ref())
+        .and_then(|payment| payment.id())
         .map(|id| format!("payment {id}; "))
         .or_else(|| one.key.as_ref().map(|key| format!("key {key}; ")))
         .unwrap_or_default();
@@ -56,20 +56,19 @@ pub(super) fn describe_charge(one: &LinkedCharge<'_>) -> String {
 }
 
 /// Describes a payment and its status in one sentence.
-pub(super) fn describe_payment(row: &PaymentRow) -> String {
+pub(super) fn describe_payment(row: &Payment) -> String {
     let status = row
         .status
         .as_ref()
         .map_or_else(|| "in an unknown state".to_owned(), ToString::to_string);
     let of = row
-        .provider_ref
-        .as_ref()
+        .provider_ref()
         .map(|of| format!(" (charge {of})"))
         .unwrap_or_default();
     format!(
         "Payment {} has been {status} since {}{of}.",
         row.id_for_display(),
-        format_optional_time(row.updated_at.or(row.created_at))
+        format_optional_time(row.changed_at().or(row.created_at()))
     )
 }
 

@@ -54,7 +54,7 @@ impl<'a> KeyAndPaymentScopes<'a> {
             stored: HashMap::new(),
         };
         for row in case.payments.iter().flatten() {
-            if let (Some(id), Some(scope)) = (&row.id, &row.scope) {
+            if let (Some(id), Some(scope)) = (row.id(), &row.scope) {
                 users.payments.entry(id).or_insert(scope);
             }
         }

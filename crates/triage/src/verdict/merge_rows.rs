@@ -6,21 +6,22 @@
 use std::collections::BTreeSet;
 
 use super::charge_state::{ChargeStateSource, Contradiction, MergedCharge};
-use crate::case::{Charge, ChargeWarning, LiveReading};
-use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::case::{Charge, ChargeWarning, SupportCase};
+use payments::evidence::{ChargeAmounts, ChargeStatusClass};
 use payments::ids::ProviderRef;
 
-/// Merges the provider's rows about one charge, and records where they contradict each other.
+/// Merges the provider's rows about one charge into the furthest state that any of them shows, under the id `name`.
+/// It records where they contradict each other.
 pub(super) fn merge_charge_rows<'a>(
+    case: &SupportCase,
     name: &str,
     rows: &[&'a Charge],
-    live: &LiveReading,
     contradictions: &mut Vec<Contradiction>,
 ) -> Option<MergedCharge<'a>> {
     let main = *rows.iter().max_by_key(|row| row_completeness_rank(row))?;
     let mut odd =
         |what: String| contradictions.push(Contradiction::about_charge_or_payment(name, what));
-    let classes: Vec<ChargeStatusClass> = rows.iter().filter_map(|row| row.class).collect();
+    let classes: Vec<ChargeStatusClass> = rows.iter().map(|row| row.observed.class).collect();
     let class = classes
         .iter()
         .copied()
@@ -28,10 +29,10 @@ pub(super) fn merge_charge_rows<'a>(
         .unwrap_or(ChargeStatusClass::Unrecognised);
     let unclear = (classes.contains(&ChargeStatusClass::Failed)
         && classes.iter().any(|class| class.has_ever_moved_money()))
-        || has_differing_values(rows.iter().filter_map(|row| row.amount))
+        || has_differing_values(rows.iter().filter_map(|row| row.amount()))
         || has_differing_values(
             rows.iter()
-                .filter_map(|row| row.currency.as_deref().map(str::to_ascii_uppercase)),
+                .filter_map(|row| row.currency().map(str::to_ascii_uppercase)),
         );
     if unclear {
         odd(format!(
@@ -40,15 +41,15 @@ pub(super) fn merge_charge_rows<'a>(
     }
     let most = |of: fn(&Charge) -> Option<i64>| rows.iter().filter_map(|row| of(row)).max();
     let (amount, captured, refunded) = (
-        most(|row| row.amount),
-        most(|row| row.captured),
-        most(|row| row.refunded),
+        most(Charge::amount),
+        most(|row| row.observed.money.captured),
+        most(|row| row.observed.money.refunded),
     );
     for row in rows {
         for (what, amount) in [
-            ("amount", row.amount),
-            ("captured", row.captured),
-            ("refunded", row.refunded),
+            ("amount", row.amount()),
+            ("captured", row.observed.money.captured),
+            ("refunded", row.observed.money.refunded),
         ] {
             if let Some(amount) = amount.filter(|amount| *amount < 0) {
                 odd(format!(
@@ -57,24 +58,26 @@ pub(super) fn merge_charge_rows<'a>(
             }
         }
     }
-    let currencies = || rows.iter().filter_map(|row| row.currency.as_ref());
-    let merged = Charge {
-        class: Some(class),
-        amount,
+    let currencies = rows.iter().filter_map(|row| row.currency());
+    let currency = main.currency().or_else(|| currencies.min());
+    let amount = amount.or(captured);
+    let created_at = rows.iter().filter_map(|row| row.observed.created_at).min();
+    let mut charge = case.charge_for_balance(main);
+    if charge.provider_ref.as_str() != name {
+        let other_id = std::mem::replace(&mut charge.provider_ref, ProviderRef::new(name));
+        charge.aliases.push(other_id);
+    }
+    if charge.class != class && charge.details.declined_because.is_none() {
+        charge.raw = class.display_label().to_lowercase();
+    }
+    charge.class = class;
+    charge.money = ChargeAmounts {
+        amount: amount.unwrap_or(0),
         captured,
         refunded,
-        currency: main
-            .currency
-            .as_ref()
-            .or_else(|| currencies().min())
-            .cloned(),
-        created_at: rows.iter().filter_map(|row| row.created_at).min(),
-        ..main.clone()
+        currency: amount.and(currency).unwrap_or_default().to_owned(),
     };
-    let mut charge = match live.charge_shown_by(main) {
-        Some(seen) => with_latest_state(seen, name, &merged),
-        None => merged.to_observed(name),
-    };
+    charge.created_at = created_at;
     let taken = charge
         .captured_minor()
         .filter(|_| class.has_ever_moved_money() || captured.is_some());
@@ -102,42 +105,33 @@ pub(super) fn merge_charge_rows<'a>(
         asked_at: rows.iter().filter_map(|row| row.asked_at).max(),
         warning: warnings().map(ChargeWarning::as_str).next(),
         may_be_foreign: warnings().any(|warning| *warning == ChargeWarning::OtherDatabase),
-        ..MergedCharge::new(name, ChargeStateSource::Provider, merged.created_at)
+        ..MergedCharge::new(name, ChargeStateSource::Provider, created_at)
     })
-}
-
-/// Returns a looked-up charge under the id `name`, in the furthest state that any lookup has seen under any of its ids.
-fn with_latest_state(seen: &ObservedCharge, name: &str, merged: &Charge) -> ObservedCharge {
-    let mut charge = seen.clone();
-    if seen.provider_ref.as_str() != name {
-        charge.provider_ref = ProviderRef::new(name);
-        charge.aliases.push(seen.provider_ref.clone());
-    }
-    charge.class = merged.class.unwrap_or(seen.class);
-    charge.money.captured = merged.captured;
-    charge.money.refunded = merged.refunded;
-    charge.created_at = merged.created_at;
-    charge
 }
 
 /// Ranks one of the provider's rows for a charge by how many of our ids it carries. The row's other fields only break
 /// ties, so that the choice is deterministic.
 fn row_completeness_rank(row: &Charge) -> impl Ord + use<> {
+    let observed = &row.observed;
     (
         (
-            row.provider_key.is_some(),
-            row.reference.is_some(),
-            row.order.is_some(),
+            observed.provider_key.is_some(),
+            observed.reference.is_some(),
+            observed.order.is_some(),
         ),
-        row.class.map(charge_lifecycle_rank),
-        (row.captured, row.refunded, row.amount),
+        charge_lifecycle_rank(observed.class),
         (
-            row.provider_key.clone(),
-            row.reference.clone(),
-            row.order.clone(),
-            row.currency.clone(),
+            observed.money.captured,
+            observed.money.refunded,
+            row.amount(),
         ),
-        row.created_at,
+        (
+            observed.provider_key.clone(),
+            observed.reference.clone(),
+            observed.order.clone(),
+            row.currency().map(str::to_owned),
+        ),
+        observed.created_at,
     )
 }
 

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::super::case::{SettlementLine, SupportCase};
 use payments::balance::MAX_PROVIDER_CLOCK_SKEW;
-use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use payments::time::{Instant, Seconds, age};
 
@@ -107,19 +106,17 @@ impl<'a> ChargeAliases<'a> {
         let preferred = PreferredChargeIds {
             listed: charges
                 .clone()
-                .filter_map(|row| non_empty_provider_ref(row.provider_ref.as_ref()))
+                .filter_map(|row| row.id().map(ProviderRef::as_str))
                 .collect(),
             stored: (case.payments.iter().flatten())
-                .filter_map(|row| non_empty_provider_ref(row.provider_ref.as_ref()))
+                .filter_map(|row| non_empty_provider_ref(row.provider_ref()))
                 .collect(),
         };
         let of_charges = charges.map(|row| ChargeRowWithAliases {
-            took_no_money: !row
-                .class
-                .is_some_and(ChargeStatusClass::has_ever_moved_money),
-            at: row.created_at,
-            own: non_empty_provider_ref(row.provider_ref.as_ref()),
-            aliases: &row.aliases,
+            took_no_money: !row.observed.class.has_ever_moved_money(),
+            at: row.observed.created_at,
+            own: row.id().map(ProviderRef::as_str),
+            aliases: &row.observed.aliases,
         });
         let of_lines = lines.map(|row| ChargeRowWithAliases {
             took_no_money: row.kind.as_deref() != Some("charge"),

@@ -8,7 +8,7 @@ use super::next::Need;
 use super::remark::Remark;
 use super::{ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd};
 use crate::case::{NearbyCustomerOrder, SupportCase};
-use payments::ids::ProviderRef;
+use payments::ids::{PaymentId, ProviderRef};
 
 pub(super) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> {
     let mut orders: Vec<&NearbyCustomerOrder> = case.nearby.iter().collect();
@@ -27,7 +27,10 @@ pub(super) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> 
         let opening = format!(
             "The same customer also has {} for the same amount, created at {}.",
             order.map_or_else(
-                || format!("payment {}", row.id_for_display()),
+                || format!(
+                    "payment {}",
+                    row.id.as_ref().map_or("without an id", PaymentId::as_str)
+                ),
                 |order| format!("order {order}")
             ),
             format_optional_time(row.created_at)

@@ -2,7 +2,7 @@
 
 use super::ChargedOnceNote;
 use super::by_purchase::{EvidenceByPurchase, Purchase};
-use crate::case::PaymentRow;
+use crate::case::Payment;
 use payments::evidence::ChargeStatusClass;
 use payments::payment::PaymentStatus;
 
@@ -96,10 +96,9 @@ pub(super) fn has_timed_out_attempt(
     })
 }
 
-fn was_marked_failed_by_timeout(case_facts: &EvidenceByPurchase<'_>, row: &PaymentRow) -> bool {
+fn was_marked_failed_by_timeout(case_facts: &EvidenceByPurchase<'_>, row: &Payment) -> bool {
     let changes = row
-        .id
-        .as_ref()
+        .id()
         .and_then(|id| case_facts.transitions.get(id.as_str()));
     let last = changes.and_then(|all| {
         all.iter()

@@ -4,7 +4,7 @@ use super::conclude::Ticket;
 use super::next::Need;
 use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
-use crate::case::{OrderStateAfterSuccessfulPayment, PaymentRow};
+use crate::case::{OrderStateAfterSuccessfulPayment, Payment};
 use payments::balance::{FindingKind, OpenEnd, Role};
 use payments::evidence::ChargeStatusClass;
 use payments::time::format_time_of_day;
@@ -16,7 +16,7 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let rows = purchase.payments.iter();
     let worst = rows
         .filter_map(|row| Some((row.order_state?, *row)))
-        .min_by_key(|(state, row)| (*state, row.updated_at, row.id_for_display()));
+        .min_by_key(|(state, row)| (*state, row.changed_at(), row.id_for_display()));
     let paying = || {
         let charges = balance.with_role(Role::Pays).map(|one| &one.charge);
         charges.filter(|charge| charge.status() == ChargeStatusClass::Succeeded)
@@ -83,7 +83,7 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     }
 }
 
-fn describe_order_state(state: OrderStateAfterSuccessfulPayment, row: &PaymentRow) -> String {
+fn describe_order_state(state: OrderStateAfterSuccessfulPayment, row: &Payment) -> String {
     let status = row.order_status.as_ref();
     let shown = status.map(|status| format!(" (status {status})"));
     let shown = shown.unwrap_or_default();

@@ -6,7 +6,7 @@ use super::by_purchase::Purchase;
 use super::conclude::Ticket;
 use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
-use crate::case::{PaymentRow, ProviderNotQueryableReason};
+use crate::case::{Payment, ProviderNotQueryableReason};
 use payments::payment::PaymentStatus;
 
 /// Returns a sentence about each such payment that may have paid a purchase without a charge.
@@ -22,7 +22,7 @@ pub(super) fn payments_that_decide(purchase: &Purchase<'_>) -> Vec<String> {
 
 pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let purchase = ticket.purchase;
-    let remark = |row: &&PaymentRow| {
+    let remark = |row: &&Payment| {
         // With a total, the balance knows what part of the price this payment was.
         let is_unexplained =
             row.status == Some(PaymentStatus::Succeeded) && ticket.balance.total.is_none();
@@ -52,7 +52,7 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         .collect()
 }
 
-fn describe(row: &PaymentRow) -> String {
+fn describe(row: &Payment) -> String {
     format!(
         "Payment {} uses the method {}, and our database says {}. It cannot be looked up at the \
          configured provider. Check the bank statement, or wherever that method is recorded.",

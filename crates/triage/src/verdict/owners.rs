@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::by_purchase::{Purchase, group_rows_alone};
 use super::grouping::PurchaseGroupingKey;
 use super::purchase::live::{LiveRows, Shown};
-use crate::case::{PaymentRow, SupportCase};
+use crate::case::{Origin, Payment, SupportCase};
 use payments::balance::{self, Owner};
 use payments::evidence::ObservedCharge;
 use payments::ids::RecordId;
@@ -26,7 +26,7 @@ pub(crate) enum Claim<'a> {
 pub(crate) struct CaseOwner<'a> {
     pub(super) place: PurchaseGroupingKey,
     pub(super) key: Option<RecordId>,
-    pub(super) payment: Option<&'a PaymentRow>,
+    pub(super) payment: Option<&'a Payment>,
 }
 
 /// The purchases of a case, without their charges.
@@ -53,7 +53,7 @@ impl<'a> CaseOwners<'a> {
     ) -> Self {
         let mut candidates = Vec::new();
         // A bundle has no lookups, and may have a hundred thousand purchases.
-        if case.live.charges.is_empty() {
+        if case.origin == Origin::Bundle {
             return Self { candidates };
         }
         for (place, purchase) in purchases {

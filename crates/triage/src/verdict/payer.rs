@@ -36,7 +36,7 @@ pub(super) fn remarks(
             Remark::detail(text)
         }
     };
-    let listed = listed_charges(payer, purchases);
+    let listed = listed_charges(case, payer, purchases);
     let mut named: BTreeSet<&ProviderRef> =
         case.nearby.iter().flat_map(|one| &one.charges).collect();
     let mut all = Vec::new();
@@ -85,15 +85,17 @@ fn paying_charges<'p>(purchases: &'p [&Purchase<'_>]) -> impl Iterator<Item = &'
 }
 
 /// Returns the customer's charges that belong to none of these purchases, the newest first.
-fn listed_charges(payer: &PayerCharges, purchases: &[&Purchase<'_>]) -> Vec<ObservedCharge> {
+fn listed_charges(
+    case: &SupportCase,
+    payer: &PayerCharges,
+    purchases: &[&Purchase<'_>],
+) -> Vec<ObservedCharge> {
     let counted = || purchases.iter().flat_map(|one| one.balance.counted());
     let others = (payer.charges.iter())
         .filter(|charge| !counted().any(|own| charge.has_id(&own.charge.provider_ref)));
     let mut others: Vec<ObservedCharge> = others
-        .filter_map(|shown| match payer.live.charge_shown_by(shown) {
-            Some(seen) => Some(seen.clone()),
-            None => Some(shown.to_observed(shown.provider_ref.as_ref()?.as_str())),
-        })
+        .filter(|charge| charge.id().is_some())
+        .map(|charge| case.charge_for_balance(charge))
         .collect();
     others.sort_by_key(|charge| std::cmp::Reverse(charge.made_at()));
     others
@@ -122,16 +124,13 @@ fn describe(charge: &ObservedCharge) -> String {
 /// Returns the verdicts on the asked customer's charges that have no row. Each is a purchase of its own, and is never
 /// taken for a second charge of one that the case has.
 pub(super) fn judge_rowless_charges(case: &SupportCase) -> Vec<PurchaseVerdict> {
-    let Some(payer) = &case.payer else {
-        return Vec::new();
-    };
     let judge = |charge: &Charge| {
         let alone = SupportCase {
+            origin: case.origin,
             now: case.now,
             calibration: case.calibration.clone(),
             payments: Some(Vec::new()),
             charges: Some(vec![charge.clone()]),
-            live: payer.live.clone(),
             ..SupportCase::default()
         };
         let evidence = group_into_purchases(&alone);

@@ -8,7 +8,7 @@ use super::by_purchase::{EvidenceByPurchase, Purchase};
 use super::doubts;
 use super::instalments::all_keys_name_order_and_purpose;
 use crate::case::{
-    IdempotencyKeyRecord, PaymentRow, PaymentsAllowedPerOrder, ProviderNotQueryableReason,
+    IdempotencyKeyRecord, Origin, Payment, PaymentsAllowedPerOrder, ProviderNotQueryableReason,
     SupportCase,
 };
 use payments::balance::{
@@ -29,15 +29,14 @@ struct Input {
 
 pub(super) fn balance_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Balance {
     let case = evidence.case;
-    let input = if case.live.is_empty() {
-        bundle::input_of(evidence, purchase)
-    } else {
-        live::input_of(evidence, purchase)
+    let input = match case.origin {
+        Origin::Live => live::input_of(evidence, purchase),
+        Origin::Bundle => bundle::input_of(evidence, purchase),
     };
     let read = ReadCharges {
         order: Some(input.order),
         charges: input.charges,
-        key_owners: case.live.key_owners.clone(),
+        key_owners: case.operations.key_owners.clone(),
         coverage: doubts::coverage_of(evidence, purchase),
     };
     let terms = terms_of(case, purchase);
@@ -46,7 +45,7 @@ pub(super) fn balance_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<
 
 fn terms_of(case: &SupportCase, purchase: &Purchase<'_>) -> Terms {
     let says_nothing_of_books =
-        case.live.rows.is_empty() && purchase.payments.iter().all(|row| row.books.is_none());
+        case.origin == Origin::Bundle && purchase.payments.iter().all(|row| row.lacks_books);
     Terms {
         payments_per_order: match case.order_paid {
             Some(PaymentsAllowedPerOrder::Once) => PaymentsPerOrder::Once,
@@ -69,7 +68,7 @@ fn terms_of(case: &SupportCase, purchase: &Purchase<'_>) -> Terms {
 fn with_attempt(
     evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
-    shown: &PaymentRow,
+    shown: &Payment,
     mut row: ReadRow,
 ) -> ReadRow {
     row.reading = reading(evidence, purchase, shown, row.stored.state);
@@ -86,7 +85,7 @@ fn with_attempt(
 fn reading(
     evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
-    row: &PaymentRow,
+    row: &Payment,
     state: PaymentRowState,
 ) -> RowReading {
     if row.coverage == Some(ProviderNotQueryableReason::OtherMethod) {

@@ -92,7 +92,7 @@ pub fn evidence_from_reports_or_events(
 fn use_charge_id_of_earlier_look_up(mut hit: ObservedCharge, case: &SupportCase) -> ObservedCharge {
     let is_listed = |id: &ProviderRef| {
         let mut charges = case.charges.iter().flatten();
-        charges.any(|one| one.provider_ref.as_ref() == Some(id) && one.has_id(&hit.provider_ref))
+        charges.any(|charge| charge.id() == Some(id) && charge.has_id(&hit.provider_ref))
     };
     let earlier = hit.aliases.iter().position(is_listed);
     if let Some(alias) = earlier.and_then(|position| hit.aliases.get_mut(position)) {

@@ -114,10 +114,7 @@ fn id_refers_to_purchase(
             .charge_by_provider_id(case_facts.names.main(id))
             .is_some()
         || purchase.payments.iter().any(|payment| {
-            payment
-                .id
-                .as_ref()
-                .is_some_and(|known| known.as_str() == id)
+            payment.id().is_some_and(|known| known.as_str() == id)
                 || payment.customer.as_deref() == Some(id)
         })
 }

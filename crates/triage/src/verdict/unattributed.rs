@@ -3,9 +3,8 @@
 use super::cause::format_optional_time;
 use super::conclude::Ticket;
 use super::remark::Remark;
-use crate::case::{Charge, money_if_known};
+use crate::case::Charge;
 use payments::balance::{Entry, Role};
-use payments::evidence::ChargeStatusClass;
 
 /// The maximum number of unattributed charges that are listed. The rest are only counted.
 const MAX_LISTED_CHARGES: usize = 5;
@@ -27,8 +26,8 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         (
             entry.role != Role::Possible,
             entry.charge.is_unpaid(),
-            row.created_at,
-            &row.provider_ref,
+            row.observed.created_at,
+            row.id(),
         )
     });
     let named = charges.iter().take(MAX_LISTED_CHARGES).map(|(row, entry)| {
@@ -50,20 +49,18 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
 
 /// Describes a provider charge that matches no payment: its id, amount, time and state.
 pub(super) fn describe(charge: &Charge) -> String {
-    let amount = money_if_known(charge.amount, charge.currency.as_ref())
+    let amount = charge
+        .money_of(charge.amount())
         .map_or_else(|| "an unknown amount".to_owned(), |money| money.to_string());
-    let order = charge.order.as_ref().map_or_else(
+    let order = charge.observed.order.as_ref().map_or_else(
         || "no order".to_owned(),
         |order| format!("order {order}, which no payment has"),
     );
     format!(
         "Charge {} of {amount} at {} ({}) is unattributed: no payment stores its id, and the \
          charge names {order}.",
-        charge
-            .provider_ref
-            .as_ref()
-            .map_or("without an id", |id| id.as_str()),
-        format_optional_time(charge.created_at),
-        charge.class.unwrap_or(ChargeStatusClass::Unrecognised),
+        charge.id().map_or("without an id", |id| id.as_str()),
+        format_optional_time(charge.observed.created_at),
+        charge.observed.class,
     )
 }

@@ -3,7 +3,6 @@
 use proptest::prelude::*;
 use triage::bundle::*;
 use triage::case::SupportCase;
-use triage::case::file::{self};
 
 fn case(text: &str) -> SupportCase {
     parse_evidence_bundle(text).expect("a case").case
@@ -17,7 +16,7 @@ fn both_forms_and_both_ways_to_write_a_time_are_read() {
     let [toml, quoted, json] = [toml, quoted, json].map(case);
     assert_eq!(toml, quoted);
     assert_eq!(toml, json);
-    assert_eq!(case(&file::case_to_masked_json(&json).expect("json")), json);
+    assert_eq!(case(&case_to_masked_json(&json).expect("json")), json);
     assert!(parse_evidence_bundle("[[request]]\nkey = \"k\"\n").is_ok());
     assert!(
         parse_evidence_bundle("[ [ request ] ]\n").is_err()
@@ -62,7 +61,7 @@ fn what_is_wrong_is_named() {
     assert!(
         reported("[[charge]]\namount = 99999999999999999999\n").contains("not valid TOML or JSON")
     );
-    let many = "[[charge]]\n".repeat(file::MAX_ROWS_PER_TABLE + 1);
+    let many = "[[charge]]\n".repeat(MAX_ROWS_PER_TABLE + 1);
     assert!(reported(&many).contains("field charge: 10001 rows"));
     assert!(
         reported(&"[[charge]]\n".repeat(MAX_EVIDENCE_BUNDLE_VALUES))

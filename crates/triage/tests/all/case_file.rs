@@ -3,11 +3,11 @@
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::time::Instant;
 use serde_json::{Value, json};
+use triage::bundle::*;
 use triage::case::ChargeWarning;
-use triage::case::file::*;
 use triage::case::{
-    Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
-    PaymentsAllowedPerOrder, RecommendedRecoveryStep, SettlementLine, SupportCase, Webhook,
+    IdempotencyKeyRecord, LoggedApiRequest, PaymentStatusChange, PaymentsAllowedPerOrder,
+    RecommendedRecoveryStep, SettlementLine, SupportCase, Webhook,
 };
 use triage::verdict::SupportNextStep;
 
@@ -18,7 +18,7 @@ fn a_case_comes_back_whole_from_its_document() {
         answered_payment: Some(PaymentId::new("p")),
         ..LoggedApiRequest::default()
     };
-    let case = SupportCase {
+    let case = SupportCase::from(Bundle {
         requests: Some(vec![request]),
         records: Some(vec![IdempotencyKeyRecord::default()]),
         payments: Some(vec![PaymentRow {
@@ -26,12 +26,12 @@ fn a_case_comes_back_whole_from_its_document() {
             ..PaymentRow::default()
         }]),
         transitions: Some(vec![PaymentStatusChange::default()]),
-        charges: Some(vec![Charge {
+        charges: Some(vec![ChargeRow {
             aliases: vec![ProviderRef::new("ch_1")],
             order: Some(OrderId::new("O1")),
             asked_at: Some(Instant::MIN_UTC),
             warning: Some(ChargeWarning::Other("it names payment pay_9".to_owned())),
-            ..Charge::default()
+            ..ChargeRow::default()
         }]),
         webhooks: Some(vec![Webhook::default()]),
         settlements: Some(vec![SettlementLine {
@@ -49,8 +49,8 @@ fn a_case_comes_back_whole_from_its_document() {
         retention_s: Some(5_400),
         not_asked: vec![RecordId::new("shop", "k-1")],
         cut: vec!["requests: only the newest 500".to_owned()],
-        ..SupportCase::default()
-    };
+        ..Bundle::default()
+    });
     let again = parse_support_case_document(
         serde_json::from_str(&case_to_masked_json(&case).unwrap()).unwrap(),
     )
@@ -185,10 +185,10 @@ fn a_lease_for_ever_comes_back_from_its_file() {
         created_at: Some(Instant::MIN_UTC),
         ..IdempotencyKeyRecord::default()
     };
-    let case = SupportCase {
+    let case = SupportCase::from(Bundle {
         records: Some(vec![for_ever]),
-        ..SupportCase::default()
-    };
+        ..Bundle::default()
+    });
     let again = parse_support_case_document(
         serde_json::from_str(&case_to_masked_json(&case).unwrap()).unwrap(),
     )

@@ -1,7 +1,8 @@
 //! A case that may leave: customers masked, and whatever else in its texts names a person or opens a door.
 
 use payments::ids::{Key, ProviderKey, ProviderRef};
-use triage::case::{PaymentRow, PaymentStatusChange, SupportCase};
+use triage::bundle::{Bundle, ChargeRow, PaymentRow};
+use triage::case::{PaymentStatusChange, SupportCase};
 
 #[test]
 fn customers_keep_apart_and_are_not_named() {
@@ -9,15 +10,15 @@ fn customers_keep_apart_and_are_not_named() {
         customer: Some(customer.to_owned()),
         ..PaymentRow::default()
     };
-    let case = SupportCase {
+    let case = SupportCase::from(Bundle {
         asked: Some("customer 90210-X, lan@example.test".to_owned()),
         payments: Some(vec![row("90210-X"), row("77"), row("90210-X")]),
         transitions: Some(vec![PaymentStatusChange {
             by: Some("api for lan@example.test".to_owned()),
             ..PaymentStatusChange::default()
         }]),
-        ..SupportCase::default()
-    };
+        ..Bundle::default()
+    });
     let masked = case.with_personal_data_masked();
     let customers: Vec<_> = masked
         .payments
@@ -40,11 +41,11 @@ fn masked(asked: &str, customers: &[&str]) -> (String, Vec<String>) {
         customer: Some((*one).to_owned()),
         ..PaymentRow::default()
     });
-    let case = SupportCase {
+    let case = SupportCase::from(Bundle {
         asked: Some(asked.to_owned()),
         payments: Some(rows.collect()),
-        ..SupportCase::default()
-    };
+        ..Bundle::default()
+    });
     let masked = case.with_personal_data_masked();
     assert_eq!(
         masked.clone().with_personal_data_masked(),
@@ -89,19 +90,18 @@ fn awkward_customers_are_masked_whole_and_stay_apart() {
 
 #[test]
 fn an_address_in_an_id_is_hidden_everywhere_the_same() {
-    use triage::case::Charge;
-    let case = SupportCase {
+    let case = SupportCase::from(Bundle {
         payments: Some(vec![PaymentRow {
             key: Some(Key::new("lan@example.test:7")),
             ..PaymentRow::default()
         }]),
-        charges: Some(vec![Charge {
+        charges: Some(vec![ChargeRow {
             provider_key: Some(ProviderKey::new("pay:lan@example.test:7")),
             provider_ref: Some(ProviderRef::new("4111111111111111")),
-            ..Charge::default()
+            ..ChargeRow::default()
         }]),
-        ..SupportCase::default()
-    };
+        ..Bundle::default()
+    });
     let all = serde_json::to_string(&case.with_personal_data_masked()).expect("json");
     assert!(
         all.contains("\"<e-mail 1>:7\"") && all.contains("\"pay:<e-mail 1>:7\""),

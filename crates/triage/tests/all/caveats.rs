@@ -3,6 +3,7 @@
 use payments::evidence::{ChargeStatusClass, RefundVisibility};
 use payments::ids::ProviderRef;
 use payments::samples::{charge_of_sample_payment, sample_lookup_with_charges};
+use triage::bundle::parse_evidence_bundle;
 use triage::case::SupportCase;
 use triage::verdict::{
     Confidence, DoubleChargeVerdict, SupportNextStep, decide_support_case_verdict,
@@ -11,15 +12,15 @@ use triage::verdict::{
 #[test]
 fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
     let text = include_str!("../../../../tests/fixtures/triage/shared/01-new-key-per-attempt.toml");
-    let mut case: SupportCase = toml::from_str(text).expect("a case");
+    let mut case = parse_evidence_bundle(text).expect("a case").case;
     assert_eq!(
         decide_support_case_verdict(&case).next,
         SupportNextStep::RefundOne
     );
     let caveat = "The provider cannot show a refund.";
     for charge in case.charges.iter_mut().flatten() {
-        charge.refund_visibility = RefundVisibility::Hidden;
-        charge.caveats.push(caveat.to_owned());
+        charge.observed.details.refund_visibility = RefundVisibility::Hidden;
+        charge.observed.details.caveats.push(caveat.to_owned());
     }
     let is = decide_support_case_verdict(&case);
     assert_eq!(
@@ -50,6 +51,11 @@ fn a_payment_that_gets_its_id_when_it_is_paid_stays_one_charge() {
     for evidence in [&unpaid, &paid, &unpaid] {
         case.add_charges_from_lookup(evidence);
     }
-    let classes: Vec<_> = case.charges.iter().flatten().map(|one| one.class).collect();
-    assert_eq!(classes, [Some(ChargeStatusClass::Succeeded)]);
+    let classes: Vec<_> = case
+        .charges
+        .iter()
+        .flatten()
+        .map(|charge| charge.observed.class)
+        .collect();
+    assert_eq!(classes, [ChargeStatusClass::Succeeded]);
 }

@@ -4,10 +4,8 @@ use payments::evidence::ChargeStatusClass;
 use payments::ids::{Key, PaymentId, ProviderRef, Scope};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
-use triage::case::{
-    Charge, IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, SettlementLine, SupportCase,
-    Webhook,
-};
+use triage::bundle::{Bundle, ChargeRow, PaymentRow};
+use triage::case::{IdempotencyKeyRecord, LoggedApiRequest, SettlementLine, SupportCase, Webhook};
 use triage::lanes::*;
 
 fn at(second: i64) -> Option<Instant> {
@@ -53,7 +51,7 @@ fn what_happened_in_one_moment_is_reported_as_one_thing_follows_another() {
         status: Some(status),
         ..PaymentRow::default()
     };
-    let case = SupportCase {
+    let case = SupportCase::from(Bundle {
         requests: Some(vec![LoggedApiRequest {
             status: Some(201),
             ..used("k-1", 0)
@@ -68,8 +66,8 @@ fn what_happened_in_one_moment_is_reported_as_one_thing_follows_another() {
             at: at(0),
             ..SettlementLine::default()
         }]),
-        ..SupportCase::default()
-    };
+        ..Bundle::default()
+    });
     let expected = [
         "client: request",
         "API: responded 201",
@@ -96,21 +94,21 @@ fn the_order_of_the_rows_does_not_matter() {
     let mut turned = payments.clone();
     turned.reverse();
     let of = |payments| {
-        CaseTimeline::from_case(&SupportCase {
+        CaseTimeline::from_case(&SupportCase::from(Bundle {
             payments: Some(payments),
-            ..SupportCase::default()
-        })
+            ..Bundle::default()
+        }))
     };
     assert_eq!(of(payments), of(turned));
 }
 
 #[test]
 fn what_a_row_does_not_say_is_not_known() {
-    let case = SupportCase {
+    let case = SupportCase::from(Bundle {
         requests: Some(vec![used("k-1", 0)]),
         records: Some(vec![record("k-1")]),
-        ..SupportCase::default()
-    };
+        ..Bundle::default()
+    });
     let reported = reported(&case);
     assert!(
         reported.contains(&"API: response not known".to_owned()),
@@ -130,10 +128,12 @@ fn what_a_row_does_not_say_is_not_known() {
 
 #[test]
 fn a_used_key_without_a_record_is_a_gap_only_where_we_have_the_records() {
-    let with = |records| SupportCase {
-        requests: Some(vec![used("k-1", 0), used("k-2", 9)]),
-        records,
-        ..SupportCase::default()
+    let with = |records| {
+        SupportCase::from(Bundle {
+            requests: Some(vec![used("k-1", 0), used("k-2", 9)]),
+            records,
+            ..Bundle::default()
+        })
     };
     let lost = |case: &SupportCase| {
         let lanes = CaseTimeline::from_case(case);
@@ -150,13 +150,13 @@ fn a_used_key_without_a_record_is_a_gap_only_where_we_have_the_records() {
 
 #[test]
 fn a_charge_tells_what_was_taken_not_what_was_asked_for() {
-    let charge = |class, captured| Charge {
+    let charge = |class, captured| ChargeRow {
         provider_ref: Some(ProviderRef::new("ch_1")),
         class: Some(class),
         amount: Some(5_000),
         captured,
         currency: Some("EUR".to_owned()),
-        ..Charge::default()
+        ..ChargeRow::default()
     };
     for (class, captured, stated) in [
         (
@@ -181,10 +181,10 @@ fn a_charge_tells_what_was_taken_not_what_was_asked_for() {
         ),
     ] {
         assert_eq!(
-            reported(&SupportCase {
+            reported(&SupportCase::from(Bundle {
                 charges: Some(vec![charge(class, captured)]),
-                ..SupportCase::default()
-            }),
+                ..Bundle::default()
+            })),
             [stated]
         );
     }
@@ -192,16 +192,16 @@ fn a_charge_tells_what_was_taken_not_what_was_asked_for() {
 
 #[test]
 fn a_charge_before_our_request_stands_before_it_and_nothing_is_lost_of_many() {
-    let charge = Charge {
+    let charge = ChargeRow {
         created_at: at(-3),
-        ..Charge::default()
+        ..ChargeRow::default()
     };
     let requests = (0..500).map(|second| used("k-1", second)).collect();
-    let lanes = CaseTimeline::from_case(&SupportCase {
+    let lanes = CaseTimeline::from_case(&SupportCase::from(Bundle {
         charges: Some(vec![charge]),
         requests: Some(requests),
-        ..SupportCase::default()
-    });
+        ..Bundle::default()
+    }));
     assert_eq!(
         (
             lanes.entries.len(),

@@ -1,6 +1,8 @@
 //! A live ticket is judged by the stored rows and the looked-up charges, as a plan is.
 
-use payments::balance::{Balance, Books, PaymentRowState, State, StoredPurchases, StoredRow};
+use payments::balance::{
+    Balance, Books, FindingKind, PaymentRowState, State, StoredPurchases, StoredRow,
+};
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{ChargeStatusClass, Evidence, ObservedCharge, RowStoringChargeId};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Tenant};
@@ -11,8 +13,8 @@ use payments::policy::OperatorContext;
 use payments::record::{RecordDetail, RecordStatus};
 use payments::samples::{self, seconds_before_sample_now};
 use payments::terms::BookedIn;
-use triage::case::file::{case_to_masked_json, parse_support_case_document};
-use triage::case::{IdempotencyKeyRecord, PaymentRow, PaymentsAllowedPerOrder, SupportCase};
+use triage::bundle::{case_to_masked_json, parse_support_case_document};
+use triage::case::{Charge, IdempotencyKeyRecord, Payment, PaymentsAllowedPerOrder, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::{
     Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep,
@@ -60,7 +62,7 @@ struct Ticket {
 impl Ticket {
     fn new(rows: Vec<StoredRow>, charges: Vec<ObservedCharge>) -> Self {
         let own = rows[0].clone();
-        let id = own.operation.unwrap();
+        let id = own.operation.clone().unwrap();
         let stored = StoredPurchases {
             rows,
             ..StoredPurchases::default()
@@ -75,19 +77,8 @@ impl Ticket {
         detail.terms.booked_in = BookedIn::PaymentRow;
         let mut case = SupportCase {
             order_paid: Some(PaymentsAllowedPerOrder::Once),
-            found: vec![id.clone()],
-            payments: Some(vec![PaymentRow {
-                id: own.payment,
-                order: own.order,
-                scope: Some(id.scope),
-                key: Some(id.key),
-                status: Some(PaymentStatus::Succeeded),
-                amount: Some(12_840),
-                currency: Some("EUR".to_owned()),
-                provider_ref: own.provider_ref,
-                created_at: own.created_at,
-                ..PaymentRow::default()
-            }]),
+            found: vec![id],
+            payments: Some(vec![Payment::from_stored(own)]),
             ..SupportCase::default()
         };
         case.add_stored_purchases(stored);
@@ -100,6 +91,26 @@ impl Ticket {
             underway: Underway::Nothing,
             context: samples::sample_operator_context(),
         }
+    }
+
+    /// Leaves only the finished idempotency record.
+    fn without_payment(mut self) -> Self {
+        self.detail.record.payment = None;
+        self.detail.record.payment_status = None;
+        self.detail.terms.rows.purchases = StoredPurchases::default();
+        let id = self.detail.record.id.clone();
+        self.case = SupportCase {
+            payments: Some(Vec::new()),
+            records: Some(vec![IdempotencyKeyRecord {
+                scope: Some(id.scope),
+                key: Some(id.key),
+                status: Some("done".to_owned()),
+                response_code: Some(201),
+                ..IdempotencyKeyRecord::default()
+            }]),
+            ..SupportCase::default()
+        };
+        self
     }
 
     fn answer(&self) -> (SupportCase, SupportCaseVerdict) {
@@ -323,22 +334,7 @@ fn a_finished_record_without_its_payment_has_not_recorded_its_charge() {
     let row = paid_row("shop-eu", "pay_1", "ch_1", 1_000);
     let mut charge = charge_of(&row);
     charge.details.stored_by.clear();
-    let mut ticket = Ticket::new(vec![row], vec![charge]);
-    ticket.detail.record.payment = None;
-    ticket.detail.record.payment_status = None;
-    ticket.detail.terms.rows.purchases = StoredPurchases::default();
-    let id = ticket.detail.record.id.clone();
-    ticket.case = SupportCase {
-        payments: Some(Vec::new()),
-        records: Some(vec![IdempotencyKeyRecord {
-            scope: Some(id.scope),
-            key: Some(id.key),
-            status: Some("done".to_owned()),
-            response_code: Some(201),
-            ..IdempotencyKeyRecord::default()
-        }]),
-        ..SupportCase::default()
-    };
+    let mut ticket = Ticket::new(vec![row], vec![charge]).without_payment();
     assert_eq!(
         ticket.answer().1.verdict,
         DoubleChargeVerdict::PaidNotRecorded
@@ -377,8 +373,8 @@ fn a_charge_that_was_searched_for_is_tied_by_the_same_ids_as_one_that_a_lookup_f
         second.details.stored_by.clear();
         second.provider_key = Some(ProviderKey::new(key));
         let mut ticket = Ticket::new(vec![row.clone()], vec![charge_of(&row)]);
-        let shown = ticket.case.live.add_charge(&second, samples::sample_now());
-        ticket.case.charges = Some(vec![shown]);
+        let searched = Charge::looked_up(second, samples::sample_now());
+        ticket.case.charges = Some(vec![searched]);
         ticket.answer().1
     };
     assert_eq!(
@@ -388,4 +384,53 @@ fn a_charge_that_was_searched_for_is_tied_by_the_same_ids_as_one_that_a_lookup_f
     let similar = searched_with_key("other-service:7Q4K-91ab");
     assert_eq!(similar.verdict, DoubleChargeVerdict::NotKnown);
     assert!(refunds(&similar).is_empty());
+}
+
+#[test]
+fn a_partial_capture_is_reported_as_in_a_plan_where_only_the_record_has_the_amount() {
+    let row = paid_row("shop-eu", "pay_1", "ch_1", 1_000);
+    let mut charge = charge_of(&row);
+    charge.details.stored_by.clear();
+    charge.money.captured = Some(4_000);
+    let mut ticket = Ticket::new(vec![row], vec![charge]).without_payment();
+    ticket.case.payments = None;
+    ticket.detail.terms.booked_in = BookedIn::Record;
+    assert!(ticket.balance_of_plan().has(FindingKind::OtherAmount));
+    assert_eq!(ticket.answer().1.next, SupportNextStep::Escalate);
+}
+
+#[test]
+fn the_copy_for_a_recording_keeps_the_rows_and_charges_that_are_judged() {
+    let row = paid_row("shop-eu", "pay_1", "ch_1", 1_000);
+    let mut similar = charge_of(&row);
+    similar.provider_ref = ProviderRef::new("ch_2");
+    similar.order = None;
+    similar.details.stored_by.clear();
+    similar.provider_key = Some(ProviderKey::new("other-service:7Q4K-91ab"));
+    let mut ticket = Ticket::new(vec![row.clone()], vec![charge_of(&row), similar]);
+    // The store adds the stored lookups when it reads a case.
+    ticket.case.add_charges_from_lookup(&ticket.look_up);
+
+    let copy = serde_json::to_value(&ticket.case).unwrap();
+    ticket.case = serde_json::from_value(copy).unwrap();
+    let (case, verdict) = ticket.answer_after(&[]);
+    assert_eq!(case.unattributed.len(), 1);
+    assert!(refunds(&verdict).is_empty());
+}
+
+#[test]
+fn an_export_says_nothing_about_who_paid() {
+    let row = paid_row("shop-eu", "pay_1", "ch_1", 1_000);
+    let mut charge = charge_of(&row);
+    charge.details.customer = Some("payer-4711".to_owned());
+    charge.details.card = Some("fingerprint-4711".to_owned());
+    let (mut case, _) = Ticket::new(vec![row], vec![charge.clone()]).answer();
+    let listed = Charge::looked_up(charge, samples::sample_now());
+    case.unattributed.push(listed.clone());
+    case.payer.get_or_insert_default().charges.push(listed);
+    let export = case_to_masked_json(&case).unwrap();
+    assert!(
+        export.contains("ch_1") && !export.contains("4711"),
+        "{export}"
+    );
 }

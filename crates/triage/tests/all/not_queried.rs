@@ -5,7 +5,8 @@ use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::samples;
-use triage::case::SupportCase;
+use triage::bundle::parse_evidence_bundle;
+use triage::case::{Origin, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::{
     Confidence, DoubleChargeVerdict, SupportNextStep, decide_support_case_verdict,
@@ -13,7 +14,7 @@ use triage::verdict::{
 
 fn once() -> SupportCase {
     let text = include_str!("../../../../tests/fixtures/triage/own/one-charge-listed-twice.toml");
-    toml::from_str(text).expect("a case")
+    parse_evidence_bundle(text).expect("a case").case
 }
 
 #[test]
@@ -67,6 +68,7 @@ fn an_empty_lookup_from_before_the_payment_does_not_contradict_it() {
     detail.record.payment_status = Some(PaymentStatus::Succeeded);
     detail.record.changed_at = samples::seconds_before_sample_now(30);
     let rows = SupportCase {
+        origin: Origin::Live,
         charges: None,
         ..once()
     };

@@ -1,7 +1,8 @@
 //! The page of one answer.
 
 use payments::ids::ProviderRef;
-use triage::case::{Charge, LoggedApiRequest, SupportCase};
+use triage::bundle::{Bundle, ChargeRow};
+use triage::case::{LoggedApiRequest, SupportCase};
 use triage::page::build_support_verdict_page;
 use triage::reply::ReplyLanguages;
 use triage::verdict::decide_support_case_verdict;
@@ -9,19 +10,19 @@ use triage::verdict::decide_support_case_verdict;
 #[test]
 fn the_answer_stands_first_and_nothing_of_others_is_read_as_markdown() {
     let hostile = "x | y\n# z <img> `w`\u{202e}";
-    let case = SupportCase {
+    let case = SupportCase::from(Bundle {
         asked: Some(hostile.to_owned()),
-        charges: Some(vec![Charge {
+        charges: Some(vec![ChargeRow {
             provider_ref: Some(ProviderRef::new(hostile)),
-            ..Charge::default()
+            ..ChargeRow::default()
         }]),
         requests: Some(vec![LoggedApiRequest {
             path: Some(hostile.to_owned()),
             status: Some(201),
             ..LoggedApiRequest::default()
         }]),
-        ..SupportCase::default()
-    };
+        ..Bundle::default()
+    });
     let page = build_support_verdict_page(
         &case,
         &decide_support_case_verdict(&case),

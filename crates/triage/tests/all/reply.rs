@@ -4,7 +4,8 @@ use payments::evidence::ChargeStatusClass;
 use payments::ids::{OrderId, PaymentId, ProviderRef};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
-use triage::case::{Charge, PaymentRow, SettlementLine, SupportCase};
+use triage::bundle::{Bundle, ChargeRow, PaymentRow};
+use triage::case::{Charge, SettlementLine, SupportCase};
 use triage::reply::*;
 use triage::verdict::{
     ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd,
@@ -39,17 +40,17 @@ const NEXTS: [SupportNextStep; 6] = [
 ];
 
 fn case() -> SupportCase {
-    SupportCase {
+    SupportCase::from(Bundle {
         asked: Some("order ord_88213".to_owned()),
-        charges: Some(vec![Charge {
+        charges: Some(vec![ChargeRow {
             provider_ref: Some(ProviderRef::new("ch_77ab")),
             reference: Some("ord_88213".to_owned()),
             captured: Some(12_840),
             currency: Some("EUR".to_owned()),
-            ..Charge::default()
+            ..ChargeRow::default()
         }]),
-        ..SupportCase::default()
-    }
+        ..Bundle::default()
+    })
 }
 
 fn every() -> Vec<SupportCaseVerdict> {
@@ -156,7 +157,11 @@ fn amounts_are_written_as_the_language_writes_them() {
         (1_250, "KWD", "KWD 1.250", "1,250 KWD"),
     ] {
         for charge in case.charges.iter_mut().flatten() {
-            (charge.captured, charge.currency) = (Some(minor), Some(currency.to_owned()));
+            *charge = Charge::from(ChargeRow {
+                captured: Some(minor),
+                currency: Some(currency.to_owned()),
+                ..charge.clone().into()
+            });
         }
         assert!(
             customer_reply_text(
@@ -201,7 +206,7 @@ fn judged(
     charges: &[(i64, i64)],
     settlements: Option<Vec<SettlementLine>>,
 ) -> (SupportCase, SupportCaseVerdict) {
-    let charge = |(nth, (captured, refunded)): (usize, &(i64, i64))| Charge {
+    let charge = |(nth, (captured, refunded)): (usize, &(i64, i64))| ChargeRow {
         provider_ref: Some(ProviderRef::new(format!("ch_{nth}"))),
         reference: Some("O1".to_owned()),
         class: Some(ChargeStatusClass::Succeeded),
@@ -209,7 +214,7 @@ fn judged(
         captured: Some(*captured),
         refunded: Some(*refunded),
         currency: Some("EUR".to_owned()),
-        ..Charge::default()
+        ..ChargeRow::default()
     };
     let payment = |nth: usize| PaymentRow {
         id: Some(PaymentId::new(format!("p-{nth}"))),
@@ -220,12 +225,12 @@ fn judged(
         provider_ref: Some(ProviderRef::new(format!("ch_{nth}"))),
         ..PaymentRow::default()
     };
-    let case = SupportCase {
+    let case = SupportCase::from(Bundle {
         charges: Some(charges.iter().enumerate().map(charge).collect()),
         payments: Some((0..charges.len()).map(payment).collect()),
         settlements,
-        ..SupportCase::default()
-    };
+        ..Bundle::default()
+    });
     let triage = triage::verdict::decide_support_case_verdict(&case);
     (case, triage)
 }
@@ -321,7 +326,7 @@ fn an_amount_in_units_nobody_knows_is_left_out() {
         case.charges
             .iter_mut()
             .flatten()
-            .for_each(|charge| charge.currency = Some(code.to_owned()));
+            .for_each(|charge| charge.observed.money.currency = code.to_owned());
         assert!(
             customer_reply_text(
                 &case,

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use payments::ids::ProviderRef;
 use serde::Deserialize;
-use triage::case::{Charge, SupportCase};
+use triage::bundle::{Bundle, ChargeRow, PaymentRow};
 use triage::verdict::*;
 
 /// The answer a case is expected to have; what is absent is not asked.
@@ -25,8 +25,12 @@ struct Expect {
 #[derive(Debug, Deserialize)]
 struct Expectation {
     #[serde(flatten)]
-    case: SupportCase,
+    case: Bundle,
     expect: Expect,
+}
+
+fn judge(bundle: &Bundle) -> SupportCaseVerdict {
+    decide_support_case_verdict(&bundle.clone().into())
 }
 
 fn files() -> Vec<PathBuf> {
@@ -53,7 +57,7 @@ fn every_case_comes_out_right() {
         let text = std::fs::read_to_string(file).expect("a case");
         let reported: Expectation =
             toml::from_str(&text).unwrap_or_else(|why| panic!("{name}: {why}"));
-        let is = decide_support_case_verdict(&reported.case);
+        let is = judge(&reported.case);
         let expect = reported.expect;
         let asked = (
             expect.verdict,
@@ -88,7 +92,7 @@ fn every_case_comes_out_right() {
     assert!(files.len() >= 25, "{} cases", files.len());
 }
 
-fn reported(name: &str) -> SupportCase {
+fn reported(name: &str) -> Bundle {
     let file = files()
         .into_iter()
         .find(|file| file.ends_with(name))
@@ -104,24 +108,24 @@ fn a_source_less_is_never_more_certain() {
     for file in files() {
         let reported: Expectation =
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
-        let whole = decide_support_case_verdict(&reported.case);
+        let whole = judge(&reported.case);
         let without = [
-            SupportCase {
+            Bundle {
                 charges: None,
                 ..reported.case.clone()
             },
-            SupportCase {
+            Bundle {
                 payments: None,
                 ..reported.case.clone()
             },
-            SupportCase {
+            Bundle {
                 charges: None,
                 payments: None,
                 ..reported.case.clone()
             },
         ];
         for less in without {
-            let is = decide_support_case_verdict(&less);
+            let is = judge(&less);
             assert_ne!(
                 is.confidence,
                 Confidence::High,
@@ -134,7 +138,7 @@ fn a_source_less_is_never_more_certain() {
                 file.display()
             );
         }
-        let blind = decide_support_case_verdict(&SupportCase {
+        let blind = judge(&Bundle {
             charges: None,
             settlements: None,
             webhooks: None,
@@ -162,7 +166,7 @@ fn the_order_of_the_rows_does_not_matter() {
     for file in files() {
         let reported: Expectation =
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
-        let is = decide_support_case_verdict(&reported.case);
+        let is = judge(&reported.case);
         let mut turned = reported.case;
         turn(&mut turned.charges);
         turn(&mut turned.payments);
@@ -171,7 +175,7 @@ fn the_order_of_the_rows_does_not_matter() {
         turn(&mut turned.webhooks);
         turn(&mut turned.settlements);
         turn(&mut turned.transitions);
-        let then = decide_support_case_verdict(&turned);
+        let then = judge(&turned);
         let file = file.display();
         assert_eq!(
             (is.verdict, is.cause, is.note, is.charges),
@@ -187,7 +191,7 @@ fn what_is_not_certain_is_escalated() {
     for file in files() {
         let reported: Expectation =
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
-        let is = decide_support_case_verdict(&reported.case);
+        let is = judge(&reported.case);
         assert!(
             is.confidence != Confidence::Low || is.next == SupportNextStep::Escalate,
             "{}: {is:?}",
@@ -226,13 +230,13 @@ fn five_hundred_purchases_of_one_customer_are_five_hundred() {
         paid.push(payment);
         taken.push(charge);
     }
-    let once = SupportCase {
+    let once = Bundle {
         payments: Some(paid),
         charges: Some(taken),
         asked: Some("customer c-1".to_owned()),
         ..case
     };
-    let is = decide_support_case_verdict(&once);
+    let is = judge(&once);
     assert_eq!(
         (is.verdict, is.charges.len()),
         (DoubleChargeVerdict::TwoOrders, 500)
@@ -244,12 +248,12 @@ fn five_hundred_purchases_of_one_customer_are_five_hundred() {
     );
     // And one more charge on one of them is found among them all.
     let mut twice = once;
-    let extra = Charge {
+    let extra = ChargeRow {
         provider_ref: Some(ProviderRef::new("ch-x")),
         ..twice.charges.as_ref().expect("charges")[321].clone()
     };
     twice.charges.as_mut().expect("charges").push(extra);
-    let is = decide_support_case_verdict(&twice);
+    let is = judge(&twice);
     assert_eq!(
         (is.verdict, is.cause),
         (
@@ -276,7 +280,7 @@ fn twenty_thousand_rows_are_sorted_and_not_walked() {
     for one_order in [Some("O1"), None] {
         let order = |nth: usize| one_order.map_or_else(|| format!("O-{nth}"), str::to_owned);
         let payments: Vec<_> = (0..20_000)
-            .map(|nth| triage::case::PaymentRow {
+            .map(|nth| PaymentRow {
                 id: Some(payments::ids::PaymentId::new(format!("p-{nth}"))),
                 order: Some(payments::ids::OrderId::new(order(nth))),
                 key: Some(payments::ids::Key::new(format!("k-{nth}"))),
@@ -285,7 +289,7 @@ fn twenty_thousand_rows_are_sorted_and_not_walked() {
             })
             .collect();
         let charges: Vec<_> = (0..20_000)
-            .map(|nth| Charge {
+            .map(|nth| ChargeRow {
                 provider_ref: Some(ProviderRef::new(format!("ch-{nth}"))),
                 reference: Some(order(nth)),
                 provider_key: (nth % 3 == 0)
@@ -293,7 +297,7 @@ fn twenty_thousand_rows_are_sorted_and_not_walked() {
                 ..charge.clone()
             })
             .collect();
-        let is = decide_support_case_verdict(&SupportCase {
+        let is = judge(&Bundle {
             asked: None,
             payments: Some(payments),
             charges: Some(charges),
@@ -318,8 +322,7 @@ mod any {
     use payments::payment::PaymentStatus;
     use payments::time::Instant;
     use triage::case::{
-        IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange, SettlementLine,
-        Webhook,
+        IdempotencyKeyRecord, LoggedApiRequest, PaymentStatusChange, SettlementLine, Webhook,
     };
 
     fn few(what: &'static str) -> impl Strategy<Value = Option<String>> {
@@ -344,7 +347,7 @@ mod any {
         ]
     }
 
-    fn charge() -> impl Strategy<Value = Charge> {
+    fn charge() -> impl Strategy<Value = ChargeRow> {
         let class = prop_oneof![
             Just(ChargeStatusClass::Succeeded),
             Just(ChargeStatusClass::Succeeded),
@@ -365,7 +368,7 @@ mod any {
             instant(),
         )
             .prop_map(
-                |(name, reference, key, class, amount, captured, refunded, created_at)| Charge {
+                |(name, reference, key, class, amount, captured, refunded, created_at)| ChargeRow {
                     provider_ref: name.map(ProviderRef::new),
                     reference,
                     provider_key: key.map(ProviderKey::new),
@@ -375,7 +378,7 @@ mod any {
                     refunded,
                     currency: Some("EUR".to_owned()),
                     created_at,
-                    ..Charge::default()
+                    ..ChargeRow::default()
                 },
             )
     }
@@ -466,7 +469,7 @@ mod any {
         proptest::option::of(proptest::collection::vec(one, 0..6))
     }
 
-    fn case() -> impl Strategy<Value = SupportCase> {
+    fn case() -> impl Strategy<Value = Bundle> {
         let reported =
             (few("ch"), few("ev"), amount(), instant()).prop_map(|(name, event, amount, at)| {
                 (
@@ -510,7 +513,7 @@ mod any {
                         }
                         None => (None, None),
                     };
-                    SupportCase {
+                    Bundle {
                         requests,
                         records,
                         payments,
@@ -518,13 +521,13 @@ mod any {
                         charges,
                         webhooks,
                         settlements,
-                        ..SupportCase::default()
+                        ..Bundle::default()
                     }
                 },
             )
     }
 
-    fn reversed(mut case: SupportCase) -> SupportCase {
+    fn reversed(mut case: Bundle) -> Bundle {
         turn(&mut case.charges);
         turn(&mut case.payments);
         turn(&mut case.requests);
@@ -538,7 +541,7 @@ mod any {
     proptest! {
         #[test]
         fn the_order_of_any_rows_does_not_matter(case in case()) {
-            let (is, then) = (decide_support_case_verdict(&case), decide_support_case_verdict(&reversed(case)));
+            let (is, then) = (judge(&case), judge(&reversed(case)));
             prop_assert_eq!(
                 (is.verdict, is.cause, is.note, is.charges, is.next, is.confidence, is.too_much),
                 (then.verdict, then.cause, then.note, then.charges, then.next, then.confidence, then.too_much)
@@ -547,7 +550,7 @@ mod any {
 
         #[test]
         fn any_evidence_is_judged_with_care(case in case()) {
-            let is = decide_support_case_verdict(&case);
+            let is = judge(&case);
             prop_assert!(is.confidence != Confidence::Low || is.next == SupportNextStep::Escalate);
             prop_assert!(is.verdict != DoubleChargeVerdict::ChargedTwice || is.charges.len() >= 2);
             prop_assert!(is.verdict != DoubleChargeVerdict::ChargedOnce || !is.charges.is_empty(), "{:?}", is);

@@ -6,6 +6,7 @@ use crate::effect::ExportFile;
 use payments::mask::SensitiveDataMasker;
 use payments::text::safe_text;
 use payments::time::{Instant, Now};
+use triage::bundle::case_to_masked_json;
 use triage::lanes::CaseTimeline;
 use triage::page::build_support_verdict_page;
 use triage::page::svg::render_timeline_svg;
@@ -63,10 +64,7 @@ pub fn support_case_export_files(
     };
     vec![
         // A case is plain data, so serialising it cannot fail.
-        file(
-            "json",
-            serde_json::to_string_pretty(&masked).unwrap_or_default(),
-        ),
+        file("json", case_to_masked_json(&masked).unwrap_or_default()),
         file(
             "md",
             build_support_verdict_page(&masked, &triage, language, &reopen_case_command(answered))

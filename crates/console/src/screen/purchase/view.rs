@@ -9,10 +9,11 @@ use crate::screen::ticket::weak_match_warning;
 use crate::ui::widgets::lanes;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, StyleRole};
+use payments::ids::PaymentId;
 use payments::ids::RecordId;
 use payments::record::RecordStatus;
 use payments::time::Now;
-use triage::case::SupportCase;
+use triage::case::{Payment, SupportCase};
 use triage::page::summary::{Amounts, PurchaseSummary, Tone};
 use triage::reply;
 use triage::sequence::SequenceDiagram;
@@ -291,10 +292,13 @@ fn verdict_evidence_lines(
 
 /// The ids of the payment rows whose order has a number.
 fn payment_row_ids(case: &SupportCase) -> impl Iterator<Item = &str> {
-    let nearby = case.nearby.iter().map(|nearby| &nearby.payment);
-    let rows = case.payments.iter().flatten().chain(nearby);
-    rows.filter(|row| row.order_code.is_some())
-        .filter_map(|row| Some(row.id.as_ref()?.as_str()))
+    let own = (case.payments.iter().flatten())
+        .filter(|row| row.order_code.is_some())
+        .filter_map(Payment::id);
+    let nearby = (case.nearby.iter().map(|nearby| &nearby.payment))
+        .filter(|row| row.order_code.is_some())
+        .filter_map(|row| row.id.as_ref());
+    own.chain(nearby).map(PaymentId::as_str)
 }
 
 /// Removes the [`payment_row_ids`] from a sentence of the support verdict. The message to the on-call engineer keeps

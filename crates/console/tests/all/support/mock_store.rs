@@ -8,8 +8,9 @@ use console::msg::{RefundList, TicketScreenResponse};
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::money::Money;
 use payments::names::PaymentDisplayInfo;
+use triage::bundle::parse_evidence_bundle;
 use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
-use triage::case::SupportCase;
+use triage::case::{Origin, SupportCase};
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
 use triage::refunds::RefundSheet;
@@ -143,7 +144,10 @@ fn parse_case(name: &str) -> SupportCase {
     let text = text
         .replace("\"k-1\"", "\"ord-88213-7Q4K91\"")
         .replace("\"k-2\"", "\"ord-88219-2MZ017\"");
-    toml::from_str(&text).expect("a case")
+    SupportCase {
+        origin: Origin::Live,
+        ..parse_evidence_bundle(&text).expect("a case").case
+    }
 }
 
 /// The same without the provider's word: nobody has asked yet.

@@ -1,7 +1,7 @@
 //! A timeout was treated as a failure: the payment was marked failed while its charge was still in
 //! progress.
 
-use super::super::super::case::{PaymentRow, PaymentStatusChange};
+use super::super::super::case::{Payment, PaymentStatusChange};
 use super::{DoubleChargedPurchase, MAX_INTERNAL_CLOCK_SKEW, format_optional_time};
 use crate::verdict::by_purchase::LinkedCharge;
 use crate::verdict::note::mentions_timeout;
@@ -26,7 +26,7 @@ pub(super) fn detect_timeout_marked_failed(
             let key = charge.key.as_ref()?;
             let mut payments = twice.purchase.payments.iter().copied();
             payments
-                .find(|payment| payment.belongs_to_record(key) && payment.provider_ref.is_none())
+                .find(|payment| payment.belongs_to_record(key) && payment.provider_ref().is_none())
         })?;
         let (failed_at, by) = failure_time_and_author(twice, payment)?;
         if payment.timed_out == Some(false) && !has_timeout_evidence(twice, payment, by) {
@@ -68,7 +68,7 @@ pub(super) fn detect_timeout_marked_failed(
 /// other reasons, such as a late event or a change of the payment method.
 fn has_timeout_evidence(
     twice: &DoubleChargedPurchase<'_, '_>,
-    payment: &PaymentRow,
+    payment: &Payment,
     reason: Option<&str>,
 ) -> bool {
     let mut requests = twice.purchase.requests.iter();
@@ -100,9 +100,9 @@ fn charge_began_after_failure(
 /// Returns when and by whom a payment was marked failed. `None` if that overwrote a success.
 fn failure_time_and_author<'a>(
     twice: &DoubleChargedPurchase<'a, '_>,
-    payment: &'a PaymentRow,
+    payment: &'a Payment,
 ) -> Option<(Option<Instant>, Option<&'a str>)> {
-    let id = payment.id.as_ref().map(payments::ids::PaymentId::as_str);
+    let id = payment.id().map(payments::ids::PaymentId::as_str);
     let changes: &[&'a PaymentStatusChange] = id
         .and_then(|id| twice.case_facts.transitions.get(id))
         .map_or(&[], Vec::as_slice);
@@ -112,7 +112,7 @@ fn failure_time_and_author<'a>(
     match marked {
         Some(change) if change.from == Some(PaymentStatus::Succeeded) => None,
         Some(change) => Some((change.at, change.by.as_deref())),
-        None if payment.status == Some(PaymentStatus::Failed) => Some((payment.updated_at, None)),
+        None if payment.status == Some(PaymentStatus::Failed) => Some((payment.changed_at(), None)),
         None => None,
     }
 }

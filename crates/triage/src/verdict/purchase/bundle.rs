@@ -2,8 +2,9 @@
 //! the same way.
 
 use super::{Input, record_state, with_attempt};
-use crate::case::{Charge, IdempotencyKeyRecord, PaymentRow, SupportCase};
+use crate::case::{Charge, IdempotencyKeyRecord, Payment, SupportCase};
 use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
+use crate::verdict::names::non_empty_provider_ref;
 use payments::balance::{
     Books, PaymentRowState, ReadRow, RecordState, RefundBooking, Relevance, RowReading, StoredRow,
 };
@@ -32,7 +33,7 @@ pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_
     }
     let own = (purchase.charges.iter())
         .map(|linked| tied_charge(evidence, linked, &order, &other_scopes));
-    let unattributed = case.unattributed.iter().map(unattributed_charge);
+    let unattributed = (case.unattributed.iter()).map(|charge| unattributed_charge(case, charge));
     Input {
         charges: own.chain(unattributed).collect(),
         order,
@@ -42,7 +43,7 @@ pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_
 
 /// Returns the books of a bundle that does not describe them. Its shop books the refund of a whole purchase, by a
 /// status or by importing a settlement report.
-pub(super) fn assumed_books(case: &SupportCase, purchase: &Purchase<'_>) -> Books {
+fn assumed_books(case: &SupportCase, purchase: &Purchase<'_>) -> Books {
     let mut lines = case.settlements.iter().flatten();
     let is_imported = lines.any(|line| line.kind.as_deref() == Some("refund"));
     Books {
@@ -55,24 +56,18 @@ pub(super) fn assumed_books(case: &SupportCase, purchase: &Purchase<'_>) -> Book
     }
 }
 
-pub(super) fn stored_row(row: &PaymentRow, assumed: &Books) -> StoredRow {
-    let mut stored = row.to_stored();
-    if row.books.is_none() {
-        stored.books = assumed.clone();
-    }
-    stored
-}
-
 /// Returns the stored row, with the id under which the case has merged its charge.
 fn stored_under_main_id(
     evidence: &EvidenceByPurchase<'_>,
-    row: &PaymentRow,
+    row: &Payment,
     assumed: &Books,
 ) -> StoredRow {
-    let mut stored = stored_row(row, assumed);
-    if let Some(id) = &mut stored.provider_ref {
-        *id = ProviderRef::new(evidence.names.main(id.as_str()));
+    let mut stored = row.stored.clone();
+    if row.lacks_books {
+        stored.books = assumed.clone();
     }
+    let id = non_empty_provider_ref(row.provider_ref());
+    stored.provider_ref = id.map(|id| ProviderRef::new(evidence.names.main(id)));
     stored
 }
 
@@ -80,15 +75,17 @@ fn stored_under_main_id(
 fn payments_in_other_scopes<'a>(
     case: &'a SupportCase,
     purchase: &Purchase<'_>,
-) -> Vec<&'a PaymentRow> {
+) -> Vec<&'a Payment> {
     let shown = || purchase.payments.iter().chain(&purchase.other_methods);
     let mut found = Vec::new();
     for row in case.other_scope_payments.iter().flatten() {
         let has_order = match shown().next() {
-            Some(own) => own.order == row.order && own.tenant == row.tenant,
-            None => purchase.order.as_deref() == row.order.as_ref().map(OrderId::as_str),
+            Some(own) => {
+                own.order_name() == row.order_name() && own.stored.tenant == row.stored.tenant
+            }
+            None => purchase.order.as_deref() == row.order_name(),
         };
-        if row.order.is_some() && has_order && shown().all(|own| own.id != row.id) {
+        if row.order_name().is_some() && has_order && shown().all(|own| own.id() != row.id()) {
             found.push(row);
         }
     }
@@ -103,7 +100,7 @@ fn tied_charge(
     evidence: &EvidenceByPurchase<'_>,
     linked: &LinkedCharge<'_>,
     order: &OrderId,
-    other_scopes: &[&PaymentRow],
+    other_scopes: &[&Payment],
 ) -> ObservedCharge {
     let mut charge = linked.seen.charge.clone();
     // A decision may name the charge by any of its ids.
@@ -114,19 +111,19 @@ fn tied_charge(
             .cloned(),
     );
     charge.order = Some(order.clone());
-    let sent = linked.seen.row.and_then(|row| row.reference.as_deref());
-    let mut other_ids = other_scopes.iter().filter_map(|row| row.id.as_ref());
+    let sent = (linked.seen.row).and_then(|row| row.observed.reference.as_ref());
+    let mut other_ids = other_scopes.iter().filter_map(|row| row.id());
     charge.reference = match linked.payment {
-        Some(row) => row.id.clone(),
-        None => other_ids.find(|id| sent == Some(id.as_str())).cloned(),
+        Some(row) => row.id().cloned(),
+        None => other_ids.find(|id| sent == Some(id)).cloned(),
     };
     charge.provider_key = linked.key.as_ref().map(provider_key);
     charge.details.customer = Some(OWN_PAYER.to_owned());
     charge
 }
 
-pub(super) fn unattributed_charge(row: &Charge) -> ObservedCharge {
-    let mut charge = row.to_observed(row.provider_ref.as_ref().map_or("", ProviderRef::as_str));
+fn unattributed_charge(case: &SupportCase, row: &Charge) -> ObservedCharge {
+    let mut charge = case.charge_for_balance(row);
     charge.details.customer = row.other_payer.then(|| OTHER_PAYER.to_owned());
     charge
 }
@@ -134,7 +131,7 @@ pub(super) fn unattributed_charge(row: &Charge) -> ObservedCharge {
 fn read_row(
     evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
-    shown: &PaymentRow,
+    shown: &Payment,
     assumed: &Books,
 ) -> ReadRow {
     let mut row = ReadRow::unread(stored_under_main_id(evidence, shown, assumed));

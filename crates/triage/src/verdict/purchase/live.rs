@@ -1,8 +1,8 @@
 //! Reads a live ticket's purchase from the rows of `purchases.sql` and the charges of its lookups. Both keep their own
 //! ids, so the balance ties them as it does for a plan.
 
-use super::{Input, bundle, record_state, with_attempt};
-use crate::case::{IdempotencyKeyRecord, PaymentRow, SupportCase};
+use super::{Input, record_state, with_attempt};
+use crate::case::{IdempotencyKeyRecord, Payment, SupportCase};
 use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use payments::balance::{
     self, Coverage, Decisions, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow,
@@ -18,7 +18,7 @@ const NO_ORDER: &str = "this purchase";
 /// How a ticket shows a row of one purchase.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::verdict) enum Shown<'a> {
-    Payment(&'a PaymentRow),
+    Payment(&'a Payment),
     /// The row stands for an idempotency record that has no payment.
     Record(&'a IdempotencyKeyRecord),
     /// The row pays the same order in another scope, so only the balance sees it.
@@ -42,11 +42,8 @@ pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_
     let mut charges: Vec<ObservedCharge> = (purchase.charges.iter())
         .map(|linked| rows.tied_charge(evidence, &stored, linked))
         .collect();
-    for shown in &case.unattributed {
-        let mut charge = match case.live.charge_shown_by(shown) {
-            Some(seen) => seen.clone(),
-            None => bundle::unattributed_charge(shown),
-        };
+    for unattributed in &case.unattributed {
+        let mut charge = case.charge_for_balance(unattributed);
         // Only a purchase without an order leaves a charge unattributed that names one.
         charge.order = None;
         charges.push(charge);
@@ -62,7 +59,7 @@ pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_
 impl<'a> LiveRows<'a> {
     pub(in crate::verdict) fn of(case: &SupportCase, purchase: &Purchase<'a>) -> Self {
         let mut all = Self { rows: Vec::new() };
-        all.add_payments(case, purchase);
+        all.add_payments(purchase);
         all.add_records_without_payment(case, purchase);
         all.add_operations(case, purchase);
         all.add_other_scopes(case);
@@ -82,7 +79,7 @@ impl<'a> LiveRows<'a> {
         let read = ReadCharges {
             order: self.stored().find_map(|row| row.order.clone()),
             charges: Vec::new(),
-            key_owners: case.live.key_owners.clone(),
+            key_owners: case.operations.key_owners.clone(),
             coverage: Coverage {
                 basis: None,
                 doubts: Vec::new(),
@@ -106,14 +103,9 @@ impl<'a> LiveRows<'a> {
         self.rows.push(LiveRow { read, shown });
     }
 
-    fn add_payments(&mut self, case: &SupportCase, purchase: &Purchase<'a>) {
-        for &shown in purchase.payments.iter().chain(&purchase.other_methods) {
-            let stored = match case.live.row_shown_by(shown) {
-                Some(stored) => stored.clone(),
-                // A case can be read without stored rows, as by a team's own copy of the query from an earlier release.
-                None => bundle::stored_row(shown, &bundle::assumed_books(case, purchase)),
-            };
-            self.push(stored, Shown::Payment(shown));
+    fn add_payments(&mut self, purchase: &Purchase<'a>) {
+        for &payment in purchase.payments.iter().chain(&purchase.other_methods) {
+            self.push(payment.stored.clone(), Shown::Payment(payment));
         }
     }
 
@@ -147,7 +139,7 @@ impl<'a> LiveRows<'a> {
 
     /// Gives each operation's row what only its idempotency record has.
     fn add_operations(&mut self, case: &SupportCase, purchase: &Purchase<'a>) {
-        for operation in &case.live.operations {
+        for operation in &case.operations.rows {
             let Some(key) = &operation.stored.operation else {
                 continue;
             };
@@ -177,7 +169,9 @@ impl<'a> LiveRows<'a> {
         let Some(first) = self.stored().find(|row| row.order.is_some()).cloned() else {
             return;
         };
-        for row in &case.live.rows {
+        let mut all: Vec<&StoredRow> = case.all_payments().map(|row| &row.stored).collect();
+        all.sort_by_key(|row| row.created_at);
+        for row in all {
             let has_tenant = first.payment.is_none() || row.tenant == first.tenant;
             let is_new = self.stored().all(|known| known.payment != row.payment);
             if row.order == first.order && has_tenant && is_new {
@@ -216,7 +210,7 @@ impl<'a> LiveRows<'a> {
         charge.order = Some((stored.order.clone()).unwrap_or_else(|| OrderId::new(NO_ORDER)));
         charge.provider_key = of_key.and_then(|row| row.provider_key.clone());
         charge.reference = match linked.payment {
-            Some(shown) => shown.id.clone(),
+            Some(shown) => shown.id().cloned(),
             None => of_key.and_then(|row| row.stored.payment.clone()),
         };
         charge

@@ -110,7 +110,8 @@ pub(super) fn case_file(judged: &Judged) -> String {
         orders: &asked,
         at: judged.history.now,
     };
-    let case = toml::to_string(&judged.case).unwrap_or_else(|why| format!("# no case: {why}"));
+    let case = toml::to_string(&triage::bundle::Bundle::from(judged.case.clone()))
+        .unwrap_or_else(|why| format!("# no case: {why}"));
     let verdict = VERDICTS
         .into_iter()
         .find(|verdict| truth.is(*verdict))

@@ -4,16 +4,18 @@ use super::charge::{Charge, Time, Turn};
 use super::history::{History, Payment, Tells};
 use super::random::Dice;
 use super::truth::REPORT;
+use payments::balance::StoredRow;
 use payments::evidence::Evidence;
-use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
+use payments::ids::{Key, OrderId, PaymentId, ProviderRef, RecordId, Scope};
+use payments::money::Money;
 use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
 use payments::samples;
 use payments::time::{Instant, Seconds};
 use triage::case::{
-    IdempotencyKeyRecord, LoggedApiRequest, PaymentRow, PaymentStatusChange,
-    PaymentsAllowedPerOrder, SettlementLine, SupportCase, Webhook,
+    self, IdempotencyKeyRecord, LoggedApiRequest, PaymentStatusChange, PaymentsAllowedPerOrder,
+    SettlementLine, SupportCase, Webhook,
 };
 use triage::inquiry::IdempotencyKeyEvidence;
 
@@ -208,7 +210,7 @@ impl<'a> View<'a> {
         case
     }
 
-    fn row(&self, payment: &Payment) -> PaymentRow {
+    fn row(&self, payment: &Payment) -> case::Payment {
         let now = self.history.now;
         let order = &self.history.orders[payment.order];
         let (status, of) = payment.at(now).expect("only payments that are there");
@@ -218,20 +220,20 @@ impl<'a> View<'a> {
             .map(|(at, ..)| *at)
             .filter(|at| *at <= now)
             .max();
-        PaymentRow {
-            id: Some(PaymentId::new(payment.id.as_str())),
+        let stored = StoredRow {
+            payment: Some(PaymentId::new(payment.id.as_str())),
             order: Some(OrderId::new(order.name)),
-            scope: Some(Scope::new(SCOPE)),
-            key: Some(Key::new(payment.key.as_str())),
+            method: "acme".to_owned(),
+            provider_ref: of.map(ProviderRef::new),
+            money: Some(Money::new(order.price, CURRENCY)),
+            created_at: Some(instant(payment.made)),
+            changed_at: changed.map(instant),
+            ..StoredRow::of_record(payment.id(), status.into())
+        };
+        case::Payment {
             customer: Some(order.customer.to_owned()),
             status: Some(status.clone()),
-            amount: Some(order.price),
-            currency: Some(CURRENCY.to_owned()),
-            provider: Some(ProviderName::new("acme")),
-            provider_ref: of.map(ProviderRef::new),
-            created_at: Some(instant(payment.made)),
-            updated_at: changed.map(instant),
-            ..PaymentRow::default()
+            ..case::Payment::from_stored(stored)
         }
     }
 

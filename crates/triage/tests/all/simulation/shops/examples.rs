@@ -11,7 +11,7 @@ use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::samples::{self, seconds_before_sample_now};
 use payments::time::Seconds;
-use triage::case::{NearbyCustomerOrder, ProviderLookupResult, SupportCase, file};
+use triage::case::{ProviderLookupResult, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, summarise_provider_lookups};
 use triage::verdict::{
     Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep,
@@ -70,7 +70,8 @@ fn an_unattributed_charge_is_listed_and_blocks_no_second_charge() {
     assert_claims_nothing(&case, &triage);
 
     let exported =
-        triage::bundle::parse_evidence_bundle(&file::case_to_masked_json(&case).unwrap()).unwrap();
+        triage::bundle::parse_evidence_bundle(&triage::bundle::case_to_masked_json(&case).unwrap())
+            .unwrap();
     assert_eq!(exported.passed_over, Vec::<String>::new());
     assert_eq!(
         triage::verdict::decide_support_case_verdict(&exported.case),
@@ -234,10 +235,7 @@ fn the_customers_other_order_of_the_same_minutes_comes_up() {
         shop.add_order(Fate::Paid, 4_900, VISIT);
         shop.add_order(fate, 4_900, VISIT + 180);
         let mut read = shop.read(ASKED);
-        read.nearby = vec![NearbyCustomerOrder {
-            payment: shop.read(1).payments.unwrap().remove(0),
-            ..NearbyCustomerOrder::default()
-        }];
+        read.nearby = vec![shop.nearby(1)];
         let operations: Vec<Operation> = [ASKED, 1]
             .into_iter()
             .flat_map(|order| shop.operations(order))

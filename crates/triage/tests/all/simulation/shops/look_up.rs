@@ -1,19 +1,22 @@
 //! What the database and a lookup show of a shop.
 
 use super::shop::{ASKED, Access, Charge, Row, Shop, VISIT};
+use payments::balance::StoredRow;
 use payments::calibration::{LookUpCalibrationResult, find_charge_field_matching_column};
 use payments::evidence::{
     AbsenceCertainty, ChargeAmounts, ChargeDetails, ChargeMatchBasis, ChargeStatusClass, Evidence,
     LookupOutcome, ObservedCharge, RowStoringChargeId,
 };
-use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
+use payments::ids::{Key, OrderId, PaymentId, ProviderRef, RecordId, Scope};
 use payments::links::ChargeMetadataFields;
 use payments::money::Money;
 use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, Record, RecordDetail, RecordStatus, SiblingPayment};
 use payments::samples::{self, seconds_before_sample_now};
-use triage::case::{PaymentRow, PaymentsAllowedPerOrder, SupportCase};
+use triage::case::{
+    NearbyCustomerOrder, NearbyPayment, Payment, PaymentsAllowedPerOrder, SupportCase,
+};
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::SupportCaseVerdict;
 
@@ -56,20 +59,10 @@ impl Shop {
     }
 
     pub(super) fn read(&self, order: usize) -> SupportCase {
-        let rows = self.rows_of(order).map(|(index, row)| PaymentRow {
-            id: Some(payment_id(index)),
-            order: Some(order_id(order)),
-            scope: Some(Scope::new("payment")),
-            key: Some(Key::new(payment_id(index).as_str())),
+        let rows = self.rows_of(order).map(|(index, row)| Payment {
             status: Some(row.status.clone()),
-            amount: Some(row.amount),
-            currency: Some("EUR".to_owned()),
-            provider: Some(ProviderName::new("acme")),
-            provider_ref: self.stored(row),
-            created_at: Some(seconds_before_sample_now(row.ago)),
-            updated_at: Some(seconds_before_sample_now(row.ago)),
             timed_out: Some(false),
-            ..PaymentRow::default()
+            ..Payment::from_stored(self.stored_row(index, row))
         });
         let mut case = SupportCase {
             order_paid: Some(PaymentsAllowedPerOrder::Once),
@@ -79,6 +72,37 @@ impl Shop {
         case.not_asked = case.idempotency_keys().into_iter().collect();
         case.found = case.not_asked.iter().take(1).cloned().collect();
         case
+    }
+
+    /// Names the first payment of another order, as the case's query does.
+    pub(super) fn nearby(&self, order: usize) -> NearbyCustomerOrder {
+        let payment = self.read(order).payments.unwrap().remove(0);
+        NearbyCustomerOrder {
+            payment: NearbyPayment {
+                id: payment.stored.payment,
+                order: payment.stored.order,
+                scope: payment.scope,
+                key: payment.key,
+                provider: payment.provider,
+                created_at: payment.stored.created_at,
+                ..NearbyPayment::default()
+            },
+            ..NearbyCustomerOrder::default()
+        }
+    }
+
+    fn stored_row(&self, index: usize, row: &Row) -> StoredRow {
+        let operation = RecordId::new("payment", payment_id(index).as_str());
+        StoredRow {
+            payment: Some(payment_id(index)),
+            order: Some(order_id(row.order)),
+            method: "acme".to_owned(),
+            provider_ref: self.stored(row),
+            money: Some(Money::new(row.amount, "EUR")),
+            created_at: Some(seconds_before_sample_now(row.ago)),
+            changed_at: Some(seconds_before_sample_now(row.ago)),
+            ..StoredRow::of_record(operation, (&row.status).into())
+        }
     }
 
     pub(super) fn operations(&self, order: usize) -> Vec<Operation> {
@@ -110,7 +134,10 @@ impl Shop {
             scope: Scope::new("payment"),
             key: Key::new(payment_id(other).as_str()),
         });
-        let sample = samples::stuck_record_detail();
+        let mut sample = samples::stuck_record_detail();
+        sample.terms.rows.purchases.rows = (self.rows_of(row.order))
+            .map(|(index, row)| self.stored_row(index, row))
+            .collect();
         RecordDetail {
             record: Record {
                 id: RecordId::new("payment", payment_id(index).as_str()),

@@ -3,15 +3,16 @@
 use super::look_up::{Operation, judge};
 use super::reply;
 use super::shop::{ASKED, Fate, Shop, VISIT};
-use payments::balance::StoredRow;
-use payments::balance::{Books, RefundBooking};
+use payments::balance::RefundBooking;
 use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
-use triage::case::{Charge, NearbyCustomerOrder, PayerCharges, SupportCase, file};
+use triage::case::{PayerCharges, SupportCase};
 use triage::page::summary::PurchaseSummary;
 use triage::reply::{ReplyLanguages, customer_reply_text};
-use triage::verdict::{SupportCaseVerdict, SupportNextStep, decide_support_case_verdict};
+use triage::verdict::{
+    DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep, decide_support_case_verdict,
+};
 
 const REPEATED_ORDER: &str = "EUR 49.00 each. They belong to separate orders";
 const REFUNDED: &str = "already refunded in full, so only one charge remains, EUR 49.00";
@@ -40,10 +41,7 @@ fn with_second_order(
     shop.add_order(Fate::Paid, 4_900, VISIT);
     shop.add_order(fate, 4_900, VISIT - 95);
     let mut read = shop.read(ASKED);
-    read.nearby = vec![NearbyCustomerOrder {
-        payment: shop.read(1).payments.unwrap().remove(0),
-        ..NearbyCustomerOrder::default()
-    }];
+    read.nearby = vec![shop.nearby(1)];
     let mut operations = shop.operations(ASKED);
     operations.extend(shop.operations(1));
     vary(&mut read, &mut operations);
@@ -57,7 +55,7 @@ fn two_orders_of_one_amount_are_explained_and_still_go_to_a_person() {
         assert_replies(&answer, REPEATED_ORDER);
         assert_eq!(answer.1.next, SupportNextStep::Escalate);
 
-        let bundle = file::case_to_masked_json(&answer.0).unwrap();
+        let bundle = triage::bundle::case_to_masked_json(&answer.0).unwrap();
         let case = triage::bundle::parse_evidence_bundle(&bundle).unwrap().case;
         let triage = decide_support_case_verdict(&case);
         assert_replies(&(case, triage), REPEATED_ORDER);
@@ -78,13 +76,19 @@ fn a_second_order_that_is_not_certain_is_not_explained() {
 }
 
 #[test]
+fn a_second_order_whose_rows_were_not_read_is_not_known() {
+    let (case, _) = with_second_order(Fate::Paid, |_, operations| {
+        operations[1].detail.terms.rows.purchases.rows.clear();
+    });
+    assert_eq!(case.nearby[0].verdict, Some(DoubleChargeVerdict::NotKnown));
+}
+
+#[test]
 fn a_look_alike_that_only_the_provider_knows_may_be_a_second_charge() {
     let (mut case, _) = with_second_order(Fate::Paid, |_, _| {});
-    let third = Charge {
-        provider_ref: Some(ProviderRef::new("pi_third")),
-        order: None,
-        ..case.charges.as_ref().unwrap()[0].clone()
-    };
+    let mut third = case.charges.as_ref().unwrap()[0].clone();
+    third.observed.provider_ref = ProviderRef::new("pi_third");
+    third.observed.order = None;
     case.payer = Some(PayerCharges {
         charges: vec![third],
         ..PayerCharges::default()
@@ -107,26 +111,14 @@ fn with_extra_charge(
     (shop.charges[0].class, shop.charges[0].is_declined) = (class, false);
     let mut read = shop.read(ASKED);
     let mut operations = shop.operations(ASKED);
-    let books = Books {
-        refund_booking,
-        ..Books::default()
-    };
-    for row in read.payments.iter_mut().flatten() {
-        row.books = Some(books.clone());
-        for operation in &mut operations {
-            let stored = StoredRow {
-                payment: row.id.clone(),
-                provider_ref: row.provider_ref.clone(),
-                money: triage::case::money_if_known(row.amount, row.currency.as_ref()),
-                created_at: row.created_at,
-                books: books.clone(),
-                ..StoredRow::of_record(
-                    row.record_id().unwrap(),
-                    row.status.as_ref().unwrap().into(),
-                )
-            };
-            operation.detail.terms.rows.purchases.rows.push(stored);
-        }
+    let shown = read
+        .payments
+        .iter_mut()
+        .flatten()
+        .map(|row| &mut row.stored);
+    let details = operations.iter_mut().map(|operation| &mut operation.detail);
+    for row in shown.chain(details.flat_map(|detail| &mut detail.terms.rows.purchases.rows)) {
+        row.books.refund_booking = refund_booking;
     }
     judge(&read, &operations)
 }

@@ -7,7 +7,9 @@ use serde_ignored::Path;
 use serde_json::Value;
 use serde_path_to_error::{Deserializer, Track};
 
-use super::SupportCase;
+use super::Bundle;
+use super::charge::parse_class;
+use crate::case::SupportCase;
 
 /// The maximum number of rows in one table of an evidence bundle.
 pub const MAX_ROWS_PER_TABLE: usize = 10_000;
@@ -62,7 +64,7 @@ fn unknown_charge_state_warnings(document: &Value) -> Vec<String> {
     let charges = document.get("charge").and_then(Value::as_array);
     let unknown = |(nth, charge): (usize, &Value)| {
         let word = charge.get("class")?.as_str()?;
-        super::serde_names::class::parse(word).is_none().then(|| {
+        parse_class(word).is_none().then(|| {
             format!(
                 "Not known: {} has the class {:?}, so it counts as not final. The classes are \
                  succeeded, authorised, pending, open, failed, reversed, refunding, disputed and \
@@ -114,7 +116,7 @@ pub fn parse_support_case_document(
                 more = more.saturating_add(1);
             }
         });
-    let case = read.map_err(|error: serde_json::Error| {
+    let bundle: Bundle = read.map_err(|error: serde_json::Error| {
         let path = track.path().to_string().replace(['[', ']'], ".");
         let names: Vec<&str> = path.split('.').filter(|name| !name.is_empty()).collect();
         let mut why = truncate_for_message(&error.to_string());
@@ -131,7 +133,10 @@ pub fn parse_support_case_document(
         passed_over.push(format!("Ignored: {more} more unknown names."));
     }
     if has_evidence {
-        Ok(ParsedSupportCaseFile { case, passed_over })
+        Ok(ParsedSupportCaseFile {
+            case: bundle.into(),
+            passed_over,
+        })
     } else {
         Err(SupportCaseParseError::Empty { passed_over })
     }
@@ -216,10 +221,4 @@ fn truncate_for_message(text: &str) -> String {
         start.push('…');
     }
     start
-}
-
-/// Returns the support case as JSON, with customers masked and a final newline. The same case always gives the same
-/// text.
-pub fn case_to_masked_json(case: &SupportCase) -> Result<String, serde_json::Error> {
-    serde_json::to_string_pretty(&case.clone().with_personal_data_masked()).map(|text| text + "\n")
 }
