@@ -23,16 +23,23 @@ near_payments AS MATERIALIZED (
   SELECT p.* FROM payments p WHERE p.order_id_raw IN (SELECT {t.order_id as payments.order_id} FROM touched t)
 ),
 -- end
+-- These are joins, because without an index on the order a correlated subquery reads the table once for each new row.
 gathered AS (
-  SELECT k.order_id
-  FROM near_idempotency_keys k
-  WHERE k.order_id IS NOT NULL AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
-    AND EXISTS (SELECT 1 FROM near_idempotency_keys o WHERE o.order_id_raw = k.order_id_raw AND (o.key <> k.key OR o.scope <> k.scope))
+  SELECT t.order_id
+  FROM (
+    SELECT DISTINCT k.order_id, k.order_id_raw FROM near_idempotency_keys k
+    WHERE k.order_id IS NOT NULL AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
+  ) t
+  JOIN near_idempotency_keys o ON o.order_id_raw = t.order_id_raw
+  GROUP BY t.order_id HAVING count(*) > 1
   UNION
-  SELECT p.order_id
-  FROM near_payments p
-  WHERE p.order_id IS NOT NULL AND p.created_at_raw > {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at}
-    AND EXISTS (SELECT 1 FROM near_payments o WHERE o.order_id_raw = p.order_id_raw AND o.id_raw <> p.id_raw)
+  SELECT t.order_id
+  FROM (
+    SELECT DISTINCT p.order_id, p.order_id_raw FROM near_payments p
+    WHERE p.order_id IS NOT NULL AND p.created_at_raw > {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at}
+  ) t
+  JOIN near_payments o ON o.order_id_raw = t.order_id_raw
+  GROUP BY t.order_id HAVING count(DISTINCT o.id) > 1
 ),
 used AS (
   SELECT u.order_id, u.scope, min(u.key) AS key, u.sent_key, min(u.at) AS at

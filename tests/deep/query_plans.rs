@@ -179,3 +179,33 @@ async fn the_look_alike_rule_reads_only_the_newest_payments_of_a_busy_shop() {
     let most = (counts.captures_iter(&plan)).map(|found| found[1].parse::<u32>().unwrap());
     assert!((20_000..30_000).contains(&most.max().unwrap()), "{plan}");
 }
+
+#[tokio::test]
+async fn the_rule_about_keys_does_not_read_an_unindexed_table_for_each_new_payment() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground.run(A_BUSY_DAY).await;
+    // The statistics do not know the newest rows, so the planner expects hardly any.
+    let newest = "ALTER TABLE payments SET (autovacuum_enabled = off); ANALYZE;
+        UPDATE payments SET created_at = now() + interval '1 hour' WHERE length(id) = 2";
+    ground.run(newest).await;
+    let profile = QueryProfile::for_schema(
+        &mapping::built_in::reference_schema(),
+        SchemaInstallLevel::No,
+    );
+    let rule = profile.rules.iter().find(|file| file.rule.id == "I9");
+    let prepare = format!(
+        "SET max_parallel_workers_per_gather = 0; PREPARE asked AS {}",
+        rule.unwrap().checked.sql()
+    );
+    ground.run(&prepare).await;
+    let explain = sqlx::query_scalar(
+        r#"EXPLAIN (ANALYZE, TIMING OFF) EXECUTE asked(now(), now() + interval '2 hours', '{"retry_window_s": 900}')"#,
+    );
+    let lines: Vec<String> = explain.fetch_all(&mut ground.admin).await.unwrap();
+    let plan = lines.join("\n");
+    let scans = Regex::new(r"Seq Scan on payments .* loops=(\d+)").unwrap();
+    let loops = scans
+        .captures_iter(&plan)
+        .map(|found| found[1].parse::<u32>().unwrap());
+    assert_eq!(loops.max(), Some(1), "{plan}");
+}
