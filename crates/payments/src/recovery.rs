@@ -13,6 +13,7 @@ mod charge_match;
 mod correcting;
 mod correction;
 mod done;
+mod environment;
 mod found;
 mod hits;
 mod not_found;
@@ -30,6 +31,7 @@ use super::record::{RecordDetail, RecordStatus};
 use super::time::{self, Instant, Seconds};
 
 pub use correction::Correction;
+pub use environment::next_step_in_environment;
 pub use not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 pub use overdue::explain_unprovable_charge_absence;
 

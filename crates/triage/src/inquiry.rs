@@ -258,13 +258,12 @@ fn recovery_step_for_record(
     };
     let terms = provider_guarantees_for_key(case, key, context);
     let decision = key.detail.map(|detail| {
-        recovery::next_step(
+        recovery::next_step_in_environment(
             detail,
             key.evidence,
             &reported_charge_changes(case),
             &context.operator_as_lease_holder(),
-            &context.policy,
-            &terms,
+            context,
             now,
         )
     });

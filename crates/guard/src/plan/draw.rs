@@ -12,8 +12,6 @@ use super::{
 };
 use crate::plan::expect::PlanAssumptions;
 use payments::application::{FinishViaAppInstruction, SecondDelivery};
-use payments::environment::EnvironmentKind;
-use payments::evidence::LiveOrTestMode;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{EvidenceId, Holder};
 use payments::next_step::{NextStep, Underway, check_resumable};
@@ -50,23 +48,14 @@ pub fn decide_recovery_for_lease_holder(
     holder: &Holder,
     now: Instant,
 ) -> Decision {
-    let (terms, policy) = (
-        context.provider_guarantees_for_record(&record_facts.detail.record),
-        &context.policy,
-    );
-    let mut decision = recovery::next_step(
+    recovery::next_step_in_environment(
         &record_facts.detail,
         &record_facts.evidence,
         &record_facts.reported_charge_changes(),
         holder,
-        policy,
-        &terms,
+        context,
         now,
-    );
-    if let Err(refusal) = check_charge_mode(&decision.step, record_facts, context) {
-        decision.step = RecoveryStep::Refuse(refusal);
-    }
-    decision
+    )
 }
 
 impl RecordWithHistory {
@@ -96,42 +85,6 @@ impl RecordWithHistory {
         }
         Underway::Nothing
     }
-}
-
-/// Refuses a charge in the wrong mode, which the database rejects whatever the policy says.
-fn check_charge_mode(
-    step: &RecoveryStep,
-    record: &RecordWithHistory,
-    context: &OperatorContext,
-) -> Result<(), StepRefusal> {
-    let (RecoveryStep::Adopt { charge }
-    | RecoveryStep::FinishAsFailed { charge, .. }
-    | RecoveryStep::FinishAsReversed { charge }
-    | RecoveryStep::Correct { charge, .. }) = step
-    else {
-        return Ok(());
-    };
-    let is_wrong = if context.environment.kind == EnvironmentKind::Production {
-        charge.mode == Some(LiveOrTestMode::Test)
-    } else {
-        charge.mode == Some(LiveOrTestMode::Live)
-            && record
-                .detail
-                .terms
-                .staging_charges
-                .allows_only_test_charges()
-    };
-    if !is_wrong {
-        return Ok(());
-    }
-    Err(StepRefusal::new(
-        format!(
-            "The provider responded in the wrong mode (test or live) for {}.",
-            context.environment.banner_text()
-        ),
-        "Production needs a live key, and other environments need a test key. Check \
-         the API key and `kind`. For a copy of production, see staging_charges in [finish].",
-    ))
 }
 
 /// Returns the change that resuming the payment would make if `holder` held its lease. The change is based on this

@@ -4,7 +4,10 @@ use payments::balance::{
     Balance, Books, FindingKind, PaymentRowState, State, StoredPurchases, StoredRow,
 };
 use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::{ChargeStatusClass, Evidence, ObservedCharge, RowStoringChargeId};
+use payments::environment::EnvironmentKind;
+use payments::evidence::{
+    ChargeStatusClass, Evidence, LiveOrTestMode, ObservedCharge, RowStoringChargeId,
+};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Tenant};
 use payments::money::Money;
 use payments::next_step::Underway;
@@ -433,4 +436,21 @@ fn an_export_says_nothing_about_who_paid() {
         export.contains("ch_1") && !export.contains("4711"),
         "{export}"
     );
+}
+
+#[test]
+fn no_resume_is_advised_for_a_charge_in_the_wrong_mode_for_the_environment() {
+    let mut row = paid_row("shop-eu", "pay_1", "ch_1", 1_000);
+    row.state = PaymentRowState::Unfinished;
+    let mut charge = charge_of(&row);
+    charge.mode = Some(LiveOrTestMode::Live);
+    let mut ticket = Ticket::new(vec![row], vec![charge]);
+    ticket.detail.record.status = RecordStatus::Processing;
+    ticket.detail.record.payment_status = Some(PaymentStatus::Pending);
+    ticket.context.policy.mode = None;
+
+    ticket.context.environment.kind = EnvironmentKind::Production;
+    assert_eq!(ticket.answer().1.next, SupportNextStep::Resume);
+    ticket.context.environment.kind = EnvironmentKind::Staging;
+    assert_eq!(ticket.answer().1.next, SupportNextStep::Escalate);
 }
