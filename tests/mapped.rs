@@ -7,6 +7,7 @@ mod logs_and_events;
 mod mistakes;
 mod orders;
 mod others;
+mod records;
 mod service;
 mod settlement;
 mod triage_answers;

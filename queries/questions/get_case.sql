@@ -213,7 +213,7 @@ there AS (
 -- else
   -- if payments
     -- Without a link, the payments of a record are known only through its order.
-    , ('payment', NOT EXISTS (SELECT 1 FROM own_key) OR EXISTS (SELECT 1 FROM me WHERE me.order_id IS NOT NULL))
+    , ('payment', NOT EXISTS (SELECT 1 FROM own_key) OR ({has payments.order_id} AND EXISTS (SELECT 1 FROM me WHERE me.order_id IS NOT NULL)))
   -- end
 -- end
 -- if idempotency_keys
@@ -239,7 +239,12 @@ seen AS (
   UNION ALL
   SELECT 'purchases', 1, NULL, NULL, k.document FROM purchases k
   UNION ALL
-  (SELECT 'payment', 1, p.created_at, p.id, jsonb_build_object('stored', p.document, 'orderless', p.order_id IS NULL, 'scope', $1::text, 'key', p.key,
+  (SELECT 'payment', 1, p.created_at, p.id, jsonb_build_object('stored', p.document, 'orderless', p.order_id IS NULL, 'key', p.key,
+-- if payments.record
+      'scope', $1::text,
+-- else
+      'scope', p.scope,
+-- end
       'customer', p.customer_id, 'status', p.status, 'provider', p.provider,
       'incomplete_amount', CASE WHEN p.amount IS NULL OR p.currency IS NULL THEN jsonb_build_object('minor', p.amount, 'currency', p.currency) END,
       'order_code', (SELECT c.code FROM its_code c),
@@ -279,7 +284,7 @@ seen AS (
    ORDER BY r.at DESC, r.id DESC LIMIT $3::bigint)
 -- end
   UNION ALL
-  (SELECT 'record', 1, k.created_at, k.key, jsonb_build_object('scope', k.scope, 'key', k.key, 'fingerprint', k.fingerprint,
+  (SELECT 'record', 1, k.created_at, k.key, jsonb_build_object('scope', k.scope, 'key', k.key, 'order', k.order_id, 'fingerprint', k.fingerprint,
       'status', CASE WHEN k.is_open THEN 'processing' WHEN k.is_done THEN 'done' ELSE k.status END,
       'recovery_point', k.recovery_point, 'locked_until', k.lease_until, 'attempt', k.attempt, 'response_code', k.response_code,
       'provider_ref', k.provider_ref, 'created_at', k.created_at)

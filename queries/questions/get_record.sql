@@ -58,7 +58,9 @@ line AS MATERIALIZED (
 -- The entries from here on name no row of the query around them, so each shard can answer them.
 its AS MATERIALIZED (
   SELECT l.scope, l.key, l.own_payment, l.provider,
-    coalesce(l.order_id, $3::text
+    coalesce(l.order_id,
+      {order_of_finished_record}
+      , $3::text
 -- if current
       -- An approver works on the order that the plan was made for.
       , (
@@ -111,7 +113,7 @@ carriers AS MATERIALIZED (
   WHERE p.provider_ref_raw = {(SELECT i.provider_ref FROM its i) as payments.provider_ref}
     AND {p.provider may be (SELECT i.provider FROM its i)}
     AND (p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i) OR p.tenant <> (SELECT x.tenant FROM own_tenant x))
--- if payments.last, not payments.record
+-- if not payments.record
     -- Nothing links a finished record to its payment, so the payment that stores its charge is its own.
     AND (SELECT l.has_open_record OR l.own_payment IS NOT NULL FROM line l)
 -- end

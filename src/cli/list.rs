@@ -19,7 +19,6 @@ use payments::next_step::{NextStep, ResumeKind};
 use payments::record::Record;
 use payments::text::page::ExportDocument;
 use payments::time::{self, Instant};
-use triage::case::is_keyless_payment_id;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ListArgs {
@@ -209,7 +208,7 @@ fn build_backlog_table_page(
         ]
     }));
     // Without idempotency records, scope and key only repeat the payment's id.
-    let first = if rows.iter().all(|row| is_keyless_payment_id(&row.record.id)) {
+    let first = if rows.iter().all(|row| row.record.id.is_keyless_payment()) {
         2
     } else {
         0

@@ -226,6 +226,7 @@ async fn look_up_at_provider(
     let mut lookups = Vec::new();
     for (record, evidence) in pair_results_with_records(&mut requests, &mut results) {
         evidence.drop_charges_of_other_records(&record.detail);
+        evidence.doubt_absence_without_link(&record.detail);
         lookups.push(FinishedLookup {
             detail: &record.detail,
             evidence,

@@ -129,7 +129,9 @@ pub struct WriteCapabilities {
     pub hold: Option<Relation>,
     pub orders: OrderPaymentModel,
     pub payment_row: PaymentRowInsertTiming,
+    /// This holds for a record of which neither the payment nor the order is known.
     pub booked_in: BookedIn,
+    pub payments_name_order: bool,
     pub worker_life: Option<Seconds>,
     pub staging_charges: NonProductionChargeModes,
 }

@@ -8,6 +8,7 @@ mod count;
 mod decisions;
 mod discrepancy;
 mod holds;
+mod keep;
 mod limits;
 mod look_alike;
 mod method;
@@ -37,7 +38,7 @@ pub use open_ends::OpenEnd;
 pub use owner::{Owner, Tie};
 pub use purchase::{
     Basis, Books, Coverage, Doubt, DoubtKind, OrderState, PaymentRowState, PaymentsPerOrder,
-    Purchase, RecordState, RefundBooking, Row, RowReading, ShortPayment, Terms,
+    Purchase, Readers, RecordState, RefundBooking, Row, RowReading, RowSource, ShortPayment, Terms,
     UncapturedOrderState, UnpaidAttemptState,
 };
 pub use refund_obstacle::RefundObstacle;

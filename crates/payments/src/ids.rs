@@ -128,6 +128,13 @@ impl RecordId {
     /// The scope of an operation that is a charge without a payment row. Its key is the charge's id.
     const CHARGE_SCOPE: &str = "charge";
 
+    /// The scope of an operation that is a payment without a record. Its key is the payment's id.
+    pub const PAYMENT_SCOPE: &str = "payment";
+
+    pub fn is_keyless_payment(&self) -> bool {
+        self.scope.as_str() == Self::PAYMENT_SCOPE
+    }
+
     pub fn of_charge(charge: &ProviderRef) -> Self {
         Self::new(Self::CHARGE_SCOPE, charge.as_str())
     }

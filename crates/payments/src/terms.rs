@@ -225,10 +225,13 @@ pub enum PaymentRowInsertTiming {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BookedIn {
-    /// No payment row can be found for an idempotency record, so only its stored response tells.
+    /// The shop has no payment rows, so only the record's stored response tells.
     #[default]
     Record,
+    /// The payment row is found by the link to its record, or among those of the record's order.
     PaymentRow,
+    /// The shop has payment rows, but nothing leads from the record to its own. Its stored response stands in for it.
+    UnlinkedRow,
 }
 
 impl BookedIn {

@@ -172,7 +172,7 @@ async fn read_support_case_with_lookups(
     let keys: Vec<RecordId> = case
         .idempotency_keys()
         .into_iter()
-        .filter(|key| key.scope == id.scope)
+        .filter(|key| key.scope == id.scope || key.is_keyless_payment())
         .collect();
     case.not_asked.clone_from(&keys);
     if keys.len() > MAX_KEYS_PER_SUPPORT_CASE {

@@ -7,7 +7,7 @@ use super::lock_ignoring_poison;
 use super::postgres::PgStore;
 use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, ObservedCharge};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderName, RecordId};
-use payments::record::RecordDetail;
+use payments::record::{RecordDetail, RecordStatus};
 use payments::terms::PaymentWithSameIdempotencyKey;
 
 /// The maximum number of payment operations whose discovered ids are cached. Beyond that, the cache is cleared, and the
@@ -114,7 +114,7 @@ impl PgStore {
             .iter()
             .filter(|(_, owner)| *owner == ChargeOwner::ThisPayment);
         let mut orders: BTreeSet<&OrderId> = own
-            .filter_map(|(charge, _)| charge.order.as_ref())
+            .filter_map(|(charge, _)| order_of_own_charge(detail, charge))
             .collect();
         orders.retain(|order| {
             !order.as_str().trim().is_empty() && record.order.is_none() && record.payment.is_none()
@@ -158,6 +158,21 @@ impl PgStore {
         }
         change(operations.entry(id.clone()).or_default());
     }
+}
+
+/// Returns the order that an operation's own charge leads to. For a finished record, the payment that stores the charge
+/// knows best.
+fn order_of_own_charge<'c>(
+    detail: &RecordDetail,
+    charge: &'c ObservedCharge,
+) -> Option<&'c OrderId> {
+    if detail.record.status == RecordStatus::Done
+        && let [row] = charge.details.stored_by.as_slice()
+        && row.order.is_some()
+    {
+        return row.order.as_ref();
+    }
+    charge.order.as_ref()
 }
 
 /// Returns the id of another open payment with the same idempotency key, if a charge at the provider refers to that

@@ -24,9 +24,9 @@ use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
 use payments::terms::{
-    ColumnWriteOnResume, IdempotencyRecordWriteOnResume, OperatorHoldKind, PaymentMappingDetails,
-    PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor, RowDataForResumeChecks,
-    RowWritesOnResume,
+    BookedIn, ColumnWriteOnResume, IdempotencyRecordWriteOnResume, OperatorHoldKind,
+    PaymentMappingDetails, PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor,
+    RowDataForResumeChecks, RowWritesOnResume,
 };
 
 /// The maximum number of provider lookups that are read for one idempotency record. It leaves room for the two empty
@@ -168,6 +168,15 @@ impl IdempotencyRecordRow {
         }
     }
 
+    fn booked_in(&self, profile: &QueryProfile) -> BookedIn {
+        let record = &self.detail.record;
+        let has_rows_of_order = record.order.is_some() && profile.terms.payments_name_order;
+        if record.payment.is_some() || has_rows_of_order {
+            return BookedIn::PaymentRow;
+        }
+        profile.terms.booked_in
+    }
+
     /// Converts the database row to the details of an idempotency record. The details include how, under the table
     /// mapping, an operator can put this payment on hold and mark it as paid or failed.
     fn into_record_detail(self, profile: &QueryProfile) -> RecordDetail {
@@ -196,7 +205,7 @@ impl IdempotencyRecordRow {
             } else {
                 terms.payment_row
             },
-            booked_in: terms.booked_in,
+            booked_in: self.booked_in(profile),
             worker_life: terms.worker_life,
             staging_charges: terms.staging_charges,
             corrections: profile.corrections.clone(),

@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::case::is_keyless_payment_id;
 use crate::zone::{ShopTimeZone, shop_local_time};
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::money::Money;
@@ -55,7 +54,7 @@ impl PaymentSearchMatch {
     /// Whether this search result has an idempotency record, and not just the placeholder id of a payment without a
     /// key.
     pub fn has_idempotency_record(&self) -> bool {
-        !is_keyless_payment_id(&self.id)
+        !self.id.is_keyless_payment()
     }
 
     /// Whether the match says whose payment this is, as an id or an e-mail address does.

@@ -190,6 +190,9 @@ pub struct IdempotencyKeyRecord {
     /// The scope (tenant) within which the record's idempotency key is unique.
     pub scope: Option<Scope>,
     pub key: Option<Key>,
+    /// The order that the record names, or else its payment or its charge.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order: Option<OrderId>,
     /// The fingerprint of the request for which the idempotency record was created.
     pub fingerprint: Option<String>,
     /// The status of the idempotency record as the payment service writes it: `processing` or `done`.
@@ -475,9 +478,4 @@ impl SupportCase {
 /// An amount and its currency, when both are known.
 pub fn money_if_known(amount: Option<i64>, currency: Option<&String>) -> Option<Money> {
     Some(Money::new(amount?, currency?))
-}
-
-/// Whether the record id is the placeholder for a payment that has no idempotency key.
-pub fn is_keyless_payment_id(id: &RecordId) -> bool {
-    id.scope.as_str() == "payment"
 }

@@ -7,7 +7,8 @@ me AS MATERIALIZED (
 -- if payments.last, payments.provider_ref, idempotency_keys.provider_ref
     (SELECT min(p.order_id) FROM payments p WHERE p.provider_ref_raw = {(SELECT k.provider_ref FROM own_key k) as payments.provider_ref}),
 -- end
-    $4::text,
+    {order_of_finished_record}
+    , $4::text,
     (SELECT d.order_id FROM decided d)
   ) AS order_id
 ),

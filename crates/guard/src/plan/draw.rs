@@ -12,6 +12,7 @@ use super::{
 };
 use crate::plan::expect::PlanAssumptions;
 use payments::application::{FinishViaAppInstruction, SecondDelivery};
+use payments::balance::PaymentRowState;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{EvidenceId, Holder};
 use payments::next_step::{NextStep, Underway, check_resumable};
@@ -456,9 +457,22 @@ fn plan_resume(
         )),
         RecoveryStep::NothingToDo => Err(StepRefusal::new(
             "The record is done, and retries get its stored response.",
-            "There is nothing to do.",
+            advice_for_finished_record(record_facts),
         )),
         RecoveryStep::Refuse(refused) => Err(refused),
+    }
+}
+
+/// A finished record without a payment of its own may have made one that is still open.
+fn advice_for_finished_record(record_facts: &RecordWithHistory) -> String {
+    let detail = &record_facts.detail;
+    let mut rows = detail.terms.rows.purchases.rows.iter();
+    let open = rows.find(|row| row.state == PaymentRowState::Unfinished);
+    match open.and_then(|row| row.payment.as_ref()) {
+        Some(payment) if detail.record.payment.is_none() => {
+            format!("Check payment {payment} of its order, which is still open.")
+        }
+        Some(_) | None => "There is nothing to do.".to_owned(),
     }
 }
 

@@ -165,9 +165,12 @@ fn direct_write_capabilities(schema: &Schema) -> WriteCapabilities {
         payment_row: finish::payment_row_insert_timing(schema),
         booked_in: if schema.require_mapped("payments.record").is_ok() {
             BookedIn::PaymentRow
+        } else if schema.table(Relation::Payments).is_some() {
+            BookedIn::UnlinkedRow
         } else {
             BookedIn::Record
         },
+        payments_name_order: schema.require_mapped("payments.order_id").is_ok(),
         staging_charges: schema.charge_modes_allowed_in_staging(),
         worker_life: Some(Seconds(schema.max_worker_seconds_past_lease()))
             .filter(|life| life.0 > 0),

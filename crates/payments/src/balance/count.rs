@@ -4,11 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::keep::preference_to_keep;
 use super::limits::{MAX_GAP_BETWEEN_ATTEMPTS, MIN_SUBSCRIPTION_PERIOD, is_card_verification};
 use super::total::{self, Cover, EXCEEDS_TOTAL, REPEATS_BELOW_TOTAL};
 use super::{
-    Entry, FindingKind, OrderState, PaymentRowState, PaymentsPerOrder, Purchase, Role, Row,
-    RowReading,
+    Entry, OrderState, PaymentRowState, PaymentsPerOrder, Purchase, Role, Row, RowReading,
 };
 use crate::ids::RecordId;
 use crate::money::Money;
@@ -319,33 +319,6 @@ fn has_own_row_each(kept: &[&Entry]) -> bool {
 fn may_include_another_s_charge(purchase: &Purchase, kept: &[&Entry]) -> bool {
     purchase.rows.iter().any(|row| row.books.is_id_shared)
         && kept.iter().any(|entry| !entry.is_stored())
-}
-
-/// Orders charges by which to keep: the one that was named before, else that of the oldest paid row, else a row's own
-/// with the row's amount, else the oldest. A charge that is still whole comes before one whose refund has begun.
-fn preference_to_keep(purchase: &Purchase, entry: &Entry) -> impl Ord + use<> {
-    let charge = &entry.charge;
-    let row = entry.row.and_then(|index| purchase.rows.get(index));
-    let paid = row.filter(|row| entry.booked_by.is_some() && row.state == PaymentRowState::Paid);
-    let has_amount = |row: &Row| row.money.is_some() && row.amount_after_refunds() == charge.kept();
-    let has_price = match row {
-        Some(row) => has_amount(row),
-        None => purchase.rows.iter().take(20).any(has_amount),
-    };
-    (
-        charge.is_being_refunded_in_full(),
-        !purchase.decisions.keeps(charge),
-        purchase
-            .decisions
-            .acknowledged_kinds(charge)
-            .contains(&FindingKind::ChargedTwice),
-        paid.is_none(),
-        !has_price,
-        paid.map(|row| (row.created_at.is_none(), row.created_at)),
-        (row.is_none(), !entry.is_stored()),
-        (charge.made_at().is_none(), charge.made_at()),
-        charge.provider_ref.clone(),
-    )
 }
 
 /// Relates the kept charges of one group. The first is the one to keep.

@@ -4,7 +4,7 @@ use super::owner::Owners;
 use super::{
     Balance, Basis, Books, Coverage, Doubt, DoubtKind, OrderState, PaymentRowState,
     PaymentsPerOrder, Purchase, ReadCharges, ReadRow, RecordState, Relevance, RowReading,
-    StoredRow, Terms,
+    RowSource, StoredRow, Terms,
 };
 use crate::calibration::LookUpCalibrationResult;
 use crate::evidence::{
@@ -76,11 +76,8 @@ fn purchase_around(
     let mut rows = vec![own];
     // Rows that seem to be another customer's are kept, because a write must not rest on that: a guest who pays again
     // may have become a second customer.
-    rows.extend(
-        payments
-            .chain(records.map(stand_in_for_sibling))
-            .map(ReadRow::unread),
-    );
+    rows.extend(payments.map(ReadRow::unread));
+    rows.extend(records.map(stand_in_for_sibling));
     let read = ReadCharges {
         order: detail.record.order.clone(),
         charges: charges.to_vec(),
@@ -98,6 +95,11 @@ impl ReadRow {
     /// Returns a required row about whose attempt nothing has been learned.
     pub fn unread(stored: StoredRow) -> Self {
         Self {
+            source: if stored.payment.is_some() {
+                RowSource::Payment
+            } else {
+                RowSource::Record
+            },
             stored,
             relevance: Relevance::Required,
             reading: RowReading::Unread,
@@ -127,7 +129,15 @@ impl ReadRow {
             .iter()
             .filter(|row| row.payment == record.payment);
         let payment = with_id.min_by_key(|row| row.order != record.order);
+        let source = match payment {
+            Some(row) if row.provider_ref.is_none() && record.provider_ref.is_some() => {
+                RowSource::PaymentWithIdOfRecord
+            }
+            None if record.payment.is_none() => RowSource::Record,
+            Some(_) | None => RowSource::Payment,
+        };
         Self {
+            source,
             // The idempotency record may hold an id or an amount that its payment row still lacks.
             stored: StoredRow {
                 order: record.order.clone(),
@@ -173,16 +183,20 @@ fn stand_in_for_own(detail: &RecordDetail) -> StoredRow {
     row
 }
 
-fn stand_in_for_sibling(sibling: &SiblingPayment) -> StoredRow {
+fn stand_in_for_sibling(sibling: &SiblingPayment) -> ReadRow {
     let operation = RecordId {
         scope: sibling.scope.clone(),
         key: sibling.key.clone(),
     };
-    StoredRow {
+    let stored = StoredRow {
         payment: Some(sibling.payment.clone()),
         provider_ref: sibling.provider_ref.clone(),
         money: sibling.money.clone(),
         ..StoredRow::of_record(operation, (&sibling.status).into())
+    };
+    ReadRow {
+        source: RowSource::Record,
+        ..ReadRow::unread(stored)
     }
 }
 
@@ -252,7 +266,7 @@ impl PaymentRowState {
     /// book the money, such a record books nothing, so its charge counts as not recorded.
     pub fn of_finished_record(response_code: Option<i32>, booked_in: BookedIn) -> Self {
         let is_success = response_code.is_none_or(|code| (200..300).contains(&code));
-        if is_success && booked_in == BookedIn::Record {
+        if is_success && booked_in != BookedIn::PaymentRow {
             Self::Paid
         } else {
             Self::Failed

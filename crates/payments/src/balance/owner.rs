@@ -137,6 +137,8 @@ impl<'a> Owners<'a> {
             let is_named = ties.iter().filter(|(other, _)| other == index).count();
             (
                 *tie,
+                // A payment row records the charge, even if a finished record has more of its ids.
+                !row.is_some_and(Row::is_finished_record),
                 is_named,
                 row.is_some_and(|row| row.provider_ref.is_none()),
                 row.is_some_and(Row::was_paid),
@@ -182,7 +184,15 @@ impl<'a> Owners<'a> {
             .filter(|(index, tie, _)| *index == 0 || *tie != Tie::Stored)
             .min_by_key(|(_, tie, _)| *tie)
             .map(|(_, tie, row)| tie.describe(row));
-        let sibling = siblings.first().map(|(_, _, row)| row.name());
+        let sibling = siblings
+            .iter()
+            .map(|(_, _, row)| *row)
+            .find(|row| {
+                !rows
+                    .first()
+                    .is_some_and(|first| row.may_be_payment_of(first))
+            })
+            .map(Row::name);
         let theirs = sibling.or_else(|| {
             let rival = rival.filter(|(rival, _)| *rival == Rival::Sibling);
             rival.map(|(_, name)| name)
@@ -245,6 +255,13 @@ impl<'a> Owners<'a> {
         };
         let is_stored_here = ties.iter().any(|(_, tie)| *tie == Tie::Stored);
         let first = stored_by.first()?;
+        // Such a record stands in for a payment that could not be found, which is then the one that stores its charge.
+        let mut tied = ties
+            .iter()
+            .filter_map(|(index, _)| self.purchase.rows.get(*index));
+        if order.is_none() && tied.any(|row| row.is_finished_record() && row.was_paid()) {
+            return None;
+        }
         (!is_stored_here && !stored_by.iter().any(is_ours))
             .then(|| (Rival::Stores, format!("payment {}", first.payment)))
     }

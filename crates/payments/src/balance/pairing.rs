@@ -65,7 +65,10 @@ fn pair_paid_rows_without_id(rows: &[Row], entries: &mut [Entry]) {
             .filter_map(|index| entries.get(*index))
             // A row that was not read may have a charge of its own, so it takes no other row's.
             .filter(|entry| {
-                row.reading == RowReading::Read || entry.row.is_none_or(|own| own == row_index)
+                let named = entry.row.and_then(|index| rows.get(index));
+                row.reading == RowReading::Read
+                    || entry.row == Some(row_index)
+                    || named.is_none_or(|named| row.may_be_payment_of(named))
             })
             .min_by_key(|entry| {
                 (

@@ -39,9 +39,19 @@ pub enum OrderState {
     Missing,
 }
 
+/// Where the facts of a row come from. Only those of a payment row are known to every reader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RowSource {
+    Payment,
+    /// The payment row stores no provider id, and has been given that of its idempotency record.
+    PaymentWithIdOfRecord,
+    Record,
+}
+
 /// A payment row, or an idempotency record that has none.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Row {
+    pub source: RowSource,
     pub payment: Option<PaymentId>,
     /// The rows of one operation are attempts with one idempotency key.
     pub operation: Option<RecordId>,
@@ -73,6 +83,21 @@ impl Row {
             self.state,
             PaymentRowState::Unfinished | PaymentRowState::Unrecognised
         )
+    }
+
+    /// Whether the row only stands in for a finished idempotency record.
+    pub fn is_finished_record(&self) -> bool {
+        self.payment.is_none() && self.record == RecordState::Closed
+    }
+
+    /// Whether this may be the payment that a finished record made, although no link says so.
+    pub fn may_be_payment_of(&self, record: &Self) -> bool {
+        record.is_finished_record()
+            && self.payment.is_some()
+            && self
+                .operation
+                .as_ref()
+                .is_some_and(RecordId::is_keyless_payment)
     }
 
     /// Names the row in a sentence.
@@ -193,6 +218,15 @@ pub struct Terms {
     pub short_payment: ShortPayment,
     /// Whether our payment rows were read. Without them, nothing counts as not recorded.
     pub has_payment_rows: bool,
+    pub readers: Readers,
+}
+
+/// Says whether other readers may name a refund for the same purchase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Readers {
+    Several,
+    /// A bundle that was written by hand or by an earlier release is all that is known of its purchase.
+    One,
 }
 
 impl Terms {
@@ -202,6 +236,7 @@ impl Terms {
             payments_per_order,
             short_payment: ShortPayment::Reported,
             has_payment_rows: true,
+            readers: Readers::Several,
         }
     }
 }

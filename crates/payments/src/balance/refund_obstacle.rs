@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::count::Count;
+use super::keep::is_choice_shared;
 use super::{Doubt, DoubtKind, Entry, FindingKind, Ledger, Owner, Role, Row};
 use crate::evidence::ChargeStatusClass;
 
@@ -16,6 +17,8 @@ pub enum RefundObstacle {
     Acknowledged,
     /// An earlier answer said to keep a charge that would now be refunded.
     ChoicesDiffer,
+    /// No choice is stored yet, and a reader with other idempotency records could make another.
+    ChoiceNotShared,
     Currencies,
     /// The charge to keep does not hold what is due, so refunding the other would leave another amount.
     OtherAmount,
@@ -37,6 +40,9 @@ impl RefundObstacle {
                 "the purchase was acknowledged, so it may have been settled in another way"
             }
             Self::ChoicesDiffer => "earlier answers have named different charges to keep",
+            Self::ChoiceNotShared => {
+                "an answer about another of its payments could name the other charge"
+            }
             Self::Currencies => "the charges are in different currencies",
             Self::OtherAmount => "no charge holds exactly the amount that is due",
             Self::NotRead => "an amount or the payment that records a charge is not known",
@@ -139,6 +145,9 @@ impl Ledger<'_> {
                 .any(|entry| entry.role == Role::Pays && self.lacks_due_amount(entry))
         {
             return Some(RefundObstacle::OtherAmount);
+        }
+        if !is_choice_shared(self.purchase, &holding) {
+            return Some(RefundObstacle::ChoiceNotShared);
         }
         None
     }

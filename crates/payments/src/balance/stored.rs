@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::owner::Owners;
 use super::{
     Books, Coverage, Decisions, Doubt, DoubtKind, OrderState, PaymentRowState, PaymentsPerOrder,
-    Purchase, RecordState, RefundBooking, Row, RowReading, Terms, UncapturedOrderState,
+    Purchase, RecordState, RefundBooking, Row, RowReading, RowSource, Terms, UncapturedOrderState,
     UnpaidAttemptState, is_offline_payment_method,
 };
 use crate::evidence::ObservedCharge;
@@ -92,6 +92,7 @@ fn time_if_valid<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Instant>, 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadRow {
     pub stored: StoredRow,
+    pub source: RowSource,
     pub relevance: Relevance,
     pub reading: RowReading,
     pub record: RecordState,
@@ -221,6 +222,7 @@ impl From<ReadRow> for Row {
     fn from(read: ReadRow) -> Self {
         let ReadRow {
             stored,
+            source,
             relevance: _,
             mut reading,
             record,
@@ -232,6 +234,7 @@ impl From<ReadRow> for Row {
             reading = RowReading::Elsewhere;
         }
         Self {
+            source,
             payment: stored.payment,
             operation: stored.operation,
             provider_key,

@@ -1,7 +1,11 @@
 //! Drops the charges of a lookup that the record's own facts show to be somebody else's.
 
-use super::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
-use crate::record::RecordDetail;
+use super::{
+    ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
+    OrderChargeSearchCoverage,
+};
+use crate::record::{RecordDetail, RecordStatus};
+use crate::terms::{BookedIn, PaymentRowInsertTiming};
 
 impl Evidence {
     /// Drops the charges that were listed only by their time and were made with the provider key of another order's
@@ -32,5 +36,24 @@ impl Evidence {
                 why: "the charges of that time were declined or belong to other records".to_owned(),
             };
         }
+    }
+
+    /// Takes back the proof of an empty lookup if the record's own payment cannot be found. The charge that this payment
+    /// stores would have been dropped as somebody else's.
+    pub fn doubt_absence_without_link(&mut self, detail: &RecordDetail) {
+        let may_have_payment = detail.record.status == RecordStatus::Done
+            || detail.terms.payment_row == PaymentRowInsertTiming::First;
+        if detail.terms.booked_in != BookedIn::UnlinkedRow
+            || !may_have_payment
+            || !matches!(self.outcome, LookupOutcome::NotFound { .. })
+        {
+            return;
+        }
+        self.steps.retain(|step| step.order_search.is_none());
+        let why = "nothing links this record to its payment. Search by the order, or map `record` on the payments";
+        let search = OrderChargeSearchCoverage::Incomplete {
+            why: why.to_owned(),
+        };
+        *self = self.clone().with_order_search(search);
     }
 }

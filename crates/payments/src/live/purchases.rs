@@ -4,7 +4,7 @@ use super::rows::{ChargeRowMatch, DatabaseRowMatches, RowMatchStrength};
 use super::tracked::{PurchaseKey, TrackedCharge};
 use crate::balance::{
     Balance, Basis, Coverage, Decisions, OrderState, PaymentRowState, PaymentsPerOrder, Purchase,
-    ReadCharges, ReadRow, RecordState, Relevance, RowReading, State, StoredRow, Terms,
+    ReadCharges, ReadRow, RecordState, Relevance, RowReading, RowSource, State, StoredRow, Terms,
 };
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::time::Instant;
@@ -160,6 +160,7 @@ impl MatchedPurchase<'_> {
     ) -> Balance {
         let rows = self.rows.iter().map(|hit| ReadRow {
             stored: StoredRow::clone(&hit.stored),
+            source: RowSource::Payment,
             relevance: Relevance::Required,
             reading: reading(hit),
             record: RecordState::Closed,

@@ -3,6 +3,7 @@
 use super::super::balance::{Discrepancy, FindingKind, OpenEnd, Owner};
 use super::super::evidence::{Evidence, LookupOutcome, ObservedCharge};
 use super::super::payment::PaymentStatus;
+use super::super::terms::BookedIn;
 use super::super::time;
 use super::hits::OperationBalance;
 use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
@@ -11,7 +12,10 @@ use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, RecoveryStep
 impl RecoveryInputs<'_> {
     pub(super) fn decide_when_done(&self) -> Decision {
         let known = self.all_that_was_seen();
-        let by_balance = known.and_then(|known| self.decide_by_balance(&known));
+        let by_balance = known.and_then(|known| {
+            self.decide_by_balance(&known)
+                .or_else(|| self.refuse_record_without_link(&known))
+        });
         by_balance
             .or_else(|| self.refuse_open_payment())
             .or_else(|| self.refuse_paid_row_without_charge())
@@ -115,6 +119,18 @@ impl RecoveryInputs<'_> {
                     )
                 })
         })
+    }
+
+    /// Refuses a record whose payment and charge could both not be found. A further lookup would not change that.
+    fn refuse_record_without_link(&self, known: &Evidence) -> Option<Decision> {
+        if self.detail.terms.booked_in != BookedIn::UnlinkedRow || !known.charges().is_empty() {
+            return None;
+        }
+        Some(Decision::refuse(
+            2,
+            "The record is done, but it is not known which payment it made.",
+            "Search by the order, or map `record` on the payments.",
+        ))
     }
 
     /// Refuses a record that is done although a payment with its key is still open. No step can finish such a row.

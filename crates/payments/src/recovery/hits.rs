@@ -60,7 +60,9 @@ impl<'a> OperationBalance<'a> {
             entry
                 .row
                 .and_then(|index| rows.get(index))
-                .is_some_and(is_own)
+                .is_some_and(|row| {
+                    is_own(row) || rows.first().is_some_and(|own| row.may_be_payment_of(own))
+                })
         });
         let discrepancies = self.balance.discrepancies.iter();
         discrepancies.filter(move |found| {

@@ -3,7 +3,7 @@
 use payments::balance::{
     Balance, Basis, Books, Charged, Coverage, Decisions, Doubt, DoubtKind, FindingKind, OrderState,
     PaymentRowState, PaymentsPerOrder, Purchase, RecordState, RefundBooking, RefundObstacle, Row,
-    RowReading, State, Terms, UncapturedOrderState,
+    RowReading, RowSource, State, Terms, UncapturedOrderState,
 };
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
@@ -27,6 +27,7 @@ fn row(number: u64, state: PaymentRowState, cents: i64) -> Row {
         changed_at: None,
         provider_key: None,
         ref_owner: None,
+        source: RowSource::Payment,
         state,
         record: RecordState::Closed,
         books: Books::default(),

@@ -126,7 +126,7 @@ impl SupportCase {
                 PaymentId row.answered_payment);
         }
         for row in self.records.iter_mut().flatten() {
-            hide_ids!(masks: Scope row.scope, Key row.key, ProviderRef row.provider_ref);
+            hide_ids!(masks: Scope row.scope, Key row.key, OrderId row.order, ProviderRef row.provider_ref);
         }
         let payments = self
             .payments

@@ -30,6 +30,11 @@ impl SupportCase {
 
     pub(crate) fn add_operation(&mut self, detail: &RecordDetail) {
         self.add_other_scope_rows(&detail.terms.rows.purchases.rows);
+        for record in self.records.iter_mut().flatten() {
+            if record.order.is_none() && record.belongs_to_record(&detail.record.id) {
+                record.order.clone_from(&detail.record.order);
+            }
+        }
         let operations = &mut self.operations;
         operations.rows.push(ReadRow::of_operation(detail));
         (operations.key_owners).extend_from_slice(&detail.terms.key_owners);

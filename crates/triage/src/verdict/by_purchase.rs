@@ -11,7 +11,6 @@ use super::purchase::balance_of;
 use crate::case::{
     Charge, IdempotencyKeyRecord, LoggedApiRequest, Payment, PaymentStatusChange,
     ProviderNotQueryableReason, RecommendedRecoveryStep, SupportCase, Webhook,
-    is_keyless_payment_id,
 };
 use payments::balance::{Balance, UnpaidAttemptState};
 use payments::evidence::ChargeStatusClass;
@@ -66,7 +65,7 @@ impl<'a> LinkedCharge<'a> {
 
     /// Returns the charge's idempotency key, unless it is only the placeholder for a payment that has no key.
     pub(super) fn idempotency_key(&self) -> Option<&RecordId> {
-        self.key.as_ref().filter(|key| !is_keyless_payment_id(key))
+        self.key.as_ref().filter(|key| !key.is_keyless_payment())
     }
 }
 

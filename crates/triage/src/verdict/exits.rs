@@ -121,6 +121,7 @@ fn double_charge(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Ve
             | RefundObstacle::RefundBooked
             | RefundObstacle::Acknowledged
             | RefundObstacle::ChoicesDiffer
+            | RefundObstacle::ChoiceNotShared
             | RefundObstacle::Currencies
             | RefundObstacle::OtherAmount),
         ) => {

@@ -7,7 +7,7 @@ use super::charge_state::MergedCharge;
 use super::names::{ChargeAliases, non_empty_provider_ref};
 use super::owners::CaseOwner;
 use crate::case::{Payment, SupportCase};
-use payments::ids::{Key, OrderId, RecordId, Scope, Tenant};
+use payments::ids::{Key, OrderId, ProviderRef, RecordId, Scope, Tenant};
 use payments::payment::PaymentStatus;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
@@ -121,24 +121,15 @@ impl<'a> CaseRowIndex<'a> {
         }
         for record in case.records.as_deref().unwrap_or_default() {
             index.add_idempotency_key(record.key.as_ref(), record.record_id());
-        }
-        index.infer_orders_from_charges(case);
-        let orders = case
-            .requests
-            .iter()
-            .flatten()
-            .map(|row| (row.order.as_ref().map(OrderId::as_str), row.scope.as_ref()));
-        let orders = orders.chain(
-            payments
-                .iter()
-                .map(|row| (row.order_name(), row.scope.as_ref())),
-        );
-        for (order, scope) in orders {
-            if let Some(order) = order {
-                let at = index.purchase_of_order(order, scope);
-                index.places.entry(order).or_default().insert(at);
+            if let (Some(id), Some(order)) = (record.record_id(), &record.order) {
+                index.orders.entry(id).or_insert(order.as_str());
             }
         }
+        for NamedOrder { order, scope } in named_orders(case, payments) {
+            let at = index.purchase_of_order(order, scope);
+            index.places.entry(order).or_default().insert(at);
+        }
+        index.infer_orders_from_charges(case);
         for row in payments {
             if let Some(code) = &row.order_code {
                 let at = index.purchase_of_payment(row);
@@ -157,6 +148,10 @@ impl<'a> CaseRowIndex<'a> {
     /// Infers which order an idempotency key belongs to, from the key's charges, if our database does not say.
     fn infer_orders_from_charges(&mut self, case: &'a SupportCase) {
         let mut reported: BTreeMap<RecordId, &'a str> = BTreeMap::new();
+        let mut storing: HashMap<&ProviderRef, RecordId> = HashMap::new();
+        for record in case.records.iter().flatten() {
+            storing.extend(record.provider_ref.as_ref().zip(record.record_id()));
+        }
         for charge in case.charges.iter().flatten() {
             let order = (charge.observed.order.as_ref().map(OrderId::as_str))
                 .filter(|order| !order.is_empty());
@@ -165,14 +160,25 @@ impl<'a> CaseRowIndex<'a> {
                 .provider_key
                 .as_ref()
                 .and_then(|sent| self.extract_our_idempotency_key(sent.as_str()));
-            if let (Some(order), Some(id)) = (order, sent) {
+            let stored = charge.ids().find_map(|id| storing.get(id));
+            let without_payment = stored.filter(|id| !self.by_key.contains_key(id));
+            if let (Some(order), Some(id)) = (order, sent.or(without_payment.cloned())) {
                 let known = reported.entry(id).or_insert(order);
                 *known = order.min(*known);
             }
         }
+        let mut inferred: HashMap<&str, BTreeSet<PurchaseGroupingKey>> = HashMap::new();
         for (id, order) in reported {
-            self.orders.entry(id).or_insert(order);
+            if self.orders.contains_key(&id) {
+                continue;
+            }
+            if !self.places.contains_key(order) {
+                let place = self.purchase_of_order(order, Some(&id.scope));
+                inferred.entry(order).or_default().insert(place);
+            }
+            self.orders.insert(id, order);
         }
+        self.places.extend(inferred);
     }
 
     pub(super) fn purchase_of_order(
@@ -436,6 +442,41 @@ fn substrings_between_separators(text: &str) -> impl Iterator<Item = (bool, &str
     })
 }
 
+/// An order as one row names it.
+struct NamedOrder<'a> {
+    order: &'a str,
+    scope: Option<&'a Scope>,
+}
+
+fn named_orders<'a>(case: &'a SupportCase, payments: &[&'a Payment]) -> Vec<NamedOrder<'a>> {
+    let mut all = Vec::new();
+    for request in case.requests.iter().flatten() {
+        if let Some(order) = &request.order {
+            all.push(NamedOrder {
+                order: order.as_str(),
+                scope: request.scope.as_ref(),
+            });
+        }
+    }
+    for record in case.records.iter().flatten() {
+        if let Some(order) = &record.order {
+            all.push(NamedOrder {
+                order: order.as_str(),
+                scope: record.scope.as_ref(),
+            });
+        }
+    }
+    for payment in payments {
+        if let Some(order) = payment.order_name() {
+            all.push(NamedOrder {
+                order,
+                scope: payment.scope.as_ref(),
+            });
+        }
+    }
+    all
+}
+
 /// Whose an order is according to `purchases.sql`, which reads it across scopes.
 #[derive(PartialEq, Eq, Hash)]
 struct StoredOwner<'a> {
@@ -465,19 +506,13 @@ fn resolve_order_scopes<'a>(
     let mut scopes: BTreeMap<&str, BTreeSet<Option<&str>>> = BTreeMap::new();
     let mut customers: HashMap<(&str, &str), BTreeSet<&str>> = HashMap::new();
     let mut stored_orders: HashMap<(&str, StoredOwner<'a>), BTreeSet<&str>> = HashMap::new();
-    let mut note = |order: Option<&'a str>, scope: Option<&'a Scope>| {
-        if let Some(order) = order {
-            scopes
-                .entry(order)
-                .or_default()
-                .insert(scope.map(Scope::as_str));
-        }
-    };
-    for row in case.requests.as_deref().unwrap_or_default() {
-        note(row.order.as_ref().map(OrderId::as_str), row.scope.as_ref());
+    for NamedOrder { order, scope } in named_orders(case, payments) {
+        scopes
+            .entry(order)
+            .or_default()
+            .insert(scope.map(Scope::as_str));
     }
     for row in payments {
-        note(row.order_name(), row.scope.as_ref());
         if let (Some(order), Some(customer), Some(scope)) =
             (row.order_name(), &row.customer, &row.scope)
         {
@@ -515,6 +550,16 @@ fn resolve_order_scopes<'a>(
                 .entry((order, Some(scope)))
                 .and_modify(|home| *home = first.min(*home))
                 .or_insert(first);
+        }
+    }
+    // Where no link joins records and payments, a record's order is that of the payments.
+    for record in case.records.iter().flatten() {
+        let Some(order) = record.order.as_ref().map(OrderId::as_str) else {
+            continue;
+        };
+        if let Some(home) = homes.get(&(order, Some(RecordId::PAYMENT_SCOPE))).copied() {
+            let scope = record.scope.as_ref().map(Scope::as_str);
+            homes.entry((order, scope)).or_insert(home);
         }
     }
     homes

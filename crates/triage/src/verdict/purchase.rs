@@ -12,7 +12,7 @@ use crate::case::{
     SupportCase,
 };
 use payments::balance::{
-    self, Balance, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow, RecordState,
+    self, Balance, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow, Readers, RecordState,
     RowReading, ShortPayment, Terms,
 };
 use payments::evidence::ObservedCharge;
@@ -61,7 +61,16 @@ fn terms_of(case: &SupportCase, purchase: &Purchase<'_>) -> Terms {
             ShortPayment::Reported
         },
         has_payment_rows: case.payments.is_some(),
+        readers: readers_of(case),
     }
+}
+
+/// Only an export that was read across scopes has the rows that the other readers have.
+fn readers_of(case: &SupportCase) -> Readers {
+    if case.origin == Origin::Bundle && case.other_scope_payments.is_none() {
+        return Readers::One;
+    }
+    Readers::Several
 }
 
 /// Adds what the lookups and the idempotency record show about a payment's attempt.

@@ -21,7 +21,6 @@ use payments::money::Totals;
 use payments::text::safe_truncated_text;
 use payments::time::format_timestamp;
 use payments::time::{Instant, Seconds};
-use triage::case::is_keyless_payment_id;
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
 use triage::verdict::DoubleChargeCause;
 
@@ -311,7 +310,7 @@ const SIMILAR_CASE_COLUMNS: [(Column, CellBuilder); 6] = [
 /// Whether a purchase is shown by its order number. That is so if it has an order number, and its payment's row id
 /// stands in for a missing idempotency key.
 fn is_identified_by_order_number(other: &AffectedPurchase) -> bool {
-    other.order_code.is_some() && other.id.as_ref().is_some_and(is_keyless_payment_id)
+    other.order_code.is_some() && other.id.as_ref().is_some_and(RecordId::is_keyless_payment)
 }
 
 /// Returns the purchase's idempotency key, or its provider id if our database has no key.

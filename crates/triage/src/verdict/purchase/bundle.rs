@@ -1,12 +1,13 @@
 //! Reads a purchase from a bundle. Its charges were matched as text, so they get ids by which the balance ties them in
 //! the same way.
 
-use super::{Input, record_state, with_attempt};
+use super::{Input, readers_of, record_state, with_attempt};
 use crate::case::{Charge, IdempotencyKeyRecord, Payment, SupportCase};
 use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use crate::verdict::names::non_empty_provider_ref;
 use payments::balance::{
-    Books, PaymentRowState, ReadRow, RecordState, RefundBooking, Relevance, RowReading, StoredRow,
+    Books, PaymentRowState, ReadRow, Readers, RecordState, RefundBooking, Relevance, RowReading,
+    RowSource, StoredRow,
 };
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, ProviderKey, ProviderRef, RecordId};
@@ -114,12 +115,24 @@ fn tied_charge(
     let sent = (linked.seen.row).and_then(|row| row.observed.reference.as_ref());
     let mut other_ids = other_scopes.iter().filter_map(|row| row.id());
     charge.reference = match linked.payment {
+        // A tie by the key has to stay one, because a finding would not see it.
+        Some(row)
+            if readers_of(evidence.case) == Readers::Several
+                && sent != row.id()
+                && is_tied_by_key(linked, row) =>
+        {
+            None
+        }
         Some(row) => row.id().cloned(),
         None => other_ids.find(|id| sent == Some(id)).cloned(),
     };
     charge.provider_key = linked.key.as_ref().map(provider_key);
     charge.details.customer = Some(OWN_PAYER.to_owned());
     charge
+}
+
+fn is_tied_by_key(linked: &LinkedCharge<'_>, row: &Payment) -> bool {
+    row.provider_ref().is_none() && linked.key.is_some() && linked.key == row.record_id()
 }
 
 fn unattributed_charge(case: &SupportCase, row: &Charge) -> ObservedCharge {
@@ -163,6 +176,7 @@ fn rows_of_lone_records(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<Read
             attempt: purchase.attempts.get(&operation).copied(),
             reading: RowReading::Read,
             ref_owner: None,
+            source: RowSource::Record,
             relevance: Relevance::Required,
             stored: StoredRow::of_record(operation, PaymentRowState::Unfinished),
         })

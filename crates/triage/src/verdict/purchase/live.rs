@@ -6,7 +6,7 @@ use crate::case::{IdempotencyKeyRecord, Payment, SupportCase};
 use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use payments::balance::{
     self, Coverage, Decisions, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow,
-    RecordState, Relevance, RowReading, StoredRow, Terms,
+    RecordState, Relevance, RowReading, RowSource, StoredRow, Terms,
 };
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, PaymentId, RecordId};
@@ -223,7 +223,17 @@ impl LiveRow<'_> {
         self.read.provider_key.clone_from(&operation.provider_key);
         self.read.ref_owner.clone_from(&operation.ref_owner);
         let stored = &mut self.read.stored;
-        if stored.provider_ref.is_none() {
+        // A lookup may have led to the order's payments since the case was read, and those then book the money.
+        if stored.payment.is_none()
+            && operation.stored.payment.is_none()
+            && operation.record == RecordState::Closed
+        {
+            stored.state = operation.stored.state;
+        }
+        if stored.provider_ref.is_none() && operation.stored.provider_ref.is_some() {
+            if self.read.source == RowSource::Payment {
+                self.read.source = RowSource::PaymentWithIdOfRecord;
+            }
             stored
                 .provider_ref
                 .clone_from(&operation.stored.provider_ref);
