@@ -188,6 +188,8 @@ async fn the_rule_about_keys_does_not_read_an_unindexed_table_for_each_new_payme
     let newest = "ALTER TABLE payments SET (autovacuum_enabled = off); ANALYZE;
         UPDATE payments SET created_at = now() + interval '1 hour' WHERE length(id) = 2";
     ground.run(newest).await;
+    // The table is then too large to be hashed, as a million rows are with the default.
+    ground.run("SET work_mem = '64kB'").await;
     let profile = QueryProfile::for_schema(
         &mapping::built_in::reference_schema(),
         SchemaInstallLevel::No,
