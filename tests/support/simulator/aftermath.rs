@@ -16,7 +16,7 @@ use tokio::task::spawn_blocking;
 
 use super::gateway::Gateway;
 use super::mixed_shop::{MixedShop, PROVIDERS, USUAL_ORDERS};
-use super::staff::{ENVIRONMENT, Staff};
+use super::staff::{COMPARE_EVERY, ENVIRONMENT, Staff};
 use super::{attempt_named, findings_in, items, machine, printed};
 use crate::support::acting::described;
 use crate::support::store::{Ground, Tables};
@@ -278,7 +278,10 @@ impl Aftermath {
         }
     }
 
+    /// Lists the findings once a new comparison is due. The last one may still show a charge that finance has
+    /// refunded since, which can no longer be acknowledged.
     fn findings(&self) -> Vec<Value> {
+        std::thread::sleep(COMPARE_EVERY);
         findings_in(&printed(&self.staff.operator, &["findings", "--json"]))
             .cloned()
             .collect()

@@ -1,5 +1,7 @@
 //! The operator and the approver of a simulated shop, each with a login and a machine.
 
+use std::time::Duration;
+
 use mapping::Mapping;
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
@@ -12,6 +14,9 @@ use crate::support::store::{Ground, demo};
 
 /// The beginning of their configuration.
 pub const ENVIRONMENT: &str = "[environments.demo]\nkind = 'demo'\nschema = 'shop'\n[policy]\nplan_life = '1h'\ncompare_every = '1s'";
+
+/// The `compare_every` of that configuration.
+pub const COMPARE_EVERY: Duration = Duration::from_secs(1);
 
 const REASON: [&str; 5] = [
     "--act",
