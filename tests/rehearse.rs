@@ -215,6 +215,25 @@ async fn a_right_configuration_agrees_and_each_mistake_names_its_column() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn partial_captures_point_to_the_mapping_only_if_they_are_common() {
+    let shop = Shop::start("").await;
+    shop.configure(MAPPING);
+    shop.provider.capture_part("gw-1", 500);
+    let (code, report) = rehearse(&shop.place);
+    assert_eq!((code, &report["agreed"]), (0, &6.into()), "{report}");
+    let not_judged = report["not_judged"].to_string();
+    assert!(not_judged.contains("1 payment disagreed"), "{report}");
+
+    for id in 2..=5 {
+        shop.provider.capture_part(&format!("gw-{id}"), 500);
+    }
+    let (code, report) = rehearse(&shop.place);
+    assert_eq!(code, 1, "{report}");
+    let fix = report["differences"][0]["fix"].as_str().unwrap();
+    assert!(fix.contains("`amount_unit`"), "{report}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_example_shows_no_customer_data() {
     let emails = "ALTER TABLE payments ADD receipt_to text, ADD holder text;
         UPDATE payments SET receipt_to = 'buyer' || id || '@example.org', holder = 'Quixote ' || id WHERE status = 'succeeded'";

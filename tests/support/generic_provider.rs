@@ -34,6 +34,8 @@ pub struct Charge {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure_code: Option<String>,
     pub amount: i64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    captured_amount: Option<i64>,
     idempotency_key: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     order_id: Option<String>,
@@ -51,6 +53,7 @@ impl Charge {
             status: ChargeStatus::Succeeded,
             failure_code: None,
             amount,
+            captured_amount: None,
             idempotency_key,
             order_id: None,
             currency: "EUR".to_owned(),
@@ -178,6 +181,12 @@ impl Provider {
             .iter_mut()
             .find(|charge| charge.idempotency_key.ends_with(key));
         charge.unwrap().status = ChargeStatus::Refunded;
+    }
+
+    pub fn capture_part(&self, id: &str, amount: i64) {
+        let charges = &mut self.account().charges;
+        let charge = charges.iter_mut().find(|charge| charge.id == id);
+        charge.unwrap().captured_amount = Some(amount);
     }
 
     pub fn count_requests(&self, key: &str) -> usize {

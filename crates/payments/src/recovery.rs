@@ -30,6 +30,7 @@ use super::policy::{Policy, ProviderGuarantees};
 use super::record::{RecordDetail, RecordStatus};
 use super::time::{self, Instant, Seconds};
 
+pub use charge_match::ChargeMismatch;
 pub use correction::Correction;
 pub use environment::next_step_in_environment;
 pub use not_found::{NoChargeVerdict, evaluate_no_charge_proof};
@@ -93,6 +94,9 @@ impl RecoveryStep {
 pub struct StepRefusal {
     pub why: String,
     pub way_out: String,
+    /// How the charge differs from the payment, if that is the reason. It is not stored.
+    #[serde(skip)]
+    pub mismatch: Option<ChargeMismatch>,
 }
 
 impl StepRefusal {
@@ -100,6 +104,14 @@ impl StepRefusal {
         Self {
             why: why.into(),
             way_out: way_out.into(),
+            mismatch: None,
+        }
+    }
+
+    fn with_mismatch(self, mismatch: ChargeMismatch) -> Self {
+        Self {
+            mismatch: Some(mismatch),
+            ..self
         }
     }
 }

@@ -4,7 +4,7 @@ use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome
 use payments::ids::{OrderId, ProviderKey};
 use payments::policy::OperatorContext;
 use payments::record::RecordDetail;
-use payments::recovery::{Decision, RecoveryStep, StepRefusal, next_step};
+use payments::recovery::{ChargeMismatch, Decision, RecoveryStep, StepRefusal, next_step};
 use payments::terms::{OperatorHoldKind, ResumeExecutor};
 use payments::time::age;
 
@@ -50,7 +50,10 @@ pub enum RehearsalLookUpProblem {
         theirs: ProviderKey,
     },
     /// The recovery logic would refuse to resume the payment, for the given reason.
-    Refused(String),
+    Refused {
+        why: String,
+        mismatch: Option<ChargeMismatch>,
+    },
     /// The recovery logic would refuse, because the order has another charge that no row records.
     OtherCharge(String),
     /// The provider reports the charge in this state, which contradicts the status of the payment row.
@@ -288,7 +291,10 @@ fn rehearsal_verdict_for_charge(
             RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::NotFinal, refused.why)
         }
         RecoveryStep::Refuse(refused) => {
-            RehearsalVerdict::Differs(RehearsalLookUpProblem::Refused(refused.why))
+            RehearsalVerdict::Differs(RehearsalLookUpProblem::Refused {
+                why: refused.why,
+                mismatch: refused.mismatch,
+            })
         }
         RecoveryStep::Wait { why, .. } | RecoveryStep::LookUpFirst { why } => {
             RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::NotFinal, why)
@@ -299,12 +305,13 @@ fn rehearsal_verdict_for_charge(
         | RecoveryStep::FinishAsNotCharged
         | RecoveryStep::Correct { .. }
         | RecoveryStep::LetRetry
-        | RecoveryStep::NothingToDo => {
-            RehearsalVerdict::Differs(RehearsalLookUpProblem::Refused(format!(
+        | RecoveryStep::NothingToDo => RehearsalVerdict::Differs(RehearsalLookUpProblem::Refused {
+            why: format!(
                 "Row {} of the recovery table chooses another step than your service did.",
                 decision.row
-            )))
-        }
+            ),
+            mismatch: None,
+        }),
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use payments::mask::SensitiveDataMasker;
 use payments::policy::OperatorContext;
-use payments::recovery::StepRefusal;
+use payments::recovery::{ChargeMismatch, StepRefusal};
 use payments::time::{Instant, age};
 use serde::Serialize;
 
@@ -430,7 +430,10 @@ fn reason_mismatch_is_inconclusive(
             is_rare.then_some(RehearsalInconclusiveReason::ChargedTwice)
         }
         // A wrong unit concerns every payment in a currency, and a tip or a partial capture only a few.
-        RehearsalLookUpProblem::Refused(why) if is_about_amount(why) => {
+        RehearsalLookUpProblem::Refused {
+            mismatch: Some(ChargeMismatch::Amount),
+            ..
+        } => {
             let currency = |one: &SampledPaymentOperation| {
                 Some(one.detail.record.money.as_ref()?.currency.code().to_owned())
             };
@@ -465,12 +468,8 @@ fn reason_mismatch_is_inconclusive(
                 && newer.any(|(_, result)| result.verdict == RehearsalVerdict::Agreed);
             is_forgotten.then_some(RehearsalInconclusiveReason::TooOld)
         }
-        RehearsalLookUpProblem::OtherKey { .. } | RehearsalLookUpProblem::Refused(_) => None,
+        RehearsalLookUpProblem::OtherKey { .. } | RehearsalLookUpProblem::Refused { .. } => None,
     }
-}
-
-fn is_about_amount(refusal: &str) -> bool {
-    refusal.contains("our payment is for") || refusal.contains("amount")
 }
 
 /// Returns an example of a problem with a rehearsed provider lookup, and its fix.
@@ -480,6 +479,7 @@ fn describe_problem_and_fix(
     problem: &RehearsalLookUpProblem,
 ) -> (String, String) {
     let label = operation.label();
+    let refused = |why: &str| format!("A resume of {label} would have been refused: {why}");
     let provider = operation.detail.record.provider.as_ref();
     let section = format!(
         "[providers.{}]",
@@ -509,22 +509,20 @@ fn describe_problem_and_fix(
                 history.config_location_of_column_role("provider_key")
             ),
         ),
-        RehearsalLookUpProblem::Refused(why) | RehearsalLookUpProblem::OtherCharge(why) => {
-            let fix = if is_about_amount(why) {
-                format!(
+        RehearsalLookUpProblem::Refused { why, mismatch } => {
+            let fix = match mismatch {
+                Some(ChargeMismatch::Amount) => format!(
                     "{}: check `amount`, `amount_unit` and `currency`.",
                     history.config_location_of_column_role("amount")
-                )
-            } else if why.contains("mode") {
-                format!("Check the API key of {section}, and `mode` of the environment.")
-            } else {
-                ids
+                ),
+                Some(ChargeMismatch::Mode) => {
+                    format!("Check the API key of {section}, and `mode` of the environment.")
+                }
+                None => ids,
             };
-            (
-                format!("A resume of {label} would have been refused: {why}"),
-                fix,
-            )
+            (refused(why), fix)
         }
+        RehearsalLookUpProblem::OtherCharge(why) => (refused(why), ids),
         RehearsalLookUpProblem::Contradicted(class) => (
             format!("The charge of {label} is {class}, which contradicts its status."),
             format!(

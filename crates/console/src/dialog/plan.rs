@@ -391,7 +391,7 @@ impl PlanDialog {
             PlanSubject::Review(review) => review.page(&self.steps, data, now),
             PlanSubject::One(one) => one.page(&self.steps, data, width, now),
         };
-        if let DialogPhase::Refused(StepRefusal { why, way_out }) = &self.steps.phase {
+        if let DialogPhase::Refused(StepRefusal { why, way_out, .. }) = &self.steps.phase {
             lines.extend([
                 Line::new(StyleRole::Caution, " ! REFUSED. ").append_plain(why),
                 Line::empty(),

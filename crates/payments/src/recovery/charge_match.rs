@@ -6,6 +6,15 @@ use super::super::money::Money;
 use super::hits::Hit;
 use super::{ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, StepRefusal};
 
+/// A reason for refusing a charge that a mistake in the configuration can also cause.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ChargeMismatch {
+    /// The amount or the currency differs from the payment's, or cannot be compared with it.
+    Amount,
+    /// The mode (test or live) differs from the environment's, or is not known.
+    Mode,
+}
+
 impl RecoveryInputs<'_> {
     /// Refuses a charge that may be somebody else's, or is in the wrong mode (row 7 of the recovery table). Charges that
     /// match only the order, or belong to another payment, are not checked here.
@@ -46,12 +55,15 @@ impl RecoveryInputs<'_> {
             }
             (Some(_) | None, _) => return None,
         };
-        Some(StepRefusal::new(why, ESCALATION_ADVICE))
+        Some(StepRefusal::new(why, ESCALATION_ADVICE).with_mismatch(ChargeMismatch::Mode))
     }
 
     pub(super) fn refuse_if_money_mismatch(&self, hit: &ObservedCharge) -> Option<StepRefusal> {
         let name = &hit.provider_ref;
         let refuse = |why: String| Some(StepRefusal::new(why, ESCALATION_ADVICE));
+        let refuse_amount = |why: String| {
+            Some(StepRefusal::new(why, ESCALATION_ADVICE).with_mismatch(ChargeMismatch::Amount))
+        };
         match hit.class {
             // A refund in progress leads to a wait, once the charge has passed the other checks.
             ChargeStatusClass::Failed | ChargeStatusClass::Refunding => return None,
@@ -91,14 +103,14 @@ impl RecoveryInputs<'_> {
             .clone()
             .or_else(|| has_own_key.then(|| hit.money()))
         else {
-            return refuse(format!(
+            return refuse_amount(format!(
                 "The amount of our payment is not known, so it cannot be compared with \
                  {name}."
             ));
         };
         let ours = &hit.due_for_price(ours);
         if &hit.money() != ours {
-            return refuse(format!(
+            return refuse_amount(format!(
                 "{name} is for {}, but our payment is for {ours}.",
                 hit.money()
             ));
@@ -122,7 +134,7 @@ impl RecoveryInputs<'_> {
                     minor: captured,
                     currency: ours.currency.clone(),
                 };
-                refuse(if captured.minor > ours.minor {
+                refuse_amount(if captured.minor > ours.minor {
                     format!("{name} took {captured}, but our payment is for only {ours}.")
                 } else {
                     format!("{name} captured only {captured} of {ours}.")

@@ -7,7 +7,10 @@ use super::super::record::{RecordDetail, RecordStatus};
 use super::super::terms::{OrderPaymentModel, OrderStatusCategory, ResumeExecutor};
 use super::found::LookupWithCharges;
 use super::hits::Hit;
-use super::{Correction, Decision, ESCALATION_ADVICE, RecoveryInputs, RecoveryStep};
+use super::{
+    ChargeMismatch, Correction, Decision, ESCALATION_ADVICE, RecoveryInputs, RecoveryStep,
+    StepRefusal,
+};
 
 const RECOVERER_ADVICE: &str =
     "Escalate the record: a correction needs [finish], and is never given to a recoverer.";
@@ -43,7 +46,9 @@ impl<'a> LookupWithCharges<'a> {
                 charge.provider_ref,
                 charge.money()
             );
-            return Decision::refuse(7, why, ESCALATION_ADVICE);
+            let refusal =
+                StepRefusal::new(why, ESCALATION_ADVICE).with_mismatch(ChargeMismatch::Amount);
+            return Decision::new(7, RecoveryStep::Refuse(refusal));
         }
         self.wait_or_refuse_if_inconclusive(charge)
             .or_else(|| self.refuse_if_no_payment_row(charge, false))

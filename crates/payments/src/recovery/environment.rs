@@ -1,7 +1,7 @@
 //! Runs the recovery table for an operator's environment. Tickets and plans both decide here, so that a ticket advises no
 //! resume that a plan would refuse.
 
-use super::{Decision, RecoveryStep, StepRefusal, next_step};
+use super::{ChargeMismatch, Decision, RecoveryStep, StepRefusal, next_step};
 use crate::environment::EnvironmentKind;
 use crate::evidence::reported::ReportedChargeChange;
 use crate::evidence::{Evidence, LiveOrTestMode};
@@ -64,5 +64,6 @@ fn check_charge_mode(
         ),
         "Production needs a live key, and other environments need a test key. Check \
          the API key and `kind`. For a copy of production, see staging_charges in [finish].",
-    ))
+    )
+    .with_mismatch(ChargeMismatch::Mode))
 }

@@ -125,7 +125,7 @@ impl<'a> LookupWithCharges<'a> {
             paid.payment
         );
         if self.purchase.has(FindingKind::ChargedTwice) {
-            let StepRefusal { why, way_out } = self.purchase.refuse_double_charge();
+            let StepRefusal { why, way_out, .. } = self.purchase.refuse_double_charge();
             return StepRefusal::new(format!("{is_paid}. {why}"), way_out);
         }
         let why = format!(
