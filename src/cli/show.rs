@@ -4,6 +4,7 @@
 mod text;
 
 use payments::next_step::{NextStep, Underway};
+use payments::timeline::TimelineEntry;
 use serde_json::{Value, json};
 
 use super::args::ShowArgs;
@@ -145,7 +146,7 @@ fn record_json(
         "ref_owner": record_facts.detail.ref_owner,
         "siblings": record_facts.detail.siblings,
         "evidence": record_facts.evidence,
-        "timeline": record_facts.timeline.value(),
+        "timeline": record_facts.timeline.value().map(|entries| timeline_json(entries)),
         "timeline_not_known": record_facts.timeline.missing_value_reason(),
         "waiting_for_service": record_facts.resume_request_awaiting_service().map(|waiting| json!({
             "decision": waiting.number,
@@ -161,6 +162,20 @@ fn record_json(
             "step": decision.step,
         },
     })
+}
+
+fn timeline_json(entries: &[TimelineEntry]) -> Value {
+    let released_fields = |entry: &TimelineEntry| {
+        json!({
+            "at": entry.at,
+            "lane": entry.lane,
+            "what": entry.what,
+            "detail": entry.detail,
+            "reference": entry.reference,
+            "money": entry.money,
+        })
+    };
+    entries.iter().map(released_fields).collect()
 }
 
 #[cfg(test)]

@@ -145,6 +145,16 @@ async fn a_select_sees_the_real_tables_and_ids_need_not_be_unique() {
         1,
         "the refund waits"
     );
+    let history = store
+        .load_record_with_history(&RecordId::new("payment", "1"))
+        .await;
+    let reported = history.unwrap().unwrap().reported_charge_changes();
+    assert!(
+        reported
+            .iter()
+            .any(|one| one.says == ChargeChangeKind::Taken),
+        "a plan reads CAPTURE as a ticket does: {reported:?}"
+    );
     assert_eq!(
         store
             .load_support_case(&RecordId::new("payment", "1"))

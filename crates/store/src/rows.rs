@@ -65,7 +65,7 @@ rows! {
     RecoveryWorkerStatus { last_at, last_what, next_at }
     RejectedClient { scope, route, key, conflicts, mismatches, last_at }
     EscalatedRecord { id, owner, by, at, note }
-    TimelineEntry { at, lane, what, detail, reference: "ref", money: "amount", is_unverified }
+    TimelineEntry { at, lane, what, detail, reference: "ref", money: "amount", event }
     RuleViolation {
         scope, key, order: "order_id", payment: "payment_id", reference: "ref", money: "amount", at, detail
     }

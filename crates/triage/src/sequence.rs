@@ -4,6 +4,8 @@
 //! Every arrow represents a real row, in time order. A lost response is drawn as lost, and the lane
 //! of a dead worker ends.
 
+mod entry;
+
 use crate::lanes::{CaseTimeline, CaseTimelineEntry, TimelineLane};
 use crate::page::MAX_SHOWN_TIMELINE_ENTRIES;
 use chrono::TimeDelta;
@@ -76,7 +78,7 @@ impl SequenceDiagram {
     ) -> Self {
         let mut steps: Vec<SequenceDiagramEvent> = entries
             .iter()
-            .map(|entry| timeline_entry_to_diagram_event(entry, entries, provider))
+            .map(|entry| SequenceDiagramEvent::of_entry(entry, provider))
             .collect();
         let lanes = ordered_lane_names(&steps, provider);
         for (at, who, how) in deaths.iter().filter(|(_, who, _)| lanes.contains(who)) {
@@ -355,168 +357,6 @@ fn ordered_lane_names(steps: &[SequenceDiagramEvent], provider: &str) -> Vec<Str
     };
     lanes.sort_by(|a, b| (rank(a), a).cmp(&(rank(b), b)));
     lanes
-}
-
-/// Converts one timeline entry to an event of the sequence diagram.
-fn timeline_entry_to_diagram_event(
-    entry: &TimelineEntry,
-    all: &[TimelineEntry],
-    provider: &str,
-) -> SequenceDiagramEvent {
-    let parts: Vec<&str> = entry
-        .detail
-        .as_deref()
-        .unwrap_or_default()
-        .split(", ")
-        .collect();
-    let by = parts
-        .iter()
-        .find_map(|part| part.strip_prefix("by "))
-        .map(str::to_owned);
-    let money = entry
-        .money
-        .as_ref()
-        .map_or_else(String::new, |money| format!(" {money}"));
-    let what = entry.what.as_str();
-    let bad = entry.is_error();
-    let (way, words, tone) = match entry.lane.as_str() {
-        "client" => {
-            let words = format!("{}{money}", what.trim_start_matches("sent "));
-            let way = match pod_that_received_request(entry, all) {
-                Some(pod) => DiagramArrowOrMarker::Arrow(CLIENT_LANE_NAME.to_owned(), pod),
-                None => DiagramArrowOrMarker::At(CLIENT_LANE_NAME.to_owned()),
-            };
-            (way, words, DiagramColourRole::Plain)
-        }
-        "api" => {
-            let code = what.trim_start_matches("answered ");
-            let tone = if code.starts_with('2') {
-                DiagramColourRole::Plain
-            } else {
-                DiagramColourRole::Caution
-            };
-            (
-                DiagramArrowOrMarker::Arrow(
-                    pod_named_in_response(entry).unwrap_or_else(|| "API".to_owned()),
-                    CLIENT_LANE_NAME.to_owned(),
-                ),
-                code.to_owned(),
-                tone,
-            )
-        }
-        "provider" if what.ends_with(" sent") => {
-            let pod = parts
-                .last()
-                .filter(|_| parts.len() > 2)
-                .map_or_else(|| "API".to_owned(), ToString::to_string);
-            let key = parts
-                .iter()
-                .find(|part| part.starts_with("key "))
-                .map_or_else(String::new, |key| format!(", {key}"));
-            (
-                DiagramArrowOrMarker::Arrow(pod, provider.to_owned()),
-                format!("{}{key}", what.trim_end_matches(" sent")),
-                DiagramColourRole::Plain,
-            )
-        }
-        "provider" => {
-            let sent = all.iter().rev().find(|other| {
-                other.lane == "provider" && other.what.ends_with(" sent") && other.at <= entry.at
-            });
-            let pod = sent
-                .and_then(|sent| sent.detail.as_deref()?.rsplit(", ").next())
-                .unwrap_or("API")
-                .to_owned();
-            let way = if bad {
-                DiagramArrowOrMarker::Lost
-            } else {
-                DiagramArrowOrMarker::Arrow
-            };
-            (
-                way(provider.to_owned(), pod),
-                what.to_owned(),
-                if bad {
-                    DiagramColourRole::Bad
-                } else {
-                    DiagramColourRole::Plain
-                },
-            )
-        }
-        "webhook" | "settlement" => (
-            DiagramArrowOrMarker::Arrow(provider.to_owned(), RECORD_LANE_NAME.to_owned()),
-            format!("{what}{money}"),
-            DiagramColourRole::Plain,
-        ),
-        "operator" => (
-            DiagramArrowOrMarker::Arrow(
-                by.unwrap_or_else(|| "operator".to_owned()),
-                RECORD_LANE_NAME.to_owned(),
-            ),
-            what.to_owned(),
-            DiagramColourRole::Person,
-        ),
-        _ => {
-            let unknown = what.ends_with("unknown");
-            let tone = if unknown {
-                DiagramColourRole::Unknown
-            } else if what.starts_with("lease ended") {
-                DiagramColourRole::Caution
-            } else {
-                DiagramColourRole::Plain
-            };
-            match by {
-                Some(by) => {
-                    let what = what.replace("lease taken", "lease");
-                    (
-                        DiagramArrowOrMarker::Arrow(by, RECORD_LANE_NAME.to_owned()),
-                        format!("{what}{money}"),
-                        tone,
-                    )
-                }
-                None => (
-                    DiagramArrowOrMarker::At(RECORD_LANE_NAME.to_owned()),
-                    format!("{what}{money}"),
-                    tone,
-                ),
-            }
-        }
-    };
-    SequenceDiagramEvent {
-        at: entry.at,
-        way,
-        words,
-        tone,
-        times: 1,
-    }
-}
-
-/// Returns the pod that received a request, by finding the response whose duration matches. `None`
-/// unless exactly one pod matches.
-fn pod_that_received_request(entry: &TimelineEntry, all: &[TimelineEntry]) -> Option<String> {
-    let is_answer = |other: &&TimelineEntry| {
-        let took = other
-            .detail
-            .as_deref()
-            .unwrap_or_default()
-            .split(", ")
-            .find_map(|part| part.strip_suffix(" ms"));
-        let took: Option<i64> = took.and_then(|ms| ms.parse().ok());
-        let passed = other.at.signed_duration_since(entry.at).num_milliseconds();
-        other.lane == "api" && took.is_some_and(|took| took.abs_diff(passed) <= 1)
-    };
-    let mut pods: Vec<String> = all
-        .iter()
-        .filter(is_answer)
-        .filter_map(pod_named_in_response)
-        .collect();
-    pods.dedup();
-    pods.pop().filter(|_| pods.is_empty())
-}
-
-/// Returns the name of the service pod with which the detail text of a response entry begins.
-fn pod_named_in_response(entry: &TimelineEntry) -> Option<String> {
-    let first = entry.detail.as_deref()?.split(", ").next()?;
-    (!first.is_empty() && !first.contains(' ')).then(|| first.to_owned())
 }
 
 /// Collapses consecutive repeats of a diagram event, or of a pair of events, into one occurrence with a repeat count.

@@ -13,6 +13,7 @@ use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{PlanId, PlanStepStatus};
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
+use payments::timeline::{LoggedEvent, TimelineEvent};
 
 /// Masks the free text in a snapshot.
 pub(super) fn mask_snapshot(snapshot: &mut Snapshot) {
@@ -32,23 +33,20 @@ pub(super) fn mask_snapshot(snapshot: &mut Snapshot) {
 
 /// Masks the free text in a record.
 pub(super) fn mask_record_free_text(record: &mut RecordWithHistory) {
-    for line in query_rows_or_empty_mut(&mut record.timeline)
-        .iter_mut()
-        .filter(|line| line.lane == "operator")
-    {
-        let Some(detail) = &mut line.detail else {
+    for line in query_rows_or_empty_mut(&mut record.timeline) {
+        let Some(TimelineEvent::Logged(LoggedEvent {
+            operator,
+            note: Some(note),
+            ..
+        })) = &mut line.event
+        else {
             continue;
         };
-        // Keep the operator's name and mask the text after it.
-        let (who, words) = match detail
-            .split_once(", ")
-            .filter(|(who, _)| who.starts_with("by "))
-        {
-            Some((who, words)) => (format!("{who}, "), words),
-            None if detail.starts_with("by ") => continue,
-            None => (String::new(), detail.as_str()),
-        };
-        *detail = format!("{who}{}", masked_text(words));
+        mask_in_place(note);
+        line.detail = Some(match operator {
+            Some(operator) => format!("by {operator}, {note}"),
+            None => note.clone(),
+        });
     }
     record.approvals.iter_mut().for_each(mask_approval_request);
     record.resumes.iter_mut().for_each(mask_resume_request);

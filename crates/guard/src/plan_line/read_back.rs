@@ -10,6 +10,7 @@ use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::terms::{ColumnWriteOnResume, ResumeExecutor};
 use payments::time::{self, Instant};
+use payments::timeline::{LoggedEvent, TimelineEntry};
 
 impl PlanLine {
     /// Verifies this planned effect against the idempotency record as it was read after the action.
@@ -320,16 +321,19 @@ fn verify_external_command_result(
     };
     let entries = timeline.iter().rev();
     let last = entries
-        .filter(|entry| entry.lane == "operator" && entry.at >= decision.at)
-        .find_map(|entry| Some((entry.what.strip_prefix("command event ")?, entry)));
-    let Some((result, entry)) = last else {
+        .filter(|entry| entry.at >= decision.at)
+        .filter_map(TimelineEntry::logged)
+        .find(|row| row.action == "command" && row.entry == "event" && row.result.is_some());
+    let Some(LoggedEvent {
+        result: Some(result),
+        note,
+        ..
+    }) = last
+    else {
         return PlanEffectVerification::No("the command was not started".to_owned());
     };
-    // The timeline puts the operator's name before the log's own text.
-    let operator = format!("by {}, ", decision.operator);
-    let detail = entry.detail.as_deref().unwrap_or(result);
-    let detail = detail.strip_prefix(&operator).unwrap_or(detail).to_owned();
-    match result {
+    let detail = note.as_ref().unwrap_or(result).clone();
+    match result.as_str() {
         "done" | "not needed" => PlanEffectVerification::Yes(detail),
         "started" | "timed out" | "unconfirmed"
             if decision.state == ResumeRequestState::Finished =>
@@ -352,13 +356,15 @@ fn verify_audit_entry(
     action: &str,
     since: Instant,
 ) -> PlanEffectVerification {
-    let outcome = format!("{action} outcome done");
+    let is_done = |row: &LoggedEvent| {
+        row.action == action && row.entry == "outcome" && row.result.as_deref() == Some("done")
+    };
     match after.timeline.value() {
         None => PlanEffectVerification::NotKnown("the audit log could not be read".to_owned()),
         Some(seen) => seen
             .iter()
             .rev()
-            .find(|entry| entry.lane == "operator" && entry.what == outcome && entry.at >= since)
+            .find(|entry| entry.logged().is_some_and(is_done) && entry.at >= since)
             .map_or_else(
                 || {
                     PlanEffectVerification::NotKnown(

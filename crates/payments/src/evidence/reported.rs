@@ -8,7 +8,7 @@ use super::{
 };
 use crate::ids::ProviderRef;
 use crate::time::Instant;
-use crate::timeline::TimelineEntry;
+use crate::timeline::{TimelineEntry, TimelineEvent};
 
 /// The change to a charge that an event reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -170,19 +170,27 @@ impl ReportedChargeChange {
     /// Extracts the changes to charges that the webhook events and settlement report lines in a record's timeline
     /// report. Events with an invalid signature are left out.
     pub fn from_payment_timeline(entries: &[TimelineEntry]) -> Vec<Self> {
-        let in_lane = |lane: &'static str| entries.iter().filter(move |entry| entry.lane == lane);
-        let events = in_lane("webhook").filter(|entry| !entry.is_unverified);
-        let events = events.filter_map(|entry| {
+        let events = entries.iter().filter_map(|entry| {
+            let Some(TimelineEvent::Webhook {
+                name,
+                is_verified: true,
+            }) = &entry.event
+            else {
+                return None;
+            };
             Some(Self {
                 provider_ref: ProviderRef::new(entry.reference.as_deref()?),
-                says: charge_change_from_webhook_name(&entry.what)?,
+                says: charge_change_from_webhook_name(name.as_deref()?)?,
                 at: entry.at,
             })
         });
-        let lines = in_lane("settlement").filter_map(|entry| {
+        let lines = entries.iter().filter_map(|entry| {
+            let Some(TimelineEvent::Settled { movement }) = &entry.event else {
+                return None;
+            };
             Some(ChargeSettlementLine {
                 provider_ref: ProviderRef::new(entry.reference.as_deref()?),
-                kind: entry.what.trim_end_matches(" settled"),
+                kind: movement,
                 amount: entry.money.as_ref().map(|money| money.minor),
                 at: entry.at,
             })

@@ -21,6 +21,7 @@ use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
 use payments::settlement::BreakKind;
 use payments::time::Instant;
+use payments::timeline::TimelineEvent;
 use triage::candidates::MatchedField;
 
 pub(crate) trait Column: Sized {
@@ -184,5 +185,13 @@ impl Column for StoredPlan {
         Ok(reader
             .get::<Option<Value>>(column)?
             .and_then(|plan| serde_json::from_value(plan).ok()))
+    }
+}
+
+impl Column for TimelineEvent {
+    const EXPECTED: &'static str = "jsonb";
+
+    fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
+        reader.read_json_column(column)
     }
 }

@@ -99,7 +99,7 @@ fn last_error_text(data: &ConsoleData, id: &RecordId) -> String {
     };
     let last = timeline
         .iter()
-        .rfind(|entry| entry.lane != "operator" && entry.is_error());
+        .rfind(|entry| entry.logged().is_none() && entry.is_error());
     last.map_or_else(
         || "none stored".into(),
         |entry| {

@@ -34,7 +34,7 @@ use payments::rule::{
 };
 use payments::text::glyphs::Charset;
 use payments::time::{Instant, Seconds};
-use payments::timeline::TimelineEntry;
+use payments::timeline::{TimelineEntry, TimelineEvent};
 
 use super::settlement::{breaks, hostile_breaks, matching};
 
@@ -693,15 +693,15 @@ pub fn charge(record: &Record, class: ChargeStatusClass) -> ObservedCharge {
 
 /// A record read whole.
 pub fn record_facts(record: &Record, at: Instant) -> RecordWithHistory {
-    let line = |old: u64, lane: &str, what: &str, detail: Option<&str>, reference: Option<&str>| {
+    let line = |old: u64, lane: &str, what: &str, detail: Option<&str>, event: TimelineEvent| {
         TimelineEntry {
             at: ago(old),
             lane: lane.into(),
             what: what.into(),
             detail: detail.map(Into::into),
-            reference: reference.map(Into::into),
+            reference: None,
             money: None,
-            is_unverified: false,
+            event: Some(event),
         }
     };
     RecordWithHistory {
@@ -726,37 +726,72 @@ pub fn record_facts(record: &Record, at: Instant) -> RecordWithHistory {
                     "record",
                     "lease taken, attempt 1",
                     Some("by pod-a, for 30 s, lost"),
-                    None,
+                    TimelineEvent::LeaseTaken {
+                        attempt: Some(1),
+                        worker: Some("pod-a".into()),
+                    },
                 ),
                 line(
                     1331,
                     "provider",
                     "charge sent",
                     Some("acme-psp, key pay:shop-eu:ord-88213-7Q4K91, timeout 30000 ms, pod-a"),
-                    None,
+                    TimelineEvent::CallSent {
+                        purpose: "charge".into(),
+                        key: Some("pay:shop-eu:ord-88213-7Q4K91".into()),
+                        pod: Some("pod-a".into()),
+                    },
                 ),
-                line(1301, "provider", "charge timeout", Some("acme-psp"), None),
+                line(
+                    1301,
+                    "provider",
+                    "charge timeout",
+                    Some("acme-psp"),
+                    TimelineEvent::CallEnded {
+                        status: Some("timeout".into()),
+                        pod: Some("pod-a".into()),
+                    },
+                ),
                 line(
                     1301,
                     "record",
                     "payment pending to unknown",
                     Some("by pod-a, provider timeout"),
-                    None,
+                    TimelineEvent::Change {
+                        to: Some("unknown".into()),
+                        by: Some("pod-a".into()),
+                    },
                 ),
                 line(
                     1296,
                     "client",
                     "sent POST /payments",
                     Some("fingerprint 9b1e44c2aa"),
-                    None,
+                    TimelineEvent::Request {
+                        target: "POST /payments".into(),
+                        pod: Some("pod-b".into()),
+                    },
                 ),
-                line(1296, "api", "answered 409", Some("pod-b, 0 ms"), None),
+                line(
+                    1296,
+                    "api",
+                    "answered 409",
+                    Some("pod-b, 0 ms"),
+                    TimelineEvent::Response {
+                        status: Some(409),
+                        is_replayed: false,
+                        pod: Some("pod-b".into()),
+                    },
+                ),
                 line(
                     660,
                     "record",
                     "lease taken, attempt 3",
                     Some("by recoverer, for 30 s, timed out"),
-                    None,
+                    TimelineEvent::LeaseTaken {
+                        attempt: Some(3),
+                        worker: Some("recoverer".into()),
+                    },
                 ),
             ],
             at,
