@@ -10,7 +10,7 @@ use guard::plan::{Armed, OperatorInput, plan_requested_action};
 use guard::record_history::RecordWithHistory;
 use payments::evidence::{
     AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
-    LookupTraceEntry, ObservedCharge,
+    LookupSubject, LookupTraceEntry, ObservedCharge,
 };
 use payments::ids::{Operator, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId};
 use payments::policy::OperatorContext;
@@ -98,13 +98,9 @@ fn charged(context: &OperatorContext, started_at: DateTime<chrono::Utc>) -> Evid
         },
         disputed: None,
         steps: vec![LookupTraceEntry {
-            asked: "GET /charges".to_owned(),
+            asked: LookupSubject::described("GET /charges"),
             answered: "200".to_owned(),
-            body_sha256: None,
-            retry_after_s: None,
-            request_id: None,
-            calibration: None,
-            order_search: None,
+            ..LookupTraceEntry::default()
         }],
     }
 }

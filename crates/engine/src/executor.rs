@@ -4,7 +4,8 @@
 //! Every change of a record goes through `OperatorSession::execute_validated_changes`: that of the dialog for one payment,
 //! a plan's canary, and each of its batches.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
+use std::mem::discriminant;
 
 use super::finish_command::{CommandEnvironment, run_command_with_timeout};
 use super::lookup::{LookupError, LookupRequest, has_adapter, look_up_payments};
@@ -325,13 +326,18 @@ pub(crate) fn not_sent_outcome(why: &str) -> Outcome {
 
 /// Finds the database's copy of a provider lookup that was just made. Returns `None` if it was not stored.
 pub(crate) fn find_stored_lookup(after: &RecordWithHistory, made: &Evidence) -> Option<Evidence> {
+    let statuses = |lookup: &Evidence| -> HashSet<_> {
+        let charges = lookup.outcome.charges_relevant_to_recovery();
+        charges.iter().map(|charge| charge.class).collect()
+    };
     let same = |stored: &&Evidence| {
         // The database rounds to microseconds.
         let apart = stored.started_at.signed_duration_since(made.started_at);
         stored.id.is_some()
             && stored.operator == made.operator
             && apart.num_milliseconds() == 0
-            && stored.outcome.as_str() == made.outcome.as_str()
+            && discriminant(&stored.outcome) == discriminant(&made.outcome)
+            && statuses(stored) == statuses(made)
     };
     after.evidence.iter().find(same).cloned()
 }

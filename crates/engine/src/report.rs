@@ -25,6 +25,7 @@ use payments::time::{Instant, Seconds};
 use crate::changes::CHANGES_COMMAND_FAILED_PREFIX;
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
 use crate::session::OperatorSession;
+use guard::action::LoggedAction;
 
 /// The number of payments that are looked up together.
 const LOOK_UP_BATCH_SIZE: usize = 500;
@@ -155,7 +156,9 @@ async fn add_work_of_operators(
         actions => actions?,
     };
     let concerned = actions.iter().filter(|entry| {
-        is_resume_attempt(entry) || (report.ticket.is_some() && entry.action != "acknowledge")
+        is_resume_attempt(entry)
+            || (report.ticket.is_some()
+                && LoggedAction::parse(&entry.action) != LoggedAction::Acknowledge)
     });
     let ids = concerned.filter_map(|entry| entry.target.clone()).collect();
     Box::pin(add_looked_up_payments(session, ids, report)).await?;

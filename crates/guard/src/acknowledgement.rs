@@ -5,6 +5,7 @@ use super::plan::{
     GuardedCallArguments, OperatorInput, StepRefusal, count_alphanumerics, hash_plan_parts,
 };
 use super::server::DatabaseServerInfo;
+use crate::action::LoggedAction;
 use crate::log::LogEntry;
 use payments::ids::{Key, OrderId, PaymentId, RecordId, Scope};
 use payments::live::{FindingAcknowledgementKey, MoneyRule, ReconciliationFinding};
@@ -100,7 +101,7 @@ fn violation_hash(violation: &RuleViolation) -> String {
 /// Returns what an entry of the audit log has acknowledged.
 pub fn acknowledged_by(entry: &LogEntry) -> Option<FindingAcknowledgementKey> {
     let target = entry.target.as_ref()?;
-    let is_done = entry.action == "acknowledge"
+    let is_done = LoggedAction::parse(&entry.action) == LoggedAction::Acknowledge
         && entry.entry == "outcome"
         && entry.result.as_deref() == Some("done");
     is_done.then(|| FindingAcknowledgementKey::new(target.key.as_str()))

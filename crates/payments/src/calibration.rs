@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::evidence::{
-    AbsenceCertainty, Evidence, LiveOrTestMode, LookupOutcome, LookupTraceEntry,
+    AbsenceCertainty, Evidence, LiveOrTestMode, LookupOutcome, LookupSubject, LookupTraceEntry,
 };
 use super::links::ChargeFieldLinks;
 pub use super::links::find_charge_field_matching_column;
@@ -115,7 +115,7 @@ impl Evidence {
             }
         }
         self.steps.push(LookupTraceEntry {
-            asked: CALIBRATION_LOOKUP_STEP_NAME.to_owned(),
+            asked: LookupSubject::described(CALIBRATION_LOOKUP_STEP_NAME),
             answered: calibration.describe().to_owned(),
             calibration: Some(calibration),
             ..LookupTraceEntry::default()

@@ -19,6 +19,7 @@ mod other_records;
 mod owner;
 mod proof;
 pub mod reported;
+mod subject;
 mod unknown_id;
 
 pub use attribution::LinkedRowIds;
@@ -29,6 +30,7 @@ pub use details::{
 pub use owner::ChargeOwner;
 pub(crate) use proof::AbsenceProofSource;
 pub use proof::{AbsenceProof, OrderChargeSearchCoverage, OrderTimeSpan};
+pub use subject::LookupSubject;
 pub use unknown_id::UnknownIdReason;
 
 /// The state of a charge in terms that are the same for all providers. Recovery decisions are based on this state.
@@ -233,12 +235,6 @@ pub enum AbsenceCertainty {
     MayHaveMissed,
 }
 
-/// The name prefix of a lookup step that read a settlement report instead of asking the provider;
-/// `WEBHOOK_LOOKUP_STEP_PREFIX` is the same for webhook events. The installed SQL functions also compare against both
-/// prefixes.
-pub const SETTLEMENT_LOOKUP_STEP_PREFIX: &str = "settlement report";
-pub const WEBHOOK_LOOKUP_STEP_PREFIX: &str = "verified event";
-
 /// The record of one provider lookup, which says who made it, at which provider, when, and with what result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Evidence {
@@ -271,8 +267,10 @@ impl Evidence {
     /// was not asked.
     pub fn is_from_settlement_or_webhooks(&self) -> bool {
         self.steps.iter().any(|step| {
-            step.asked.starts_with(SETTLEMENT_LOOKUP_STEP_PREFIX)
-                || step.asked.starts_with(WEBHOOK_LOOKUP_STEP_PREFIX)
+            matches!(
+                step.asked,
+                LookupSubject::SettlementReport(_) | LookupSubject::VerifiedEvent(_)
+            )
         })
     }
 
@@ -287,10 +285,12 @@ impl Evidence {
 /// The log of one HTTP request of a provider lookup. It never contains a secret or a request or response body.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LookupTraceEntry {
-    /// The method and path of the request, without secrets.
-    pub asked: String,
+    pub asked: LookupSubject,
     /// The response status, or the reason why there was no response.
     pub answered: String,
+    /// What became of the response, if there was one. It is not stored.
+    #[serde(skip)]
+    pub response: Option<ResponseUse>,
     /// SHA-256 of the body, in hex, when there was one.
     pub body_sha256: Option<String>,
     /// The number of seconds that the provider asked us to wait before retrying.
@@ -307,6 +307,18 @@ pub struct LookupTraceEntry {
     /// this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order_search: Option<OrderChargeSearchCoverage>,
+}
+
+/// What a lookup made of an HTTP response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ResponseUse {
+    Read,
+    /// An earlier response was used, because the provider refuses a repeated request.
+    Reused,
+    NoSuchObject,
+    Unusable {
+        status: u16,
+    },
 }
 
 impl fmt::Display for ChargeStatusClass {

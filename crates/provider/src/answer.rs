@@ -31,7 +31,7 @@ pub fn classify_response(
         {
             "the response reports an error, or has a form that the adapter does not know"
         }
-        200 => return json.map(Some),
+        200 => return json.map(Some).map_err(|why| format!("{status}, {why}")),
         300..=399 => {
             return Err(format!(
                 "{status}: the provider sent a redirect, which is never followed"

@@ -20,7 +20,9 @@ use reqwest::header::HeaderMap;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant as Moment, timeout_at};
 
-use payments::evidence::{ChargeStatusClass, LookupOutcome, LookupTraceEntry, ObservedCharge};
+use payments::evidence::{
+    ChargeStatusClass, LookupOutcome, LookupSubject, LookupTraceEntry, ObservedCharge, ResponseUse,
+};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::live::OrderSearchResult;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
@@ -733,7 +735,7 @@ impl<'a> LookUpRunner<'a> {
             Ok(reply) => reply,
             Err(why) => {
                 steps.push(LookupTraceEntry {
-                    asked,
+                    asked: LookupSubject::Described(asked),
                     answered: why.clone(),
                     body_sha256: None,
                     retry_after_s: None,
@@ -744,24 +746,28 @@ impl<'a> LookUpRunner<'a> {
             }
         };
         let answer = classify_response(&reply, expected.absent, self.adapter, self.client);
-        let status = reply.status.to_string();
-        let answered = match &answer {
-            Ok(Some(_)) => match reply.reused_after {
-                Some(age) => format!(
+        let status = reply.status;
+        let (response, answered) = match (&answer, reply.reused_after) {
+            (Ok(Some(_)), None) => (ResponseUse::Read, status.to_string()),
+            (Ok(Some(_)), Some(age)) => (
+                ResponseUse::Reused,
+                format!(
                     "refused as a repeat; the response of {} s ago is used",
                     age.0
                 ),
-                None => status,
-            },
-            Ok(None) => format!("{status}, no such object"),
-            Err(why) if why.starts_with(&status) => why.clone(),
-            Err(why) => format!("{status}, {why}"),
+            ),
+            (Ok(None), _) => (
+                ResponseUse::NoSuchObject,
+                format!("{status}, no such object"),
+            ),
+            (Err(why), _) => (ResponseUse::Unusable { status }, why.clone()),
         };
         let retry_after_s = reply.retry_after_s.filter(|_| answer.is_err());
         let body_sha256 = Some(encode_hex(&Sha256::digest(&reply.body)));
         steps.push(LookupTraceEntry {
-            asked,
+            asked: LookupSubject::Described(asked),
             answered,
+            response: Some(response),
             body_sha256,
             retry_after_s,
             request_id: reply.request_id,

@@ -14,7 +14,9 @@ use payments::calibration::probe::{
     PaidRowLookupOutcome, build_calibration_report,
 };
 use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
-use payments::evidence::{LiveOrTestMode, LookupOutcome, LookupTraceEntry, ObservedCharge};
+use payments::evidence::{
+    LiveOrTestMode, LookupOutcome, LookupTraceEntry, ObservedCharge, ResponseUse,
+};
 use payments::ids::ProviderRef;
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use payments::query::ProviderLookUpQuery;
@@ -394,7 +396,9 @@ fn missing_permission_advice(
     probes
         .iter()
         .find(|one| one.answer == PaidRowLookupOutcome::Missing)?;
-    let step = steps.iter().find(|step| step.answered.starts_with("403"))?;
+    let step = steps
+        .iter()
+        .find(|step| step.response == Some(ResponseUse::Unusable { status: 403 }))?;
     Some(format!(" The key also needs the right for {}.", step.asked))
 }
 

@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
 
-use payments::evidence::{Evidence, LiveOrTestMode, LookupOutcome, LookupTraceEntry};
+use payments::evidence::{
+    Evidence, LiveOrTestMode, LookupOutcome, LookupSubject, LookupTraceEntry,
+};
 use payments::ids::{ProviderAccount, ProviderName};
 use payments::live::{
     ChangeListPage, ChangeListRequest, ListFailure, ListFailureKind, join_length_prefixed,
@@ -300,7 +302,7 @@ impl HttpProvider {
              waiting";
             let retry_after_s = Some(too_soon.wait_s);
             trace.steps.push(LookupTraceEntry {
-                asked: "nothing".to_owned(),
+                asked: LookupSubject::described("nothing"),
                 answered: why.to_owned(),
                 body_sha256: None,
                 retry_after_s,

@@ -434,7 +434,7 @@ fn refusal_reason_or_default(why: Option<String>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use payments::evidence::LookupTraceEntry;
+    use payments::evidence::{LookupSubject, LookupTraceEntry};
     use payments::ids::{Operator, ProviderName};
 
     fn sample_look_up_with_outcome(outcome: LookupOutcome) -> Evidence {
@@ -446,13 +446,9 @@ mod tests {
             outcome,
             disputed: None,
             steps: vec![LookupTraceEntry {
-                asked: "GET /charges".to_owned(),
+                asked: LookupSubject::described("GET /charges"),
                 answered: "200".to_owned(),
-                body_sha256: None,
-                retry_after_s: None,
-                request_id: None,
-                calibration: None,
-                order_search: None,
+                ..LookupTraceEntry::default()
             }],
         }
     }

@@ -8,7 +8,8 @@ use futures_util::future::join;
 
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{
-    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, LookupTraceEntry, ObservedCharge,
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, LookupSubject, LookupTraceEntry,
+    ObservedCharge,
 };
 use payments::ids::ProviderRef;
 use payments::live::{
@@ -192,7 +193,7 @@ impl BatchLookup<'_> {
                 reading.filter(|reading| is_own_paid_charge(&reading.charge, subject))?;
             let mut evidence = self.evidence_of_charge(subject, charge.clone());
             evidence.steps.push(LookupTraceEntry {
-                asked: "the list of charges around the time of this one".to_owned(),
+                asked: LookupSubject::described("the list of charges around the time of this one"),
                 answered: format!("200, read at {}", format_timestamp(*read_at)),
                 ..LookupTraceEntry::default()
             });

@@ -1,6 +1,8 @@
 //! Requesting, approving, refusing and withdrawing. Each is checked here first and again by the
 //! database.
 
+use std::mem::discriminant;
+
 use super::request::{ApprovalRequest, ApprovalState, ResumeRequest};
 use crate::plan::{
     ConfirmationPhrase, GuardedCallArguments, OperatorInput, StepRefusal,
@@ -122,7 +124,7 @@ fn check_approval_conditions(
     }
     let asker = Holder::for_operator(&request.operator);
     let (own, evidence) = plan_resume_as_lease_holder(history, context, &asker)?;
-    if own.as_str() != plan.change.as_str()
+    if discriminant(&own) != discriminant(&plan.change)
         || own.plan_hash_inputs() != plan.change.plan_hash_inputs()
     {
         return Err(StepRefusal::new(

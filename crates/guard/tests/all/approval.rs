@@ -6,9 +6,7 @@ use guard::plan_line::PlanLine;
 use guard::record_history::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::{
-    ChargeStatusClass, Evidence, LookupTraceEntry, SETTLEMENT_LOOKUP_STEP_PREFIX,
-};
+use payments::evidence::{ChargeStatusClass, Evidence, LookupSubject, LookupTraceEntry};
 use payments::ids::{Operator, RecordId, Version};
 use payments::money::Money;
 use payments::policy::{OperatorContext, Policy};
@@ -139,13 +137,9 @@ fn a_second_person_is_needed_for_what_may_charge_and_for_large_amounts_in_produc
 
 fn from_report() -> LookupTraceEntry {
     LookupTraceEntry {
-        asked: format!("{SETTLEMENT_LOOKUP_STEP_PREFIX}, line of ch_1"),
+        asked: LookupSubject::SettlementReport(" of ch_1".into()),
         answered: String::new(),
-        body_sha256: None,
-        retry_after_s: None,
-        request_id: None,
-        calibration: None,
-        order_search: None,
+        ..LookupTraceEntry::default()
     }
 }
 

@@ -1,9 +1,8 @@
 //! Adds charges to a lookup that its own requests did not return, or did not return reliably.
 
-use super::{AbsenceCertainty, Evidence, LookupOutcome, LookupTraceEntry, ObservedCharge};
-
-/// The name of the extra entry among a provider lookup's requests that marks its result as taken from saved evidence.
-const SAVED_EVIDENCE_STEP_NAME: &str = "saved evidence";
+use super::{
+    AbsenceCertainty, Evidence, LookupOutcome, LookupSubject, LookupTraceEntry, ObservedCharge,
+};
 
 impl ObservedCharge {
     /// Returns true if either charge has the other's main id among its ids. Two charge attempts that share only a
@@ -78,7 +77,7 @@ impl Evidence {
     /// Records that a charge was taken from saved evidence, and was not read again.
     pub fn mark_as_from_saved_evidence(&mut self) {
         self.steps.push(LookupTraceEntry {
-            asked: SAVED_EVIDENCE_STEP_NAME.to_owned(),
+            asked: LookupSubject::SavedEvidence,
             answered: "no refund or dispute of the charge was listed since it was read".to_owned(),
             ..LookupTraceEntry::default()
         });
@@ -89,6 +88,6 @@ impl Evidence {
     pub fn is_from_saved_evidence(&self) -> bool {
         self.steps
             .iter()
-            .any(|step| step.asked == SAVED_EVIDENCE_STEP_NAME)
+            .any(|step| step.asked == LookupSubject::SavedEvidence)
     }
 }

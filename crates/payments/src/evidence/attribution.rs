@@ -169,7 +169,7 @@ impl Evidence {
 }
 
 impl LookupOutcome {
-    pub(super) fn charges_relevant_to_recovery(&self) -> Vec<&ObservedCharge> {
+    pub fn charges_relevant_to_recovery(&self) -> Vec<&ObservedCharge> {
         let Self::Found { observed, .. } = self else {
             return Vec::new();
         };

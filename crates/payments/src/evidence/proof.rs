@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{AbsenceCertainty, Evidence, LookupOutcome, LookupTraceEntry};
+use super::{AbsenceCertainty, Evidence, LookupOutcome, LookupSubject, LookupTraceEntry};
 use crate::query::TimeWindow;
 use crate::time::{Instant, Seconds, format_timestamp};
 
@@ -138,7 +138,7 @@ impl Evidence {
             _ => {}
         }
         self.steps.push(LookupTraceEntry {
-            asked: ORDER_SEARCH_STEP_NAME.to_owned(),
+            asked: LookupSubject::described(ORDER_SEARCH_STEP_NAME),
             answered: search.describe(),
             order_search: Some(search),
             ..LookupTraceEntry::default()

@@ -1,9 +1,6 @@
 //! The reasons, other than a wrong key or account, for which a provider does not know a stored id.
 
-use super::{Evidence, LookupTraceEntry};
-
-const STEP_NAME_FOR_UNSUPPORTED_ID: &str = "stored id of another kind";
-const ID_HIDDEN_IF_UNPAID_STEP_NAME: &str = "stored id not shown";
+use super::{Evidence, LookupSubject, LookupTraceEntry};
 
 /// The reason why the provider found nothing under the id that our payment row stores. Each variant holds the
 /// explanation in sentences.
@@ -28,11 +25,11 @@ impl UnknownIdReason {
 impl From<UnknownIdReason> for LookupTraceEntry {
     fn from(unknown: UnknownIdReason) -> Self {
         let asked = match unknown {
-            UnknownIdReason::OtherKind(_) => STEP_NAME_FOR_UNSUPPORTED_ID,
-            UnknownIdReason::HiddenIfUnpaid(_) => ID_HIDDEN_IF_UNPAID_STEP_NAME,
+            UnknownIdReason::OtherKind(_) => LookupSubject::IdOfOtherKind,
+            UnknownIdReason::HiddenIfUnpaid(_) => LookupSubject::IdNotShown,
         };
         Self {
-            asked: asked.to_owned(),
+            asked,
             answered: unknown.into_explanation(),
             ..Self::default()
         }
@@ -42,16 +39,15 @@ impl From<UnknownIdReason> for LookupTraceEntry {
 impl Evidence {
     /// Returns the adapter's explanation of why the stored id was not found, if it has one.
     pub fn reason_stored_id_not_found(&self) -> Option<UnknownIdReason> {
-        self.steps
-            .iter()
-            .find_map(|step| match step.asked.as_str() {
-                STEP_NAME_FOR_UNSUPPORTED_ID => {
-                    Some(UnknownIdReason::OtherKind(step.answered.clone()))
-                }
-                ID_HIDDEN_IF_UNPAID_STEP_NAME => {
-                    Some(UnknownIdReason::HiddenIfUnpaid(step.answered.clone()))
-                }
-                _ => None,
-            })
+        self.steps.iter().find_map(|step| match step.asked {
+            LookupSubject::IdOfOtherKind => Some(UnknownIdReason::OtherKind(step.answered.clone())),
+            LookupSubject::IdNotShown => {
+                Some(UnknownIdReason::HiddenIfUnpaid(step.answered.clone()))
+            }
+            LookupSubject::SettlementReport(_)
+            | LookupSubject::VerifiedEvent(_)
+            | LookupSubject::SavedEvidence
+            | LookupSubject::Described(_) => None,
+        })
     }
 }

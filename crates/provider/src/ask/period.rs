@@ -7,7 +7,7 @@ use futures_util::future::{join, join_all};
 use futures_util::stream::{self, StreamExt as _};
 use sha2::{Digest as _, Sha256};
 
-use payments::evidence::LookupTraceEntry;
+use payments::evidence::{LookupSubject, LookupTraceEntry, ResponseUse};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::text::encode_hex;
 use payments::time::{Instant, Seconds, age};
@@ -278,20 +278,22 @@ fn mark_truncated_at_page_limit(mut list: FetchedChargeList, pages: usize) -> Fe
 /// would not fit into a stored provider lookup.
 fn summarize_page_requests_in_trace(mut list: FetchedChargeList, kept: usize) -> FetchedChargeList {
     let later = list.steps.split_off(kept.min(list.steps.len()));
-    let (read, failed): (Vec<LookupTraceEntry>, Vec<LookupTraceEntry>) =
-        later.into_iter().partition(|step| step.answered == "200");
+    let (read, failed): (Vec<LookupTraceEntry>, Vec<LookupTraceEntry>) = later
+        .into_iter()
+        .partition(|step| step.response == Some(ResponseUse::Read));
     let mut digest = Sha256::new();
     for step in &read {
         digest.update(step.body_sha256.as_deref().unwrap_or_default());
     }
     if let Some(example) = read.first() {
         list.steps.push(LookupTraceEntry {
-            asked: format!(
+            asked: LookupSubject::Described(format!(
                 "{} and {} more pages of that period",
                 example.asked,
                 read.len() - 1
-            ),
+            )),
             answered: "200".to_owned(),
+            response: Some(ResponseUse::Read),
             body_sha256: Some(encode_hex(&digest.finalize())),
             ..LookupTraceEntry::default()
         });

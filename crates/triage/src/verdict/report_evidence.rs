@@ -6,7 +6,7 @@ use crate::case::{SupportCase, Webhook};
 use payments::evidence::reported::{ChargeChangeKind, charge_change_from_webhook_name};
 use payments::evidence::{
     AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
-    LookupTraceEntry, ObservedCharge, SETTLEMENT_LOOKUP_STEP_PREFIX, WEBHOOK_LOOKUP_STEP_PREFIX,
+    LookupSubject, LookupTraceEntry, ObservedCharge,
 };
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::query::ProviderLookUpQuery;
@@ -50,26 +50,18 @@ pub fn evidence_from_reports_or_events(
     }
     let observed = [lines.as_slice(), &reported].concat();
     let step = |hit: &ObservedCharge| LookupTraceEntry {
-        asked: format!(
-            "{} of {}",
-            if has_line(&hit.provider_ref) {
-                SETTLEMENT_LOOKUP_STEP_PREFIX
-            } else {
-                WEBHOOK_LOOKUP_STEP_PREFIX
-            },
-            hit.provider_ref
-        ),
+        asked: if has_line(&hit.provider_ref) {
+            LookupSubject::SettlementReport(format!(" of {}", hit.provider_ref))
+        } else {
+            LookupSubject::VerifiedEvent(format!(" of {}", hit.provider_ref))
+        },
         answered: format!(
             "{} at {}",
             hit.money(),
             hit.created_at
                 .map_or_else(|| "an unknown time".to_owned(), format_time_of_day)
         ),
-        body_sha256: None,
-        retry_after_s: None,
-        request_id: None,
-        calibration: None,
-        order_search: None,
+        ..LookupTraceEntry::default()
     };
     let steps = observed.iter().map(step).collect();
     (!observed.is_empty()).then(|| Evidence {

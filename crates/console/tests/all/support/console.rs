@@ -27,7 +27,7 @@ use monitor::store_error::StoreError;
 use monitor::trend::SignalCountHistory;
 use payments::answer::DatabaseQueryOutcome;
 use payments::evidence::{
-    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, LookupTraceEntry,
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, LookupSubject, LookupTraceEntry,
 };
 use payments::ids::{
     Attempt, EvidenceId, Holder, LogId, ProviderName, ProviderRef, RecordId, Version,
@@ -488,13 +488,10 @@ impl Console {
             },
             disputed: None,
             steps: vec![LookupTraceEntry {
-                asked: "GET /charges?key=…".into(),
+                asked: LookupSubject::described("GET /charges?key=…"),
                 answered: "200".into(),
-                body_sha256: None,
-                retry_after_s: None,
                 request_id: Some("req_8Kq2".into()),
-                calibration: None,
-                order_search: None,
+                ..LookupTraceEntry::default()
             }],
         };
         if stored {

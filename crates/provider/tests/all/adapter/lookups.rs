@@ -47,7 +47,7 @@ async fn a_charge_is_read_whole_and_asked_for_in_every_way() {
         seen.headers["user-agent"] == concat!("unstuck/", env!("CARGO_PKG_VERSION"))
     }));
     assert_eq!(evidence.steps.len(), 4);
-    assert_eq!(evidence.steps[0].asked, "GET /v1/charges/ch_1");
+    assert_eq!(evidence.steps[0].asked.to_string(), "GET /v1/charges/ch_1");
     assert_eq!(evidence.steps[0].answered, "200");
     assert_eq!(
         evidence.steps[0].body_sha256.as_ref().map(String::len),

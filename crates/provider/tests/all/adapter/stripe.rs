@@ -610,7 +610,7 @@ async fn one_list_answers_many_records() {
     absent(&all[2], AbsenceCertainty::Consistent);
     for evidence in &all {
         assert!(
-            evidence.steps[0].asked.contains("created[gte]"),
+            evidence.steps[0].asked.to_string().contains("created[gte]"),
             "each shows what it rests on"
         );
     }

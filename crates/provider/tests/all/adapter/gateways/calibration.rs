@@ -92,7 +92,11 @@ async fn a_shop_that_sends_its_order_as_the_receipt_is_asked_by_its_order() {
         LookUpCalibrationResult::Confirmed
     );
     let steps = provider.lookup(&payment(None)).await.steps;
-    let sent = |part: &str| steps.iter().any(|step| step.asked.contains(part));
+    let sent = |part: &str| {
+        steps
+            .iter()
+            .any(|step| step.asked.to_string().contains(part))
+    };
     assert!(sent("receipt=A1") && !sent("receipt=pay_1"), "{steps:?}");
 }
 

@@ -133,7 +133,7 @@ async fn a_square_order_or_payment_link_leads_to_its_tenders_and_their_location(
     for stored in ["O1", "L1"] {
         let evidence = look_up("square", &payment(Some(stored)), &routes).await;
         assert_paid_by(&evidence, "P1", stored);
-        let mut requests = evidence.steps.iter().map(|step| &step.asked);
+        let mut requests = evidence.steps.iter().map(|step| step.asked.to_string());
         assert!(requests.any(|asked| asked.ends_with("location_id=WEB")));
     }
 }

@@ -164,7 +164,7 @@ async fn a_status_query_sends_the_chosen_id_and_never_one_with_odd_characters() 
     let provider = open("momo", "reference = 'order'", &server);
     let evidence = provider.lookup(&payment(None)).await;
     assert_eq!(
-        evidence.steps[0].asked,
+        evidence.steps[0].asked.to_string(),
         "POST /v2/gateway/api/query (status of A1)"
     );
     assert_eq!(summary(&evidence), "7 Succeeded");
