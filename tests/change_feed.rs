@@ -32,7 +32,7 @@ async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_reported() {
         ("yes", "more than 1 MiB"),
     ] {
         assert!(
-            seen(command).await.remarks.concat().contains(why),
+            seen(command).await.remarks[0].to_string().contains(why),
             "{command}"
         );
     }

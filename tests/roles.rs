@@ -648,6 +648,7 @@ async fn a_login_that_may_not_act_hears_it_before_the_plan_and_still_looks_up() 
             .unwrap();
         let facts = ground.store().connect().await.unwrap();
         assert_eq!(facts.read_only.is_some(), only_reads, "{group}");
+        assert_eq!(facts.lacks_operator_role, only_reads, "{group}");
         let mut console = crate::support::model::console::Console::showing(
             crate::support::model::samples::incident(),
         );

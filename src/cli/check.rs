@@ -171,7 +171,7 @@ impl DatabaseCheckResult {
         let more = more.chain(live::describe_comparison_gaps(&snapshot));
         let more = more.chain(live::describe_unfinished_reconciliations(&snapshot, &worst));
         let more = more.chain(is_unasked.then(|| live::NO_PROVIDER_MESSAGE.to_owned()));
-        let more = more.chain(snapshot.remarks.clone());
+        let more = more.chain(snapshot.remarks.iter().map(ToString::to_string));
         let line = more.fold(worst, |line, more| format!("{line} {more}."));
         Self {
             environment,

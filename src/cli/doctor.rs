@@ -18,9 +18,9 @@ use config::settings::{OPERATOR_VARIABLE, Settings};
 use console::data::WriteMode;
 use engine::clock;
 use guard::server::{UNMAPPED_KEY_TABLE_ADVICE, UNMAPPED_KEY_TABLE_MESSAGE};
-use mapping::own_rules::QueryFileOutcome;
 use monitor::readiness::Readiness;
 use monitor::readiness::comparison::Occasion;
+use monitor::remark::Remark;
 use pgconnect::EnvVarReader;
 use rehearsal::summary::LastRehearsalStatus;
 use store::postgres::PgStore;
@@ -308,28 +308,27 @@ async fn check_database(store: &PgStore, settings: &Settings) -> Vec<DoctorFindi
             );
             let fix = "check each of these settings in the configuration file, then remove it from \
              not_confirmed";
-            // A schema version mismatch is already reported on its own line.
-            let version = store.schema_version().await.ok();
+            // The schema version and the query files have lines of their own, so their remarks are left out.
             let replacements = store
                 .replacement_query_file_statuses()
                 .await
                 .unwrap_or_default();
-            let left_out: Vec<String> = replacements
-                .iter()
-                .filter_map(QueryFileOutcome::unused_file_warning)
-                .collect();
             findings.extend(
                 replacements
                     .iter()
                     .map(database::report_query_override_file),
             );
-            let upgrade = version.and_then(store::version::SchemaVersion::version_mismatch_message);
             findings.extend(
                 snapshot
                     .remarks
                     .into_iter()
-                    .filter(|remark| Some(remark) != upgrade.as_ref() && !left_out.contains(remark))
-                    .map(|guesses| DoctorFinding::not_known(guesses, fix)),
+                    .filter(|remark| {
+                        !matches!(
+                            remark,
+                            Remark::SchemaVersion(_) | Remark::UnusedQueryFile(_)
+                        )
+                    })
+                    .map(|remark| DoctorFinding::not_known(remark.to_string(), fix)),
             );
         }
         Err(error) => findings.push(unanswered(format!("test poll: {error}"))),

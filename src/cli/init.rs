@@ -31,6 +31,7 @@ use discover::{
 };
 use draft::ConfigDraft;
 use guard::server::unmapped_key_table_warning;
+use monitor::remark::Remark;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
 use payments::evidence::LiveOrTestMode;
@@ -482,21 +483,17 @@ async fn print_open_payments_and_indexes(
         .not_known_reason()
         .map(|why| format!("The open payments could not be counted: {why}"));
     // The summary lists the guesses.
-    let guesses = settings
-        .mapping
-        .as_ref()
-        .and_then(mapping::Mapping::unconfirmed_settings_warning);
     let remarks = snapshot
         .remarks
         .iter()
-        .filter(|remark| Some(*remark) != guesses.as_ref());
+        .filter(|remark| !matches!(remark, Remark::GuessedMapping(_)));
     let warnings = snapshot
         .warnings
         .iter()
         .map(|warning| format!("{} {}", warning.what, warning.next));
     warnings
         .chain(failed)
-        .chain(remarks.cloned())
+        .chain(remarks.map(ToString::to_string))
         .for_each(|line| out.print_line(&line));
     for index in store.missing_indexes().await? {
         out.print_line(&format!("Missing index: {}", index.definition));

@@ -189,10 +189,7 @@ pub(crate) fn incident_report_markdown(report: &IncidentReport) -> String {
         ]
     });
     let title = "Deploys and other changes, from an hour before";
-    let mut limits = report.limits.iter();
-    if report.changes.is_empty()
-        && limits.any(|limit| limit.starts_with(engine::report::DEPLOYS_NOT_LISTED_PREFIX))
-    {
+    if report.changes.is_empty() && !report.are_changes_known {
         page.add_section(title);
         page.add_paragraph("NOT KNOWN. The last section says why.");
     } else {

@@ -10,14 +10,12 @@ use tokio::process::Command;
 use tokio::sync::watch;
 
 use super::clock;
+use monitor::remark::Remark;
 use monitor::snapshot::{ChangeEvent, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 
 pub const CHANGES_COMMAND_INTERVAL: Duration = Duration::from_secs(30);
 pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
-/// The beginning of the remark that is shown when the command that lists recent deploys fails.
-pub const CHANGES_COMMAND_FAILED_PREFIX: &str =
-    "Recent changes may be missing, because the command in [changes]";
 const MAX_OUTPUT_BYTES: u64 = 1 << 20;
 pub const MAX_CHANGE_EVENTS: usize = 200;
 const MAX_DESCRIPTION_LENGTH: usize = 200;
@@ -76,9 +74,9 @@ impl DeployChangeFeed {
             (Some(Ok(all)), off) => {
                 *off = DatabaseQueryOutcome::known(all.clone(), snapshot.db_now);
             }
-            (Some(Err(error)), _) => snapshot
-                .remarks
-                .push(format!("{CHANGES_COMMAND_FAILED_PREFIX} {error}")),
+            (Some(Err(error)), _) => snapshot.remarks.push(Remark::ChangesCommandFailed(format!(
+                "Recent changes may be missing, because the command in [changes] {error}"
+            ))),
         }
     }
 

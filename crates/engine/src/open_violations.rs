@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::clock;
 use super::item_storage::{ItemStorage, LocalState};
+use monitor::remark::Remark;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::live::{FoundViolation, OpenViolations, RememberedViolation, RuleCheck};
@@ -268,10 +269,10 @@ impl ViolationMemory {
         };
         snapshot.storage.is_unsaved = true;
         if snapshot.live.is_empty() && snapshot.storage.unreadable.is_empty() {
-            snapshot.remarks.push(format!(
+            snapshot.remarks.push(Remark::Other(format!(
                 "Violations of rules are forgotten, because they cannot be stored ({error}). \
                  Set XDG_STATE_HOME to a directory that you can write to"
-            ));
+            )));
         }
     }
 }

@@ -22,19 +22,16 @@ use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::{Instant, Seconds};
 
-use crate::changes::CHANGES_COMMAND_FAILED_PREFIX;
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
 use crate::session::OperatorSession;
 use guard::action::LoggedAction;
+use monitor::remark::Remark;
 
 /// The number of payments that are looked up together.
 const LOOK_UP_BATCH_SIZE: usize = 500;
 
 /// A deploy or other change is listed in the report if it was made at most this long before the incident.
 const CHANGE_LOOKBACK_PERIOD: Seconds = Seconds(3_600);
-
-/// The first words of the remark that an incident report contains when the service's deploys could not be read.
-pub const DEPLOYS_NOT_LISTED_PREFIX: &str = "Deploys and other changes are not listed";
 
 /// How far back a report looks for finished work, unless a start is given. What is open has no such limit.
 const DEFAULT_REPORT_PERIOD: Seconds = Seconds(86_400);
@@ -83,6 +80,7 @@ pub async fn gather_incident_report(
         payments: Vec::new(),
         causes: Vec::new(),
         changes: Vec::new(),
+        are_changes_known: snapshot.changes.value().is_some(),
         work: Vec::new(),
         refunds: Vec::new(),
         refunded: Vec::new(),
@@ -422,11 +420,11 @@ async fn add_deploys_and_changes(
     if let Some(why) = snapshot.changes.missing_value_reason() {
         report
             .limits
-            .push(format!("{DEPLOYS_NOT_LISTED_PREFIX}: {why}"));
+            .push(format!("Deploys and other changes are not listed: {why}"));
     }
     let failures = snapshot.remarks.iter();
-    let failures = failures.filter(|remark| remark.starts_with(CHANGES_COMMAND_FAILED_PREFIX));
-    report.limits.extend(failures.cloned());
+    let failures = failures.filter(|remark| matches!(remark, Remark::ChangesCommandFailed(_)));
+    report.limits.extend(failures.map(ToString::to_string));
     let Some(incident) = report.incident_period() else {
         return;
     };

@@ -34,6 +34,9 @@ pub struct DatabaseServerInfo {
     /// The reason why the console cannot make changes in this database, such as a missing schema `unstuck` or an
     /// environment that differs from the configured one.
     pub read_only: Option<String>,
+    /// Whether schema `unstuck` is up to date, but this login may call none of its actions.
+    #[serde(default)]
+    pub lacks_operator_role: bool,
     /// The actions that are unavailable to this database user on the mapped tables, each with the reason.
     pub closed: BTreeMap<RequestedAction, String>,
     /// The tables that look like stores of idempotency keys, and are neither mapped nor ignored.
@@ -58,12 +61,45 @@ pub fn unmapped_key_table_warning(table: &str) -> String {
     format!("Table {table} {UNMAPPED_KEY_TABLE_MESSAGE}. To fix it, {UNMAPPED_KEY_TABLE_ADVICE}.")
 }
 
+/// An excess privilege, as far as the advice on removing it differs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Privilege<'a> {
+    Superuser,
+    /// Every role may execute this function with the privileges of its owner.
+    PublicFunction(&'a str),
+    /// Every role may create objects in this schema.
+    PublicSchema(&'a str),
+    Other,
+}
+
+impl<'a> Privilege<'a> {
+    /// Reads the name that `get_rights` gives a privilege. `install --accept` stores such names, so their form is fixed.
+    pub fn parse(name: &'a str) -> Self {
+        if name.starts_with("SUPERUSER on ") {
+            return Self::Superuser;
+        }
+        let Some(public) = name.strip_suffix(" (through PUBLIC)") else {
+            return Self::Other;
+        };
+        if let Some(function) = public.strip_prefix("EXECUTE as its owner on function ") {
+            return Self::PublicFunction(function);
+        }
+        public
+            .strip_prefix("CREATE on schema ")
+            .map_or(Self::Other, Self::PublicSchema)
+    }
+
+    pub fn is_public(self) -> bool {
+        matches!(self, Self::PublicFunction(_) | Self::PublicSchema(_))
+    }
+}
+
 /// Returns the REVOKE statement for an excess privilege, if that privilege is the right to execute a function that was
 /// granted to PUBLIC. Returns `None` for any other privilege.
 pub fn revoke_from_public_sql(right: &str) -> Option<String> {
-    let function = right
-        .strip_prefix("EXECUTE as its owner on function ")?
-        .strip_suffix(" (through PUBLIC)")?;
+    let Privilege::PublicFunction(function) = Privilege::parse(right) else {
+        return None;
+    };
     Some(format!("REVOKE EXECUTE ON FUNCTION {function} FROM PUBLIC"))
 }
 
@@ -74,9 +110,9 @@ pub fn advice_to_drop_privileges(excess: &[String], operator_role: &str) -> Stri
         if let Some(statement) = revoke_from_public_sql(right) {
             return Some(format!("have an administrator run: {statement}"));
         }
-        let schema = right
-            .strip_prefix("CREATE on schema ")?
-            .strip_suffix(" (through PUBLIC)")?;
+        let Privilege::PublicSchema(schema) = Privilege::parse(right) else {
+            return None;
+        };
         Some(format!(
             "grant CREATE to the roles that create tables there, then have an administrator run: \
              REVOKE CREATE ON SCHEMA {schema} FROM PUBLIC"

@@ -13,6 +13,7 @@ pub mod document;
 pub mod lookup_summary;
 pub mod plans;
 pub mod readiness;
+pub mod remark;
 pub mod report;
 pub mod situation;
 pub mod snapshot;

@@ -202,6 +202,8 @@ pub struct IncidentReport {
     pub causes: Vec<RecordsWithSameCause>,
     /// The deploys and other change events from shortly before the incident until the end of the report.
     pub changes: Vec<ChangeEvent>,
+    /// Whether a source of change events could be read. If not, `limits` says why.
+    pub are_changes_known: bool,
     pub work: Vec<OperatorActionGroup>,
     pub refunds: Vec<RefundOwed>,
     pub refunded: Vec<RefundedCharge>,

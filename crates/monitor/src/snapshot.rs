@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::remark::Remark;
 use crate::store_error::StoreError;
 use guard::approval::request::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
@@ -231,7 +232,7 @@ pub struct Snapshot {
     pub warnings: Vec<DataWarning>,
     /// Notes that raise no alarm, for example that part of the table mapping was guessed or that
     /// the `[changes]` command failed.
-    pub remarks: Vec<String>,
+    pub remarks: Vec<Remark>,
     /// What the mapping gives no way to compare with the provider, such as `refunds`.
     #[serde(skip)]
     pub comparison_gaps: Vec<&'static str>,

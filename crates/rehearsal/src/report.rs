@@ -108,7 +108,6 @@ impl<'h> RehearsalReportBuilder<'h> {
             tally.add_inconclusive_note(gap.clone());
         }
         if let Some((what, fix)) = &history.broken_link {
-            let what = what.trim_start_matches("link: ");
             let difference = RehearsalDifference {
                 column: Some(COLUMN_LABEL_FOR_UNMATCHED_JOIN.to_owned()),
                 ..tally.build_provider_look_up_difference(format!("{what}."), format!("{fix}."))

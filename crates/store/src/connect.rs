@@ -197,6 +197,7 @@ pub(super) async fn inspect_database_quickly(
         off: Vec::new(),
         sql: Arc::default(),
         read_only: Some(not_yet.to_owned()),
+        lacks_operator_role: false,
         closed: BTreeMap::new(),
         unmapped_key_stores: Vec::new(),
         allows_corrections: !profile.corrections.is_off(),
@@ -288,6 +289,9 @@ pub(super) async fn inspect_database_fully(
     bound.is_operator = !denied.iter().any(|name| name == "do_acknowledge");
     bound.info.closed = closed;
     bound.info.read_only = read_only;
+    bound.info.lacks_operator_role = is_hidden
+        || (bound.version == SchemaVersion::Current
+            && denied.iter().any(|name| name == "do_intent"));
     Ok(bound)
 }
 

@@ -30,6 +30,7 @@ use monitor::snapshot::{OperatorAttentionLevel, PollCost, REJECTED_CLIENTS_WINDO
 
 use counts::{CachedHealthSignalCounts, HealthSignalCountQuery};
 use lists::{CachedRecordLists, RecordListQuery};
+use monitor::remark::Remark;
 use payments::ids::ProviderName;
 use payments::live::HarmlessOpenPaymentCriteria;
 use payments::time::Seconds;
@@ -375,6 +376,8 @@ impl SlowPanelQueries {
         let reconciliation =
             settlement::read_settlement_reconciliation(asking, options, &mut state.breaks).await;
         let guesses = asking.bound.schema.mapping().unconfirmed_settings_warning();
+        let mismatch = asking.bound.version.version_mismatch_message();
+        let unused_files = asking.bound.profile.unused_query_file_warnings();
         Snapshot {
             recoverer: asking.query_result_to_panel_value(recoverer),
             reconciliation: asking.query_result_to_panel_value(reconciliation),
@@ -399,9 +402,10 @@ impl SlowPanelQueries {
                 .await,
             comparison_gaps: asking.bound.schema.mapping().comparison_gaps(),
             remarks: guesses
+                .map(Remark::GuessedMapping)
                 .into_iter()
-                .chain(asking.bound.version.version_mismatch_message())
-                .chain(asking.bound.profile.unused_query_file_warnings())
+                .chain(mismatch.map(Remark::SchemaVersion))
+                .chain(unused_files.map(Remark::UnusedQueryFile))
                 .collect(),
             ..Snapshot::default()
         }

@@ -13,7 +13,7 @@ use crate::reading::{
 use crate::stored_items::StoredItems;
 use crate::version::SchemaVersion;
 use guard::plan::hash_plan_parts;
-use guard::server::{DatabaseServerInfo, advice_to_drop_privileges};
+use guard::server::{DatabaseServerInfo, Privilege, advice_to_drop_privileges};
 use mapping::install::GeneratedInstallSql;
 use mapping::named_query::NamedQuery;
 use mapping::readiness::constraints::CheckConstraint;
@@ -186,8 +186,12 @@ impl DatabaseInspection {
             return None;
         }
         let mut excess = excess_rights.value()?.clone();
-        if !self.is_operator || excess.iter().any(|right| right.starts_with("SUPERUSER")) {
-            excess.retain(|right| right.ends_with("(through PUBLIC)"));
+        if !self.is_operator
+            || excess
+                .iter()
+                .any(|right| Privilege::parse(right) == Privilege::Superuser)
+        {
+            excess.retain(|right| Privilege::parse(right).is_public());
         }
         let (first, others) = excess.split_first()?;
         let more = match others.len() {

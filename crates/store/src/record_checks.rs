@@ -28,7 +28,11 @@ pub struct IdempotencyMappingProblems {
 
 impl IdempotencyMappingProblems {
     pub fn into_problem_list(self) -> Vec<MappingProblem> {
-        self.broken_link.into_iter().chain(self.expired).collect()
+        let link = self.broken_link.map(|link| MappingProblem {
+            what: format!("link: {}", link.what),
+            ..link
+        });
+        link.into_iter().chain(self.expired).collect()
     }
 }
 
@@ -51,7 +55,7 @@ impl PgStore {
             .map(|link| MappingProblem {
                 severity: MappingProblemSeverity::Warning,
                 what: format!(
-                    "link: `record` finds the idempotency record of none of the {} newest paid \
+                    "`record` finds the idempotency record of none of the {} newest paid \
                      payments, so a resume cannot finish a payment together with its record",
                     counts.paid
                 ),

@@ -20,6 +20,7 @@ use engine::observer::{SnapshotDetailLevel, SnapshotStage};
 use engine::readiness::ReadinessCheck;
 use monitor::alarm::Level;
 use monitor::readiness::comparison::Occasion;
+use monitor::remark::Remark;
 use monitor::snapshot::{DataWarning, Snapshot};
 use payments::text::safe_text;
 use pgconnect::EnvVarReader;
@@ -146,7 +147,9 @@ impl DatabaseToCheck<'_> {
     fn with_readiness(&self, mut snapshot: Snapshot) -> Snapshot {
         match self.readiness.as_ref().and_then(ReadinessCheck::latest) {
             Some(Ok(readiness)) => {
-                snapshot.remarks.extend(readiness.remarks.iter().cloned());
+                snapshot
+                    .remarks
+                    .extend(readiness.remarks.iter().cloned().map(Remark::Other));
                 snapshot.readiness = Some(readiness);
             }
             Some(Err(error)) => snapshot.warnings.push(DataWarning {

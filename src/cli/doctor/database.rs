@@ -97,10 +97,7 @@ pub fn check_database_server_setup(
 /// Returns advice on how to enable the console's write actions. Excess privileges disable them only in a production
 /// database.
 fn advice_to_enable_actions(facts: &DatabaseServerInfo) -> String {
-    let why = facts.read_only.as_deref().unwrap_or_default();
-    if why.contains("is not an operator")
-        || why.contains(&format!("GRANT {} TO", facts.operator_role))
-    {
+    if facts.lacks_operator_role {
         return format!(
             "have an administrator run GRANT {} TO \"{}\". Until then the console is read-only",
             facts.operator_role, facts.role

@@ -39,6 +39,7 @@ fn healthy_server_facts() -> DatabaseServerInfo {
         off: Vec::new(),
         sql: std::sync::Arc::default(),
         read_only: None,
+        lacks_operator_role: false,
         closed: [].into(),
     }
 }

@@ -6,6 +6,7 @@ use std::future::pending;
 use futures_util::future::select_all;
 use tokio::sync::watch;
 
+use monitor::remark::Remark;
 use monitor::snapshot::{Snapshot, StorageFaults};
 use payments::ids::{ProviderName, RecordId};
 use payments::live::{
@@ -192,8 +193,11 @@ impl ReconciliationFeed {
         let rules = reconciliation_rule_reports(&snapshot.live, unfinished, snapshot.db_now);
         snapshot.rules.extend(rules);
         let warning = |one: &ReconciliationSubscription| one.published.borrow().warning.clone();
-        snapshot
-            .remarks
-            .extend(self.subscriptions.iter().find_map(warning));
+        snapshot.remarks.extend(
+            self.subscriptions
+                .iter()
+                .find_map(warning)
+                .map(Remark::Other),
+        );
     }
 }

@@ -1,6 +1,7 @@
 //! Adds the HTTP response counts from an access log or Prometheus to a snapshot. They go into the
 //! same fields as counts that are read from a database table.
 
+use monitor::remark::Remark;
 use monitor::snapshot::{RejectedClient, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::rates::{RecentResponseCounts, ResponseCountsPerMinute};
@@ -21,8 +22,12 @@ impl ResponseCountsReport {
     /// any that were read from the database.
     pub fn add_counts_to_snapshot(self, snapshot: &mut Snapshot) {
         let at = snapshot.db_now;
-        snapshot.remarks.extend(self.unparsed_log_lines_warning());
-        snapshot.remarks.extend(self.short_time_window_warning(at));
+        snapshot
+            .remarks
+            .extend(self.unparsed_log_lines_warning().map(Remark::Other));
+        snapshot
+            .remarks
+            .extend(self.short_time_window_warning(at).map(Remark::Other));
         match self {
             Self::Known(counts) => {
                 let mut offenders = counts.offenders;

@@ -367,6 +367,7 @@ mod tests {
                 stuck("c", 1_800, Money::new(900, "JPY")),
             ],
             causes: Vec::new(),
+            are_changes_known: true,
             changes: Vec::new(),
             work: Vec::new(),
             refunds: Vec::new(),

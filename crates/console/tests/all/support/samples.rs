@@ -661,6 +661,7 @@ pub fn facts() -> DatabaseServerInfo {
         )])
         .into(),
         read_only: None,
+        lacks_operator_role: false,
         closed: [].into(),
     }
 }
