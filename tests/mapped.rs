@@ -242,6 +242,9 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
             .waiting
             .unwrap()
             .consequence
+            .as_ref()
+            .unwrap()
+            .to_string()
             .contains("older")
     );
     ground
@@ -252,6 +255,9 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
             .waiting
             .unwrap()
             .consequence
+            .as_ref()
+            .unwrap()
+            .to_string()
             .ends_with("Some are older than a day.")
     );
     ground.run("UPDATE shop.requests SET answer = '{}'").await;

@@ -153,12 +153,12 @@ pub fn acknowledge_finding(
     }
     let named = server.environment.as_ref().map(|place| &place.name);
     if named != Some(&context.environment.name) {
-        return Err(StepRefusal::new(
+        return Err(StepRefusal::unsent(
             format!(
                 "This database does not belong to the environment {}.",
                 context.environment
             ),
-            "Nothing was sent. Check the environment and the database address.",
+            "Check the environment and the database address.",
         ));
     }
     let policy = &context.policy;

@@ -287,9 +287,9 @@ impl SavedPlan {
         if self.origin == *here {
             return Ok(());
         }
-        Err(StepRefusal::new(
+        Err(StepRefusal::unapplied(
             format!("The plan was made by {}, but you are {here}.", self.origin),
-            "Nothing was changed. Make your own plan in this environment.",
+            "Make your own plan in this environment.",
         ))
     }
 }

@@ -8,11 +8,14 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::snapshot::{Signal, SignalCount, Snapshot};
+use count::ShownCount;
 use guard::approval::{ResumeRequest, ResumeRequestState};
 use payments::money::{MoneyAtRisk, Totals};
 use payments::rule::{RuleReport, RuleState};
 use payments::time::{self, Instant};
 
+mod consequence;
+mod count;
 pub mod decided;
 mod incomplete;
 mod rates;
@@ -21,8 +24,8 @@ mod settlement;
 mod unresolved;
 mod violations;
 
+pub use consequence::Consequence;
 pub use rates::format_tenths_as_percent;
-pub use unresolved::MAY_BE_CHARGED_WARNING;
 pub use violations::describe_violations;
 
 /// The severity of an alarm, ordered from the least to the most severe.
@@ -71,8 +74,8 @@ pub struct Alarm {
     /// A short summary such as `6 payments stuck`. It has no full stop, because it is also used as
     /// a label.
     pub what: String,
-    /// One or two sentences on what the alarm's problem leads to. The text may be empty.
-    pub consequence: String,
+    /// One or two sentences on what the alarm's problem leads to.
+    pub consequence: Option<Consequence>,
     /// The number of payments, rows or findings that the alarm concerns. It is 1 for an alarm that counts nothing.
     #[serde(default)]
     pub count: u64,
@@ -88,7 +91,7 @@ pub struct Alarm {
 
 impl Alarm {
     fn new(key: &str, level: Level, what: String, next: impl Into<String>) -> Self {
-        let (consequence, money) = (String::new(), Totals::default());
+        let (consequence, money) = (None, Totals::default());
         Self {
             key: key.to_owned(),
             level,
@@ -124,9 +127,9 @@ impl Alarm {
         if !text.ends_with('.') {
             text.push('.');
         }
-        if !self.consequence.is_empty() {
+        if let Some(consequence) = &self.consequence {
             text.push(' ');
-            text.push_str(&self.consequence);
+            text.push_str(&consequence.to_string());
         }
         text
     }
@@ -200,11 +203,17 @@ pub fn compute_alarms_for_snapshot(
     let mut alarms: Vec<Alarm> = Signal::ALL
         .into_iter()
         .filter_map(|signal| match snapshot.signal_count(signal) {
-            Some(counted) => alarm_for_signal_count(counted, &counted.count.to_string(), normals),
+            Some(counted) => {
+                alarm_for_signal_count(counted, ShownCount::Counted(counted.count), normals)
+            }
             // The count failed, but the list shows some rows, so there are at least that many.
             None => {
                 incomplete::fallback_count_from_payment_list(snapshot, signal).and_then(|counted| {
-                    alarm_for_signal_count(&counted, &format!("{}+", counted.count), normals)
+                    alarm_for_signal_count(
+                        &counted,
+                        ShownCount::AtLeast(counted.count.lower_bound()),
+                        normals,
+                    )
                 })
             }
         })
@@ -289,14 +298,14 @@ fn all_clear_sentence(snapshot: &Snapshot) -> String {
 
 fn alarm_for_signal_count(
     counted: &SignalCount,
-    n: &str,
+    n: ShownCount,
     normals: &AlarmThresholds,
 ) -> Option<Alarm> {
     let level = signal_alarm_level(counted, normals);
     if level == Level::Ok {
         return None;
     }
-    let s = if n == "1" { "" } else { "s" };
+    let s = n.plural_ending();
     let (what, consequence, next) = match counted.signal {
         Signal::Unknown => (
             format!("{n} payment{s} with unknown outcome"),
@@ -331,7 +340,7 @@ fn alarm_for_signal_count(
         Signal::Xmin => return None,
     };
     Some(Alarm {
-        consequence: consequence.to_owned(),
+        consequence: (!consequence.is_empty()).then(|| Consequence::Other(consequence.to_owned())),
         count: counted.count.lower_bound(),
         money: counted.money.clone(),
         since: counted.oldest,
@@ -355,7 +364,9 @@ fn unclaimed_retries_alarm(snapshot: &Snapshot) -> Option<Alarm> {
     let next = "See tab 8. Call the team that runs the recoverer, or press a, then w to withdraw the \
      request.";
     Some(Alarm {
-        consequence: "Your service's recoverer may not be running.".to_owned(),
+        consequence: Some(Consequence::Other(
+            "Your service's recoverer may not be running.".to_owned(),
+        )),
         money: open.iter().filter_map(|one| one.money.clone()).collect(),
         count: u64::try_from(n).unwrap_or(u64::MAX),
         since: Some(since),

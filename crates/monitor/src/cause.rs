@@ -124,6 +124,10 @@ pub struct RecordsWithSameCause {
 }
 
 impl RecordsWithSameCause {
+    pub fn is_single(&self) -> bool {
+        self.records.len() == 1 && self.unlisted == 0
+    }
+
     /// Formats the size of the group, such as `41`, or `200+` if some unresolved payments were not
     /// listed.
     pub fn count_label(&self) -> String {

@@ -97,6 +97,9 @@ pub struct StepRefusal {
     /// How the charge differs from the payment, if that is the reason. It is not stored.
     #[serde(skip)]
     pub mismatch: Option<ChargeMismatch>,
+    /// Whether `way_out` itself says that nothing was sent or changed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub states_no_effect: bool,
 }
 
 impl StepRefusal {
@@ -105,6 +108,23 @@ impl StepRefusal {
             why: why.into(),
             way_out: way_out.into(),
             mismatch: None,
+            states_no_effect: false,
+        }
+    }
+
+    /// Refuses an action that the user may believe to be under way. The advice may be empty.
+    pub fn unsent(why: impl Into<String>, advice: &str) -> Self {
+        Self {
+            states_no_effect: true,
+            ..Self::new(why, format!("Nothing was sent. {advice}").trim_end())
+        }
+    }
+
+    /// The same for a saved plan.
+    pub fn unapplied(why: impl Into<String>, advice: &str) -> Self {
+        Self {
+            states_no_effect: true,
+            ..Self::new(why, format!("Nothing was changed. {advice}"))
         }
     }
 

@@ -218,7 +218,10 @@ pub async fn payload_reuse_is_a_wave_of_422_and_says_whose(demo: &DemoEnvironmen
     let means = alarm::compute_alarms_for_snapshot(&snapshot, &AlarmThresholds::new())
         .alarms
         .remove(0)
-        .consequence;
+        .consequence
+        .as_ref()
+        .unwrap()
+        .to_string();
     assert_eq!(means, "One key of partner-fit was refused repeatedly.");
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
     assert_eq!(

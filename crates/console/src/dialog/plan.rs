@@ -298,7 +298,7 @@ impl PlanDialog {
         let steps = &mut self.steps;
         let off = data
             .action_blocked_reason(steps.request, now)
-            .map(|why| StepRefusal::new(why, "Nothing was sent."));
+            .map(|why| StepRefusal::unsent(why, ""));
         let checked = |read| off.map_or_else(|| reread_record_or_refusal(read), Err);
         match (msg, &steps.phase, &mut self.subject) {
             (PlanDialogResponse::Prepared(read), DialogPhase::Preparing, PlanSubject::One(one)) => {
@@ -391,13 +391,19 @@ impl PlanDialog {
             PlanSubject::Review(review) => review.page(&self.steps, data, now),
             PlanSubject::One(one) => one.page(&self.steps, data, width, now),
         };
-        if let DialogPhase::Refused(StepRefusal { why, way_out, .. }) = &self.steps.phase {
+        if let DialogPhase::Refused(StepRefusal {
+            why,
+            way_out,
+            states_no_effect,
+            ..
+        }) = &self.steps.phase
+        {
             lines.extend([
                 Line::new(StyleRole::Caution, " ! REFUSED. ").append_plain(why),
                 Line::empty(),
                 Line::plain(format!("   {way_out}")),
             ]);
-            if !way_out.contains("Nothing was") {
+            if !states_no_effect {
                 lines.push(Line::new(StyleRole::Dim, "   Nothing was changed."));
             }
         }
@@ -480,10 +486,10 @@ impl PlanDialog {
 
 /// Returns the reread record, or the reason why the plan cannot continue.
 fn reread_record_or_refusal(read: RecordReadResult) -> Result<Box<RecordWithHistory>, StepRefusal> {
-    let gone = "Nothing was sent. Escalate this: someone removed the record, so a retry may charge \
+    let gone = "Escalate this: someone removed the record, so a retry may charge \
      again.";
     read.map_err(|error| {
         refusal_needing_new_plan(format!("The record could not be read: {error}."))
     })?
-    .ok_or_else(|| StepRefusal::new("The record no longer exists.", gone))
+    .ok_or_else(|| StepRefusal::unsent("The record no longer exists.", gone))
 }

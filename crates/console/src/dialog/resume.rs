@@ -539,7 +539,7 @@ fn why_no_step(id: &RecordId, draft: &DraftPlan, data: &ConsoleData, now: Now) -
             .chain(reasons)
             .map(String::as_str)
             .collect();
-        StepRefusal::new(sentences.join(" "), "Nothing was sent.")
+        StepRefusal::unsent(sentences.join(" "), "")
     })
 }
 

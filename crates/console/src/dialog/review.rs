@@ -21,7 +21,7 @@ mod view;
 /// The longest time between two batches of requests of one plan.
 const MAX_BATCH_DURATION: Seconds = Seconds(30);
 
-const RELOAD_ADVICE: &str = "Nothing was sent. Press n to reload the request.";
+const RELOAD_ADVICE: &str = "Press n to reload the request.";
 
 #[derive(Debug)]
 pub struct ReviewDialog {
@@ -199,7 +199,7 @@ impl ReviewDialog {
             return UiRequests::none();
         };
         let ruling = match data.action_blocked_reason(RequestedAction::Resume, now) {
-            Some(why) => Err(StepRefusal::new(why, "Nothing was sent.")),
+            Some(why) => Err(StepRefusal::unsent(why, "")),
             None => review.approve_refuse_or_withdraw(
                 self.verdict,
                 &steps.form.operator_input(),
@@ -233,7 +233,7 @@ impl ReviewDialog {
                 "The request expired at {} without a decision.",
                 format_time_of_day(end)
             );
-            steps.show_refusal(StepRefusal::new(why, RELOAD_ADVICE));
+            steps.show_refusal(StepRefusal::unsent(why, RELOAD_ADVICE));
         }
     }
 
@@ -254,7 +254,7 @@ impl ReviewDialog {
             }
             (DialogPhase::Reason | DialogPhase::Phrase, Some(request)) => {
                 let why = format!("{}: {}.", request.number, request.outcome_text());
-                steps.show_refusal(StepRefusal::new(why.clone(), RELOAD_ADVICE));
+                steps.show_refusal(StepRefusal::unsent(why.clone(), RELOAD_ADVICE));
                 UiRequests::show_caution_notice(why, now)
             }
             _ => UiRequests::none(),

@@ -242,7 +242,7 @@ impl FinishedAction {
 
 /// Builds a refusal that tells the operator to make a new plan, which may succeed.
 pub(crate) fn refusal_needing_new_plan(why: impl Into<String>) -> StepRefusal {
-    StepRefusal::new(why.into(), "Nothing was sent. Press n for a new plan.")
+    StepRefusal::unsent(why.into(), "Press n for a new plan.")
 }
 
 /// Returns a row with a heading and its text.

@@ -46,7 +46,7 @@ impl ApprovalAction {
     }
 }
 
-const CHECK_REQUEST_STATE_MESSAGE: &str = "Nothing was sent. Check the request's current state.";
+const CHECK_REQUEST_STATE_MESSAGE: &str = "Check the request's current state.";
 
 /// Approves a request. The approver must be another person, the plan must be intact, the approver's
 /// own lookup must lead to the same plan, and the phrase must match.
@@ -58,9 +58,9 @@ pub fn approve_request(
 ) -> Result<ApprovalAction, StepRefusal> {
     let (phrase, evidence) = check_approval_conditions(request, record, context)?;
     if !phrase.matches_input(&input.phrase) {
-        return Err(StepRefusal::new(
+        return Err(StepRefusal::unsent(
             "The confirmation phrase does not match.",
-            "Nothing was sent. Type the phrase exactly as shown.",
+            "Type the phrase exactly as shown.",
         ));
     }
     let mut order = approval_response_command(request, "approve", &input.reason, context);
@@ -165,7 +165,7 @@ pub fn withdraw_approval_request(
     context: &OperatorContext,
 ) -> Result<ApprovalAction, StepRefusal> {
     if request.state != ApprovalState::Waiting {
-        return Err(StepRefusal::new(
+        return Err(StepRefusal::unsent(
             format!("The request is already {}.", request.state.as_str()),
             CHECK_REQUEST_STATE_MESSAGE,
         ));
@@ -189,7 +189,7 @@ pub fn withdraw_retry_request(
     context: &OperatorContext,
 ) -> Result<ApprovalAction, StepRefusal> {
     if !resume.state.is_unclaimed() {
-        return Err(StepRefusal::new(
+        return Err(StepRefusal::unsent(
             format!("{} is already {}.", resume.number, resume.state.as_str()),
             CHECK_REQUEST_STATE_MESSAGE,
         ));
@@ -225,9 +225,9 @@ pub fn mark_look_up_as_disputed(
         ));
     };
     if let Some(disputed) = &evidence.disputed {
-        return Err(StepRefusal::new(
+        return Err(StepRefusal::unsent(
             format!("{look_up} is already disputed by {disputed}."),
-            "Nothing was sent.",
+            "",
         ));
     }
     if evidence
@@ -265,7 +265,7 @@ fn check_may_approve_or_refuse(
 ) -> Result<(), StepRefusal> {
     let same = |a: &str, b: &str| a.trim().eq_ignore_ascii_case(b.trim());
     if request.state != ApprovalState::Waiting {
-        return Err(StepRefusal::new(
+        return Err(StepRefusal::unsent(
             format!("The request is already {}.", request.state.as_str()),
             CHECK_REQUEST_STATE_MESSAGE,
         ));
@@ -305,11 +305,11 @@ fn check_same_environment(
         return Ok(());
     }
     let name = record.environment.as_deref().unwrap_or("not named");
-    Err(StepRefusal::new(
+    Err(StepRefusal::unsent(
         format!(
             "The database's environment is {name}, but unstuck is configured for {environment}."
         ),
-        "Nothing was sent. Check the environment and the database address.",
+        "Check the environment and the database address.",
     ))
 }
 

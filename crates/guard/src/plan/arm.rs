@@ -15,7 +15,7 @@ use payments::record::Record;
 use payments::time::{self, Now};
 
 /// The advice when a plan is no longer valid.
-const NEW_PLAN_ADVICE: &str = "Nothing was sent. Make a new plan.";
+const NEW_PLAN_ADVICE: &str = "Make a new plan.";
 
 impl Plan {
     /// Runs every safety check against the freshly read idempotency record, and returns the change that may be
@@ -33,9 +33,9 @@ impl Plan {
         if self.change.required_confirmation_level() == ConfirmationLevel::Phrase
             && !self.phrase.matches_input(&input.phrase)
         {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unsent(
                 "The confirmation phrase does not match.",
-                "Nothing was sent. Type the phrase exactly as shown.",
+                "Type the phrase exactly as shown.",
             ));
         }
         let mut arguments = self.build_database_command(input, context);
@@ -98,9 +98,9 @@ impl Plan {
         now: Now,
     ) -> Result<ApprovalAction, StepRefusal> {
         let GuardedChange::Withdraw { resume } = &self.change else {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unsent(
                 "This plan is not a withdrawal.",
-                "Nothing was sent. Make a new plan.",
+                "Make a new plan.",
             ));
         };
         self.check_still_valid(record, context, now)?;
@@ -110,9 +110,9 @@ impl Plan {
             .iter()
             .find(|seen| seen.number == *resume)
             .ok_or_else(|| {
-                StepRefusal::new(
+                StepRefusal::unsent(
                     format!("{resume} is no longer listed."),
-                    "Nothing was sent. Check the record again.",
+                    "Check the record again.",
                 )
             })?;
         withdraw_retry_request(resume, &input.reason, context)
@@ -130,9 +130,9 @@ impl Plan {
             return Ok(None);
         };
         let Some(request) = self.operators_open_approval_request(record, context) else {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unsent(
                 format!("{why} Nobody has approved this plan."),
-                "Nothing was sent. Ask for approval.",
+                "Ask for approval.",
             ));
         };
         if request.state == ApprovalState::Approved {
@@ -168,20 +168,20 @@ impl Plan {
         now: Now,
     ) -> Result<(), StepRefusal> {
         if now.0 > self.expires_at || now.0 < self.made_at {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unsent(
                 super::PLAN_EXPIRED_MESSAGE,
                 NEW_PLAN_ADVICE,
             ));
         }
         match &record.environment {
             Some(name) if *name != context.environment.name => {
-                return Err(StepRefusal::new(
+                return Err(StepRefusal::unsent(
                     format!(
                         "The database's environment is {name}, but unstuck is configured for \
                          {}.",
                         context.environment.name
                     ),
-                    "Nothing was sent. Check the environment and the database address.",
+                    "Check the environment and the database address.",
                 ));
             }
             None if self.change != GuardedChange::LookUp => {
@@ -195,7 +195,7 @@ impl Plan {
         }
         let seen = &record.detail.record;
         if seen.id_and_version() != self.record.id_and_version() {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unsent(
                 format!(
                     "The record changed after the plan was made ({} -> {}): {}.",
                     self.record.version.short_version_hash(),
@@ -215,7 +215,7 @@ impl Plan {
         }
         let again = plan_requested_action(self.request, record, context, now)?;
         if again.change != self.change || again.hash != self.hash {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unsent(
                 "The facts that the plan relies on have changed.",
                 NEW_PLAN_ADVICE,
             ));

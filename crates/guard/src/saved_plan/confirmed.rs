@@ -13,7 +13,7 @@ use payments::evidence::Evidence;
 use payments::policy::OperatorContext;
 use payments::time::{self, Instant, Now};
 
-const NEW_PLAN_ADVICE: &str = "Nothing was changed. Make a new plan.";
+const NEW_PLAN_ADVICE: &str = "Make a new plan.";
 
 /// A saved plan that the operator has confirmed, with the reason and the ticket. Only [`SavedPlan::confirm_by_id`] and
 /// [`SavedPlan::confirm_by_phrase`] create one.
@@ -77,7 +77,7 @@ impl SavedPlan {
             }
         }
         if !self.has_id(&id) {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unapplied(
                 "The plan does not match its id.",
                 NEW_PLAN_ADVICE,
             ));
@@ -103,13 +103,13 @@ impl SavedPlan {
             .confirmation_phrase(context)
             .matches_input(&input.phrase)
         {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unsent(
                 "The confirmation phrase does not match.",
-                "Nothing was sent. Type the phrase exactly as shown.",
+                "Type the phrase exactly as shown.",
             ));
         }
         let (id, _) = self.encode().map_err(|why| {
-            StepRefusal::new(format!("The plan has no id: {why}."), NEW_PLAN_ADVICE)
+            StepRefusal::unapplied(format!("The plan has no id: {why}."), NEW_PLAN_ADVICE)
         })?;
         let here = self.origin.clone();
         self.confirm_by_id(id, input, &here, context, now)
@@ -155,7 +155,7 @@ impl ConfirmedPlan {
             // A script that applies a plan in a loop must not ask again for what an approver refused.
             Some(request) if self.id.is_suffix_of_audit_reason(&request.reason) => {
                 let why = format!("Request {}: {}.", request.number, request.outcome_text());
-                Err(StepRefusal::new(why, NEW_PLAN_ADVICE))
+                Err(StepRefusal::unapplied(why, NEW_PLAN_ADVICE))
             }
             Some(_) | None => self.check_not_expired(start).map(|()| None),
         }
@@ -172,7 +172,7 @@ impl ConfirmedPlan {
         now: Now,
     ) -> Result<PlanStepNextAction, StepRefusal> {
         if !self.plan.steps.iter().any(|own| std::ptr::eq(own, step)) {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unapplied(
                 "The step is not part of this plan.",
                 NEW_PLAN_ADVICE,
             ));
@@ -182,7 +182,7 @@ impl ConfirmedPlan {
         if *plan.hash() != step.hash || plan.record().order != step.order {
             let why = "The provider was asked again, and its response no longer leads to the planned \
                        step with this configuration and these rows, so the step was skipped.";
-            return Err(StepRefusal::new(why, NEW_PLAN_ADVICE));
+            return Err(StepRefusal::unapplied(why, NEW_PLAN_ADVICE));
         }
         let is_group = self.plan.steps.len() > 1;
         let progress = plan.approval_status(record, context);
@@ -202,7 +202,7 @@ impl ConfirmedPlan {
                 return Ok(PlanStepNextAction::AwaitApproval(request));
             }
             ApprovalProgress::ToAsk { .. } if breaks_glass => {
-                return Err(StepRefusal::new(
+                return Err(StepRefusal::unapplied(
                     "Break-glass needs a request that is still waiting for an approver.",
                     NEW_PLAN_ADVICE,
                 ));
@@ -224,7 +224,7 @@ impl ConfirmedPlan {
             .newest_provider_look_up()
             .is_some_and(Evidence::is_from_saved_evidence)
         {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unapplied(
                 "The step was expected to wait for approval, so its charge was not read again.",
                 NEW_PLAN_ADVICE,
             ));
@@ -260,7 +260,7 @@ impl ConfirmedPlan {
             .expired_at
             .filter(|_| start == FirstOrContinuedRun::First)
         {
-            Some(at) => Err(StepRefusal::new(
+            Some(at) => Err(StepRefusal::unapplied(
                 format!("The plan expired at {}.", time::format_timestamp(at)),
                 NEW_PLAN_ADVICE,
             )),
@@ -286,5 +286,5 @@ fn check_record_unchanged(
         "The record changed after the plan was made (its status is {}).",
         record.status
     );
-    Err(StepRefusal::new(why, NEW_PLAN_ADVICE))
+    Err(StepRefusal::unapplied(why, NEW_PLAN_ADVICE))
 }

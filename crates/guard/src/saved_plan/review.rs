@@ -151,9 +151,9 @@ impl ApprovalReview {
                 .confirmation_phrase(context)
                 .matches_input(&input.phrase)
         {
-            return Err(StepRefusal::new(
+            return Err(StepRefusal::unsent(
                 "The confirmation phrase does not match.",
-                "Nothing was sent. Type the phrase exactly as shown.",
+                "Type the phrase exactly as shown.",
             ));
         }
         Ok(ApprovalReviewDecision {

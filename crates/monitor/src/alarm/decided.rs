@@ -7,7 +7,7 @@
 
 use std::collections::HashSet;
 
-use super::{Alarm, AlarmAssessment, Level};
+use super::{Alarm, AlarmAssessment, Consequence, Level};
 use crate::approvals::pending_resume_decisions;
 use crate::snapshot::{Signal, Snapshot};
 use guard::approval::{MAX_DECISIONS_PER_POLL, ResumeRequest, WAITING_FOR_SERVICE};
@@ -94,7 +94,9 @@ fn waiting_for_service_alarm(snapshot: &Snapshot) -> Option<Alarm> {
         time::format_time_of_day(first_expiry)
     );
     Some(Alarm {
-        consequence: "The outcome is known, but your tables do not show it yet.".to_owned(),
+        consequence: Some(Consequence::Other(
+            "The outcome is known, but your tables do not show it yet.".to_owned(),
+        )),
         count: u64::try_from(waiting.len()).unwrap_or(u64::MAX),
         money: waiting.iter().filter_map(|one| one.money.clone()).collect(),
         since: waiting.iter().map(|decision| decision.at).min(),

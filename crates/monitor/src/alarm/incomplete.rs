@@ -3,7 +3,7 @@
 //! NOT KNOWN ranks above a caution, but it hides nothing that is known. A list that shows stuck
 //! records raises an alarm even if counting them failed.
 
-use super::{Alarm, Level};
+use super::{Alarm, Consequence, Level};
 use crate::snapshot::{Signal, SignalCount, Snapshot};
 use payments::money::{ExactOrCappedCount, MoneyAtRisk};
 use payments::payment::PaymentStatus;
@@ -27,7 +27,10 @@ pub(super) fn incomplete_data_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     for warning in &snapshot.storage.unreadable {
         alarms.push(Alarm {
             // The status line of `check` has no other place for the next step.
-            consequence: format!("A problem may be hidden. {}", warning.next),
+            consequence: Some(Consequence::Other(format!(
+                "A problem may be hidden. {}",
+                warning.next
+            ))),
             ..Alarm::new(
                 "items_unreadable",
                 Level::NotKnown,

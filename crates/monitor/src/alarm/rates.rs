@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Alarm, AlarmThresholds, Level};
+use super::{Alarm, AlarmThresholds, Consequence, Level};
 use crate::snapshot::{RejectedClient, Snapshot};
 use payments::ids::Scope;
 use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
@@ -198,7 +198,10 @@ fn build_spike_alarm(
     Alarm {
         count,
         since,
-        consequence: format!("{}{rest}.", first.to_uppercase()),
+        consequence: Some(Consequence::Other(format!(
+            "{}{rest}.",
+            first.to_uppercase()
+        ))),
         ..Alarm::new(
             code,
             Level::Caution,

@@ -1,6 +1,6 @@
 //! Warnings that a resume would be refused, or would leave something out.
 
-use super::{Alarm, Level};
+use super::{Alarm, Consequence, Level};
 use crate::readiness::{INCOMPLETE_HEADLINE, REFUSED_HEADLINE, Readiness, ReadinessProblem};
 
 pub(super) fn readiness_alarms(readiness: &Readiness) -> impl Iterator<Item = Alarm> {
@@ -24,7 +24,7 @@ fn alarm(key: &str, headline: &str, problems: &[ReadinessProblem]) -> Option<Ala
     };
     Some(Alarm {
         // The status line of `check` has no other place for the next step.
-        consequence: next.clone(),
+        consequence: Some(Consequence::Other(next.clone())),
         count: u64::try_from(problems.len()).unwrap_or(u64::MAX),
         ..Alarm::new(
             key,

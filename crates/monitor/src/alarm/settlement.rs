@@ -1,7 +1,7 @@
 //! The alarm for unresolved differences (breaks) between the loaded settlement reports and the
 //! database.
 
-use super::{Alarm, Level};
+use super::{Alarm, Consequence, Level};
 use crate::snapshot::Snapshot;
 use payments::money::Totals;
 use payments::settlement::{BreakKind, SettlementBreak};
@@ -31,11 +31,8 @@ pub(super) fn open_breaks_alarm(snapshot: &Snapshot) -> Option<Alarm> {
     let next = "See tab 6. Correct the payment, or acknowledge the break with :acknowledge.";
     let money = |one: &SettlementBreak| one.theirs.clone().or_else(|| one.ours.clone());
     let money: Totals = open.iter().filter_map(money).collect();
-    let consequence = if all.is_truncated && !money.is_empty() {
-        format!("At least {money} is affected.")
-    } else {
-        String::new()
-    };
+    let consequence = (all.is_truncated && !money.is_empty())
+        .then(|| Consequence::Money(format!("At least {money} is affected.")));
     Some(Alarm {
         consequence,
         count: u64::try_from(open.len()).unwrap_or(u64::MAX),

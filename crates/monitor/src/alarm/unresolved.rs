@@ -1,10 +1,10 @@
 //! Combines stuck payments and payments with an unknown outcome into one alarm, which counts each
 //! payment once.
 
-use super::{Alarm, Level, incomplete};
+use super::{Alarm, Consequence, Level, ShownCount, incomplete};
 use crate::cause::ONE_DAY;
 use crate::snapshot::{Signal, Snapshot};
-use payments::money::{ExactOrCappedCount, MoneyAtRisk};
+use payments::money::MoneyAtRisk;
 use payments::time::{Instant, Seconds};
 
 /// The time window that is searched for 409 responses. Spike detection uses the same window.
@@ -12,9 +12,6 @@ const CONFLICT_SEARCH_WINDOW: Seconds = Seconds(300);
 
 /// The text that ends the summary of the alarm for unresolved payments if no idempotency record is stuck.
 const UNKNOWN_OUTCOME_SUFFIX: &str = "with unknown outcome";
-
-/// The first sentence of the alarm's consequence text, as long as the provider has not been asked.
-pub const MAY_BE_CHARGED_WARNING: &str = "Customers may have been charged.";
 
 /// Merges the alarms about stuck payments and about unknown outcomes into one. Returns `None` if
 /// neither was raised.
@@ -27,20 +24,17 @@ pub(super) fn unresolved_payments_alarm(
     let (stuck, unknown) = (of(Signal::Stuck), of(Signal::Unknown));
     let first = stuck.or(unknown)?;
     let (stuck_count, unknown_count) = (
-        signal_count_and_source(snapshot, Signal::Stuck),
-        signal_count_and_source(snapshot, Signal::Unknown),
+        shown_count(snapshot, Signal::Stuck),
+        shown_count(snapshot, Signal::Unknown),
     );
-    let (n, state) = match (stuck_count.0.lower_bound(), unknown_count.0.lower_bound()) {
-        (_, 0) => (format_count_or_lower_bound(stuck_count), "stuck"),
-        (0, _) => (
-            format_count_or_lower_bound(unknown_count),
-            UNKNOWN_OUTCOME_SUFFIX,
-        ),
+    let (n, state) = match (stuck_count.lower_bound(), unknown_count.lower_bound()) {
+        (_, 0) => (stuck_count, "stuck"),
+        (0, _) => (unknown_count, UNKNOWN_OUTCOME_SUFFIX),
         (stuck, unknown) => {
             let most = stuck.max(unknown);
             let n = match at_risk.count.filter(|all| all.lower_bound() >= most) {
-                Some(all) => all.to_string(),
-                None => format!("{most}+"),
+                Some(all) => ShownCount::Counted(all),
+                None => ShownCount::AtLeast(most),
             };
             let all_stuck = at_risk.count.is_some_and(|all| all.lower_bound() == stuck);
             (
@@ -58,7 +52,7 @@ pub(super) fn unresolved_payments_alarm(
     } else {
         "payment"
     };
-    let s = if n == "1" { "" } else { "s" };
+    let s = n.plural_ending();
     let refused = snapshot.rates.value().is_some_and(|rates| {
         rates
             .sum_within_window(CONFLICT_SEARCH_WINDOW, snapshot.db_now)
@@ -85,7 +79,9 @@ pub(super) fn unresolved_payments_alarm(
         ""
     };
     Some(Alarm {
-        consequence: format!("{MAY_BE_CHARGED_WARNING}{retries}{older}"),
+        consequence: Some(Consequence::MayBeCharged {
+            more: format!("{retries}{older}"),
+        }),
         money: at_risk.money.clone(),
         since: today.or(oldest),
         signal: first.signal,
@@ -114,30 +110,11 @@ fn estimate_incident_start(snapshot: &Snapshot) -> Option<Instant> {
         .min()
 }
 
-/// The origin of a number: an exact count, or the length of a list, which is only a lower bound.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum CountSource {
-    Count,
-    List,
-}
-
-fn signal_count_and_source(
-    snapshot: &Snapshot,
-    signal: Signal,
-) -> (ExactOrCappedCount, CountSource) {
-    match snapshot.signal_count(signal) {
-        Some(counted) => (counted.count, CountSource::Count),
-        None => (
-            incomplete::fallback_count_from_payment_list(snapshot, signal)
-                .map_or(ExactOrCappedCount::Exactly(0), |counted| counted.count),
-            CountSource::List,
-        ),
+/// Returns the count of a signal, or the number of its listed rows if the count has failed.
+fn shown_count(snapshot: &Snapshot, signal: Signal) -> ShownCount {
+    if let Some(counted) = snapshot.signal_count(signal) {
+        return ShownCount::Counted(counted.count);
     }
-}
-
-fn format_count_or_lower_bound((count, source): (ExactOrCappedCount, CountSource)) -> String {
-    match source {
-        CountSource::Count => count.to_string(),
-        CountSource::List => format!("{count}+"),
-    }
+    let listed = incomplete::fallback_count_from_payment_list(snapshot, signal);
+    ShownCount::AtLeast(listed.map_or(0, |counted| counted.count.lower_bound()))
 }

@@ -1,7 +1,7 @@
 //! Alarms for violated rules. They describe what happened, as in "2 orders were paid more than
 //! once".
 
-use super::{Alarm, Level};
+use super::{Alarm, Consequence, Level};
 use crate::snapshot::Snapshot;
 use payments::live::is_live_reconciliation_rule;
 use payments::rule::{RuleReport, RuleState, Severity};
@@ -93,13 +93,14 @@ pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
 }
 
 /// Returns a summary of a rule's violations, and a sentence about the money affected.
-pub fn describe_violations(report: &RuleReport) -> (String, String) {
+pub fn describe_violations(report: &RuleReport) -> (String, Option<Consequence>) {
+    let is_one = report.violations().len() == 1 && !report.may_be_truncated();
     let count = report.violation_count_label();
     let Some((_, one, several, money)) = BUILT_IN_RULE_ALARM_TEXTS
         .iter()
         .find(|(id, ..)| *id == report.rule.id)
     else {
-        let s = if count == "1" { "" } else { "s" };
+        let s = if is_one { "" } else { "s" };
         let unclear = if report.rule.severity == Severity::Unclear {
             "could not be checked against a rule"
         } else {
@@ -107,28 +108,29 @@ pub fn describe_violations(report: &RuleReport) -> (String, String) {
         };
         return (
             format!("{count} row{s} {unclear}"),
-            format!("The rule: {}", report.rule.sentence),
+            Some(Consequence::Other(format!(
+                "The rule: {}",
+                report.rule.sentence
+            ))),
         );
     };
     // Several paid rows without an amount are not confirmed as a double charge.
     if report.rule.id == "I1" && report.violations().iter().any(|one| one.money.is_none()) {
-        let orders = if count == "1" {
-            "order has"
-        } else {
-            "orders have"
-        };
+        let orders = if is_one { "order has" } else { "orders have" };
         return (
             format!("{count} {orders} several paid payment rows"),
-            "Refund only what triage names.".to_owned(),
+            Some(Consequence::Other(
+                "Refund only what triage names.".to_owned(),
+            )),
         );
     }
-    let what = format!("{count} {}", if count == "1" { one } else { several });
+    let what = format!("{count} {}", if is_one { one } else { several });
     let total = report.total_violation_amount();
     // Without a provider, only one payment is counted for an order that was paid three times.
     let consequence = if money.is_empty() || total.is_empty() {
-        String::new()
+        None
     } else {
-        format!("At least {total} {money}.")
+        Some(Consequence::Money(format!("At least {total} {money}.")))
     };
     (what, consequence)
 }

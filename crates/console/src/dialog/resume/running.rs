@@ -25,7 +25,7 @@ impl ResumeDialog {
         now: Now,
     ) -> Result<ConfirmedPlan, StepRefusal> {
         if let Some(why) = data.action_blocked_reason(RequestedAction::Resume, now) {
-            return Err(StepRefusal::new(why, "Nothing was sent."));
+            return Err(StepRefusal::unsent(why, ""));
         }
         let draft = self
             .draft

@@ -7,7 +7,7 @@ use crate::data::signals::{Reading, RecordListKind};
 use crate::screen::style_for_alarm_level;
 use crate::ui::{Line, StyleRole};
 use guard::payment_state::PaymentState;
-use monitor::alarm::{Alarm, AlarmAssessment, Level, MAY_BE_CHARGED_WARNING};
+use monitor::alarm::{Alarm, AlarmAssessment, Consequence, Level};
 use monitor::snapshot::Signal;
 use monitor::trend::SignalCountHistory;
 use payments::next_step::NextStep;
@@ -94,9 +94,7 @@ impl<'d> Headline<'d> {
         let is_about_open = assessment.waiting.is_some();
         let mut told = alarm.clone();
         if is_about_open && list.has_state(PaymentState::is_charged) {
-            told.consequence = told
-                .consequence
-                .replace(MAY_BE_CHARGED_WARNING, "Customers were charged.");
+            told.consequence = told.consequence.map(Consequence::with_confirmed_charge);
         }
         if is_about_open
             && !data.has_idempotency_table()
@@ -117,14 +115,15 @@ impl<'d> Headline<'d> {
                 told.summary_and_consequence(),
             )
         } else {
-            Self::plain(told.level, told.what, told.consequence)
+            let consequence = told.consequence.as_ref().map(ToString::to_string);
+            Self::plain(told.level, told.what, consequence.unwrap_or_default())
         };
         let money = if is_about_open {
             assessment.at_risk.to_string()
         } else {
             alarm.money.to_string()
         };
-        if !alarm.consequence.contains(&money) {
+        if !matches!(alarm.consequence, Some(Consequence::Money(_))) {
             headline.money = money.replace(" + ", " · ");
         }
         let at = data.database_time_for_ages(now);

@@ -270,7 +270,11 @@ impl SummaryBuilder {
 
     fn add_cause_line(&mut self, label: &str, group: &RecordsWithSameCause, digits: usize) {
         let count = group.count_label();
-        let noun = if count == "1" { "payment " } else { "payments" };
+        let noun = if group.is_single() {
+            "payment "
+        } else {
+            "payments"
+        };
         let line = Line::new(
             StyleRole::Heading,
             format!("{label:<LEAD$}{count:>digits$} {noun}  "),

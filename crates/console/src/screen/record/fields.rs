@@ -2,14 +2,14 @@
 
 use std::cmp::Ordering;
 
-use super::summary::{describe_lease, provider_key_time_left_text};
+use super::summary::{KeyTimeLeft, describe_lease, provider_key_time_left};
 use crate::data::ConsoleData;
 use crate::ui::{Line, StyleRole};
 use monitor::cause;
 use payments::ids::RecordId;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::text::safe_truncated_text;
-use payments::time::Now;
+use payments::time::{Now, format_duration};
 use payments::time::{format_time_dated_unless_today, format_time_of_day};
 
 /// Returns the lines that show the payment's progress and its main ids, such as the order number.
@@ -193,10 +193,12 @@ fn provider_key_retention_text(data: &ConsoleData, id: &RecordId, now: Now) -> S
     let Some(record) = data.newest_known_record(id) else {
         return "NOT KNOWN".into();
     };
-    match provider_key_time_left_text(data, record, now).as_str() {
-        "?" => "NOT KNOWN: the provider's key retention or the key's first use is unknown".into(),
-        "expired" => "no longer (it has expired)".into(),
-        left => format!("{left} more"),
+    match provider_key_time_left(data, record, now) {
+        KeyTimeLeft::NotKnown => {
+            "NOT KNOWN: the provider's key retention or the key's first use is unknown".into()
+        }
+        KeyTimeLeft::Expired => "no longer (it has expired)".into(),
+        KeyTimeLeft::Running(left) => format!("{} more", format_duration(left)),
     }
 }
 

@@ -15,8 +15,8 @@ use payments::rule::RuleViolation;
 use payments::terms::OperatorHoldKind;
 use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{
-    Instant, Now, age, format_duration, format_time_dated_unless_today, format_time_of_day,
-    time_until,
+    Instant, Now, Seconds, age, format_duration, format_time_dated_unless_today,
+    format_time_of_day, time_until,
 };
 
 const RESPONSE_REPLAYED_TEXT: &str = "Retries receive the stored response.";
@@ -576,6 +576,21 @@ pub(crate) fn record_severity_marker(
 
 /// Returns, as text, how much longer the provider remembers the idempotency key.
 pub(crate) fn provider_key_time_left_text(data: &ConsoleData, record: &Record, now: Now) -> String {
+    match provider_key_time_left(data, record, now) {
+        KeyTimeLeft::Expired => "expired".into(),
+        KeyTimeLeft::Running(left) => format_duration(left),
+        KeyTimeLeft::NotKnown => "?".into(),
+    }
+}
+
+/// How much longer the provider remembers an idempotency key.
+pub(super) enum KeyTimeLeft {
+    Running(Seconds),
+    Expired,
+    NotKnown,
+}
+
+pub(super) fn provider_key_time_left(data: &ConsoleData, record: &Record, now: Now) -> KeyTimeLeft {
     let (retention, at) = (
         data.setup
             .context
@@ -587,9 +602,9 @@ pub(crate) fn provider_key_time_left_text(data: &ConsoleData, record: &Record, n
         .zip(record.first_key_use)
         .map(|(retention, first)| retention.after(first))
     {
-        Some(end) if end <= at => "expired".into(),
-        Some(end) => format_duration(time_until(end, at)),
-        None => "?".into(),
+        Some(end) if end <= at => KeyTimeLeft::Expired,
+        Some(end) => KeyTimeLeft::Running(time_until(end, at)),
+        None => KeyTimeLeft::NotKnown,
     }
 }
 

@@ -34,10 +34,9 @@ impl SummaryBuilder {
             .filter_map(|alarm| beyond_checklist(alarm, snapshot, list))
             .collect();
         for (place, alarm) in others.iter().take(MAX_OTHER_ALARMS_SHOWN).enumerate() {
-            let more = if alarm.consequence.is_empty() {
-                alarm.money.to_string()
-            } else {
-                alarm.consequence.clone()
+            let more = match &alarm.consequence {
+                Some(consequence) => consequence.to_string(),
+                None => alarm.money.to_string(),
             };
             let what = format!("{} {}", alarm.level.line_marker(), alarm.what);
             let line = Line::new(style_for_alarm_level(alarm.level), what)
