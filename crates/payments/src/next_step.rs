@@ -3,6 +3,7 @@
 //! [`NextStep::choose`] takes a resume only from the recovery table. The balance says what is left to do where the table
 //! has no step.
 
+mod in_plan;
 mod names;
 
 use serde::{Deserialize, Serialize};
@@ -12,6 +13,8 @@ use crate::balance::{Balance, State};
 use crate::record::{RecordDetail, RecordStatus};
 use crate::recovery::{Correction, Decision, RecoveryStep, StepRefusal};
 use crate::terms::PaymentRowInsertTiming;
+
+pub use in_plan::StepInPlan;
 
 /// The row of the recovery table that refuses a payment while somebody else holds its lease.
 const LEASE_ROW: u8 = 1;

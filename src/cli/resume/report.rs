@@ -62,7 +62,7 @@ pub fn plan_json(
         json!({
             "scope": record.id.scope,
             "key": record.id.key,
-            "step": proposal.step.plan_name(),
+            "step": proposal.step.in_plan().as_str(),
             "correction": proposal.step.correction(),
             "planned": id.is_some() && proposal.planned.is_some(),
             "needs_approval": proposal.approval != ApprovalRequirement::No,
@@ -145,7 +145,7 @@ pub fn print_plan(
     for proposal in proposals.iter().filter(|_| !is_large) {
         let record = &proposal.record;
         let mut head = vec![
-            format!("{:<9}", proposal.step.plan_name()),
+            format!("{:<9}", proposal.step.in_plan().as_str()),
             record.id.to_string(),
         ];
         head.extend(record.money.as_ref().map(ToString::to_string));

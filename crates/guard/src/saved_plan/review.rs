@@ -67,7 +67,7 @@ impl ApprovalReview {
         for request in self.waiting_requests() {
             Subtotal::add_payment(
                 &mut subtotals,
-                (&request.action, None),
+                (request.action.clone().into(), None),
                 request.money.as_ref(),
             );
         }

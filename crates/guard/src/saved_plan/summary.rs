@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use payments::next_step::NextStep;
+use payments::next_step::StepInPlan;
 use serde::{Deserialize, Serialize};
 
 use super::{ChargedLeftOut, ProposedRecoveryStep};
@@ -23,8 +23,7 @@ const MAX_CORRECTIONS_DESCRIBED: usize = 8;
 /// are also grouped by their state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subtotal {
-    /// The short name of the recovery step, such as `adopt` (mark as paid) or `wait`.
-    pub step: String,
+    pub step: StepInPlan,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<PaymentState>,
     pub count: usize,
@@ -104,17 +103,19 @@ impl Subtotal {
     /// Adds a payment to the subtotal of its recovery step, and returns that subtotal.
     pub(super) fn add_payment<'a>(
         all: &'a mut Vec<Self>,
-        (step, state): (&str, Option<PaymentState>),
+        (step, state): (StepInPlan, Option<PaymentState>),
         money: Option<&Money>,
     ) -> Option<&'a mut Self> {
         let is_same = |one: &Self| one.step == step && one.state == state;
         if !all.iter().any(is_same) {
             all.push(Self {
-                step: step.to_owned(),
+                step: step.clone(),
                 state,
                 ..Self::default()
             });
-            all.sort_by(|one, other| (one.state, &one.step).cmp(&(other.state, &other.step)));
+            all.sort_by(|one, other| {
+                (one.state, one.step.as_str()).cmp(&(other.state, other.step.as_str()))
+            });
         }
         let subtotal = all.iter_mut().find(|one| is_same(one))?;
         subtotal.count += 1;
@@ -128,12 +129,9 @@ impl Subtotal {
     /// Returns the label of this subtotal, which names its payment state if it has one, and otherwise its recovery
     /// step.
     pub fn label(&self) -> &str {
-        match (self.state, NextStep::from_plan_name(&self.step)) {
-            (Some(state), _) => state.label(),
-            (None, Some(NextStep::Wait)) => "must wait",
-            (None, Some(NextStep::Escalate)) => "need a person",
-            (None, Some(step)) => step.label(),
-            (None, None) => &self.step,
+        match self.state {
+            Some(state) => state.label(),
+            None => self.step.label(),
         }
     }
 
@@ -189,11 +187,7 @@ impl PlanSummary {
         for proposal in proposals {
             let money = proposal.record.money.as_ref();
             if let Some(step) = &proposal.planned {
-                Subtotal::add_payment(
-                    &mut summary.planned,
-                    (proposal.step.plan_name(), None),
-                    money,
-                );
+                Subtotal::add_payment(&mut summary.planned, (proposal.step.in_plan(), None), money);
                 summary.needing_approval +=
                     usize::from(proposal.approval != ApprovalRequirement::No);
                 if summary.command.is_none() && !step.resends_webhook() {
@@ -202,7 +196,7 @@ impl PlanSummary {
                 }
             } else if let Some(subtotal) = Subtotal::add_payment(
                 &mut summary.exceptions,
-                (proposal.step.plan_name(), proposal.state),
+                (proposal.step.in_plan(), proposal.state),
                 money,
             ) && subtotal.examples.len() < MAX_EXAMPLES_PER_GROUP
             {
@@ -219,7 +213,7 @@ impl PlanSummary {
     pub fn excluded_subtotals_by_step(&self) -> Vec<Subtotal> {
         let mut merged: BTreeMap<&str, Subtotal> = BTreeMap::new();
         for one in &self.exceptions {
-            let sum = merged.entry(&one.step).or_default();
+            let sum = merged.entry(one.step.as_str()).or_default();
             sum.step.clone_from(&one.step);
             sum.count += one.count;
             sum.unpriced += one.unpriced;

@@ -50,22 +50,6 @@ impl NextStep {
         }
     }
 
-    /// Returns the step's name in a plan.
-    pub fn plan_name(self) -> &'static str {
-        match self {
-            Self::Resume(kind) => kind.as_str(),
-            Self::Correct(correction) => correction.resume_kind().as_str(),
-            Self::Refund | Self::Escalate => "refuse",
-            Self::LookUp | Self::Wait => "wait",
-            Self::Nothing => "nothing",
-        }
-    }
-
-    /// Reads the name that a stored plan has for a step.
-    pub fn from_plan_name(name: &str) -> Option<Self> {
-        Self::all().find(|step| step.plan_name() == name)
-    }
-
     pub fn label(self) -> &'static str {
         match self {
             Self::Resume(kind) => kind.label(),
