@@ -152,7 +152,7 @@ async fn a_select_sees_the_real_tables_and_ids_need_not_be_unique() {
     assert!(
         reported
             .iter()
-            .any(|one| one.says == ChargeChangeKind::Taken),
+            .any(|change| change.says == ChargeChangeKind::Taken),
         "a plan reads CAPTURE as a ticket does: {reported:?}"
     );
     assert_eq!(

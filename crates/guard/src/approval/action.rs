@@ -102,7 +102,7 @@ fn check_approval_conditions(
             plan.mapping.as_deref(),
             &plan.promises,
             &history.detail.terms,
-            way_out,
+            |why| StepRefusal::new(why, way_out),
         )?;
     }
     let Some(plan) = request

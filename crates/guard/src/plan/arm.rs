@@ -210,7 +210,7 @@ impl Plan {
                 self.installed_functions_hash(),
                 &self.promises,
                 &record.detail.terms,
-                NEW_PLAN_ADVICE,
+                |why| StepRefusal::unsent(why, NEW_PLAN_ADVICE),
             )?;
         }
         let again = plan_requested_action(self.request, record, context, now)?;

@@ -39,7 +39,7 @@ pub(crate) fn check_mapping_and_order_unchanged(
     installed: Option<&str>,
     promises: &[PlanLine],
     now: &PaymentMappingDetails,
-    way_out: &str,
+    refuse: impl FnOnce(String) -> StepRefusal,
 ) -> Result<(), StepRefusal> {
     let order = now.rows.order.as_ref();
     let why = match (installed, now.mapping.as_ref()) {
@@ -54,5 +54,5 @@ pub(crate) fn check_mapping_and_order_unchanged(
             Some(_) | None => return Ok(()),
         },
     };
-    Err(StepRefusal::new(why, way_out))
+    Err(refuse(why))
 }

@@ -279,7 +279,7 @@ fn check_record_unchanged(
             step.mapping.as_deref(),
             &step.promises,
             &history.detail.terms,
-            NEW_PLAN_ADVICE,
+            |why| StepRefusal::unapplied(why, NEW_PLAN_ADVICE),
         );
     }
     let why = format!(

@@ -222,7 +222,7 @@ fn a_step_that_may_charge_or_has_no_fresh_look_up_is_an_exception() {
         plan.summary()
             .exceptions
             .iter()
-            .any(|one| one.step.as_str() == "hand_back")
+            .any(|subtotal| subtotal.step.as_str() == "hand_back")
     );
 }
 
