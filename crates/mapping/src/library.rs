@@ -14,18 +14,9 @@ pub fn sql_file_text(path: &str) -> Option<&'static str> {
 /// Returns the text of a built-in SQL file with its includes expanded: a line such as `{its_payment}` is replaced by
 /// the file of that name in `questions/parts`.
 pub(crate) fn sql_file_with_includes(path: &str) -> Option<String> {
-    let part = |line: &str| {
-        sql_file_with_includes(&format!(
-            "questions/parts/{}.sql",
-            line.trim().strip_prefix('{')?.strip_suffix('}')?
-        ))
-    };
-    Some(
-        sql_file_text(path)?
-            .split_inclusive('\n')
-            .map(|line| part(line).unwrap_or_else(|| line.to_owned()))
-            .collect(),
-    )
+    Some(sqltext::include_parts(sql_file_text(path)?, &|name| {
+        sql_file_with_includes(&format!("questions/parts/{name}.sql"))
+    }))
 }
 
 /// Returns the named parts of the install script, joined in the given order.

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+pub use sqltext::sql_if_safe_to_batch;
+
 /// An SQL statement that is safe to send: it is either built in, or generated from a table mapping whose own SQL has
 /// passed validation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,10 +18,7 @@ impl Checked {
     /// Creates a statement from generated SQL. `own` is the part of `sql` that this program wrote, and parameters are
     /// counted only there, because user-supplied text may contain a `$1` that is not a parameter.
     pub(super) fn from_generated_sql(file: &str, sql: String, own: &str) -> Self {
-        let parameters = (1..=9)
-            .rev()
-            .find(|number| own.contains(&format!("${number}")))
-            .unwrap_or(0);
+        let parameters = sqltext::parameter_count(own);
         Self {
             file: file.to_owned(),
             is_batchable: sql_if_safe_to_batch(&sql).is_some(),
@@ -82,37 +81,5 @@ impl Checked {
 
     pub fn parameter_count(&self) -> u16 {
         self.parameters
-    }
-}
-
-/// Returns a query without its comment lines, or `None` if it must not be part of a batch.
-///
-/// A query with a semicolon is sent alone, with the protocol that refuses a second statement. The
-/// only semicolons of a batch are therefore our separators, whatever a mapping contains.
-pub fn sql_if_safe_to_batch(sql: &str) -> Option<String> {
-    let mut text = String::with_capacity(sql.len());
-    let mut is_quoted = false;
-    for line in sql.split_inclusive('\n') {
-        if is_quoted || !line.trim_start().starts_with("--") {
-            is_quoted ^= line.matches('\'').count() % 2 == 1;
-            text.push_str(line);
-        }
-    }
-    let start = text.trim_start();
-    let is_query = start.starts_with("SELECT") || start.starts_with("WITH");
-    (is_query && !text.contains([';', '\0'])).then_some(text)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_queries_without_a_semicolon_can_be_batched() {
-        let kept = sql_if_safe_to_batch("-- a; b's\nSELECT '\n-- text'\n");
-        assert_eq!(kept.as_deref(), Some("SELECT '\n-- text'\n"));
-        for alone in ["SELECT ';'", "SELECT 1; COMMIT", "SET LOCAL jit = off"] {
-            assert_eq!(sql_if_safe_to_batch(alone), None, "{alone}");
-        }
     }
 }

@@ -1,6 +1,6 @@
 //! A query is written once, and filled in for the tables of each database. `queries/README.md` explains the placeholders.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use strum::VariantArray as _;
 
@@ -40,31 +40,27 @@ impl<'s> QueryTemplates<'s> {
     pub(crate) fn render_file(&self, file: &str) -> Result<Checked, String> {
         let text =
             library::sql_file_with_includes(file).ok_or_else(|| format!("{file} is missing"))?;
-        let header = |name: &str| text.lines().find_map(|line| line.strip_prefix(name));
-        if let Some(roles) = header("-- roles: ") {
+        if let Some(roles) = sqltext::header(&text, "-- roles: ") {
             roles
                 .split(", ")
                 .try_for_each(|role| self.check_template_condition(role))?;
         }
-        let is_single = header("-- reads: ") == Some("single");
-        let mut kept = apply_conditional_blocks(&text, |condition| {
+        let is_single = sqltext::header(&text, "-- reads: ") == Some("single");
+        let mut kept = sqltext::apply_conditional_blocks(&text, &|condition| {
             if condition == "single" {
                 is_single
             } else {
                 self.check_template_condition(condition).is_ok()
             }
         });
-        kept = replace_undefined_cte_names(&kept);
+        kept =
+            sqltext::replace_undefined_cte_names(&kept, &|name| name.parse::<Relation>().is_ok());
         for relation in Relation::VARIANTS {
-            for keyword in ["FROM", "JOIN"] {
-                kept = kept.replace(
-                    &format!("{keyword} {} ", relation.as_str()),
-                    &format!("{keyword} {} ", cte_name(*relation)),
-                );
-            }
+            sqltext::rename_relation(&mut kept, relation.as_str(), &cte_name(*relation));
         }
         // A function's query is about its `unstuck.target`, and any other about the operation of `own_rows.sql`.
-        let own_tenant = header("-- tenant: ").unwrap_or(self.schema.own_tenant_sql());
+        let own_tenant =
+            sqltext::header(&text, "-- tenant: ").unwrap_or(self.schema.own_tenant_sql());
         kept = kept.replace(" in own tenant}", &format!(" in {own_tenant}}}"));
         if !kept.contains("own_tenant AS") {
             kept = kept.replace(" in own shard}", " in any shard}");
@@ -117,7 +113,8 @@ impl<'s> QueryTemplates<'s> {
     /// Returns the common table expressions for the relations that a query refers to. Each selects only the columns
     /// that the query mentions.
     fn relation_ctes(&self, query: &str) -> Vec<String> {
-        let mut mentioned: BTreeSet<&str> = split_sql_words(query).collect();
+        let mut mentioned = sqltext::Words::default();
+        mentioned.add(query);
         let mut entries = Vec::new();
         // A relation may refer to those before it.
         for (relation, columns) in self.columns.iter().rev() {
@@ -149,11 +146,11 @@ impl<'s> QueryTemplates<'s> {
             };
             entries.extend(is_read.then(|| entry(&name, None)));
             entries.extend(is_read_stamped.then(|| entry(&stamped, bound.xmin_version_sql())));
-            mentioned.extend(
-                used.into_iter()
-                    .filter(|(_, sql)| sql.contains(" linked "))
-                    .flat_map(|(_, sql)| split_sql_words(sql)),
-            );
+            for (_, sql) in used {
+                if sql.contains(" linked ") {
+                    mentioned.add(sql);
+                }
+            }
         }
         entries.reverse();
         entries
@@ -429,28 +426,6 @@ impl Schema {
     }
 }
 
-fn split_sql_words(sql: &str) -> impl Iterator<Item = &str> {
-    sql.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_')
-}
-
-/// Replaces each reference to a CTE such as `near_payments` or `near_payments_by_ref` with the plain relation name,
-/// here `payments`, if the query does not define that CTE.
-fn replace_undefined_cte_names(query: &str) -> String {
-    let mut plain = query.to_owned();
-    for name in split_sql_words(query) {
-        let Some(rest) = name.strip_prefix("near_") else {
-            continue;
-        };
-        let relation = rest
-            .split_once("_by_")
-            .map_or(rest, |(relation, _)| relation);
-        if relation.parse::<Relation>().is_ok() && !query.contains(&format!("{name} AS ")) {
-            plain = plain.replace(&format!("{name} "), &format!("{relation} "));
-        }
-    }
-    plain
-}
-
 /// Returns the SQL statement with these common table expressions added at the start of its WITH list.
 fn prepend_ctes(entries: &[String], sql: &str) -> String {
     match (entries.join(",\n"), sql.strip_prefix("WITH")) {
@@ -458,28 +433,4 @@ fn prepend_ctes(entries: &[String], sql: &str) -> String {
         (entries, Some(rest)) => format!("WITH {entries},\n{}", rest.trim_start()),
         (entries, None) => format!("WITH {entries}\n{sql}"),
     }
-}
-
-/// Returns the text without comments, and keeps only those branches of `-- if`, `-- else` and `-- end` whose conditions
-/// hold.
-fn apply_conditional_blocks(text: &str, holds: impl Fn(&str) -> bool) -> String {
-    let mut open = Vec::<bool>::new();
-    let mut kept = String::with_capacity(text.len());
-    for line in text.lines() {
-        match (
-            line.trim().strip_prefix("--").map(str::trim),
-            open.as_mut_slice(),
-        ) {
-            (Some("end"), _) => drop(open.pop()),
-            (Some("else"), [.., last]) => *last = !*last,
-            (Some(comment), _) => open.extend(
-                comment
-                    .strip_prefix("if ")
-                    .map(|all| all.split(", ").all(&holds)),
-            ),
-            (None, open) if open.contains(&false) => {}
-            (None, _) => kept.extend([line, "\n"]),
-        }
-    }
-    kept
 }
