@@ -37,6 +37,7 @@ mod deep {
     mod schemas;
     mod service_retry;
     mod shards;
+    mod simulator;
     mod standby;
     mod tape;
     mod terminal;

@@ -1,20 +1,13 @@
-//! Seeded shops with a known truth, judged through the binary, PostgreSQL and HTTP. `.ci/release`
-//! runs hundreds more.
+//! One short run of each simulation of shops with a known truth. The other tiers run more seeds and providers.
 
 use crate::support::simulator::aftermath::play_aftermaths;
 use crate::support::simulator::judge_shops;
 use crate::support::simulator::obeying::obey_until_the_incident_ends;
 use crate::support::simulator::shop::{Provider, Shop};
-use crate::support::team::setting;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_answer_about_a_simulated_shop_is_false() {
-    judge_shops((0..6).map(Shop::draw)).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn all_answers_agree_in_a_shop_with_every_story() {
-    judge_shops([Shop::with_every_story(Provider::Stripe, 1)]).await;
+    judge_shops([Shop::draw(0)]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -23,24 +16,6 @@ async fn obeying_the_product_ends_an_incident_at_stripe() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn obeying_the_product_ends_an_incident_at_mollie() {
-    obey_until_the_incident_ends(Shop::with_every_story(Provider::Mollie, 3)).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn obeying_the_product_ends_an_incident_at_razorpay() {
-    obey_until_the_incident_ends(Shop::with_every_story(Provider::Razorpay, 4)).await;
-}
-
-/// This shop has a hold on a placed order that was made while other payments went wrong.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_healthy_hold_during_an_incident_does_not_keep_its_report_open() {
-    judge_shops([Shop::draw(1_064)]).await;
-}
-
-/// `UNSTUCK_SEED` is the first seed, and `UNSTUCK_SEED_COUNT` their number.
-#[tokio::test(flavor = "multi_thread")]
 async fn late_events_in_any_order_do_no_harm() {
-    let first = setting("UNSTUCK_SEED", 0);
-    play_aftermaths(first..first + setting("UNSTUCK_SEED_COUNT", 3)).await;
+    play_aftermaths(0..1).await;
 }

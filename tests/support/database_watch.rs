@@ -36,7 +36,6 @@ pub struct Watch {
     follower: Follower,
     application: String,
     sessions: HashMap<u32, Session>,
-    judged: HashMap<String, Result<Shape, String>>,
     /// Statements of the application, and its guarded calls by database and function.
     pub statements: usize,
     pub calls: BTreeMap<(String, String), usize>,
@@ -49,7 +48,6 @@ impl Watch {
             follower: Follower::new(path),
             application: application.to_owned(),
             sessions: HashMap::new(),
-            judged: HashMap::new(),
             statements: 0,
             calls: BTreeMap::new(),
             broken: Vec::new(),
@@ -75,9 +73,7 @@ impl Watch {
     fn judge(&mut self, entry: &Entry, statement: &str) {
         self.statements += 1;
         let statement = &*shapes::without_values(statement);
-        let known = self.judged.get(statement).cloned();
-        let shape = known.unwrap_or_else(|| shapes::shape(statement));
-        self.judged.insert(statement.to_owned(), shape.clone());
+        let shape = shapes::shape(statement);
         let session = self.sessions.entry(entry.pid).or_insert(Session::Idle);
         // A failed statement is repeated in the log below its error: it is judged by its words, not by its place.
         let echo = entry.level == "STATEMENT";

@@ -1,7 +1,8 @@
 //! The shapes a statement of the console may have. Everything else is not allowed, whatever it does.
 
 use std::borrow::Cow;
-use std::sync::LazyLock;
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, Mutex};
 
 use mapping::calls;
 use regex::Regex;
@@ -261,7 +262,7 @@ static TEXT: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 static PREPARE: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"(?s)^PREPARE unstuck_[0-9]+(?: \([a-z\[\], ]+\))? AS (.*)$").expect("a pattern")
+    Regex::new(r"^PREPARE unstuck_[0-9]+(?: \([a-z\[\], ]+\))? AS ").expect("a pattern")
 });
 
 /// Runs or drops a prepared statement. Its arguments can only be text, numbers, times and arrays.
@@ -285,18 +286,34 @@ fn words_of(sql: &str) -> impl Iterator<Item = &str> {
 
 /// The shape of a statement, or why it has none.
 pub fn shape(statement: &str) -> Result<Shape, String> {
+    // Every connection prepares the same long queries, each time under other names.
+    static KNOWN: Mutex<BTreeMap<String, Shape>> = Mutex::new(BTreeMap::new());
+
     if EXECUTE.is_match(statement) {
         return Ok(Shape::Read);
     }
-    if let Some(prepared) = PREPARE.captures(statement) {
-        return match shape(&prepared[1])? {
+    if let Some(head) = PREPARE.find(statement) {
+        let (_, prepared) = statement.split_at(head.end());
+        return match shape(prepared)? {
             // A guarded call is prepared to see that it exists. As a read, it could only run read-only.
             Shape::Read | Shape::Call(_) => Ok(Shape::Read),
-            Shape::Anywhere if !prepared[1].contains("pg_cancel_backend") => Ok(Shape::Read),
+            Shape::Anywhere if !prepared.contains("pg_cancel_backend") => Ok(Shape::Read),
             other @ (Shape::Control(_) | Shape::Anywhere) => Err(format!("a prepared {other:?}")),
         };
     }
+    if let Some(known) = KNOWN.lock().unwrap().get(statement) {
+        return Ok(known.clone());
+    }
+    let shape = shape_of_text(statement)?;
+    KNOWN
+        .lock()
+        .unwrap()
+        .insert(statement.to_owned(), shape.clone());
+    Ok(shape)
+}
 
+/// The shape of a statement that neither prepares nor executes another.
+fn shape_of_text(statement: &str) -> Result<Shape, String> {
     let words: Vec<&str> = statement.split_whitespace().collect();
     let line = words.join(" ");
     match line.as_str() {
@@ -325,7 +342,8 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
     {
         return Ok(Shape::Read);
     }
-    if let Some(verb) = VERBS.find(&QUOTED.replace_all(statement, "''")) {
+    let bare = QUOTED.replace_all(statement, "''");
+    if let Some(verb) = VERBS.find(&bare) {
         return Err(format!("the word {}", verb.as_str().to_uppercase()));
     }
     if let Some(call) = CALL.captures(&line) {
@@ -337,9 +355,9 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
         };
     }
     let line = line.trim_start_matches("EXPLAIN ");
-    let bare = QUOTED.replace_all(statement, "''");
     if !(line.starts_with("SELECT ") || line.starts_with("WITH "))
-        || bare.contains([';', '\\'])
+        || bare.contains(';')
+        || bare.contains('\\')
         || LOCKS.is_match(&bare)
     {
         return Err("not one SELECT".to_owned());
