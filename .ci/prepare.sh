@@ -9,7 +9,6 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 exec </dev/null
 
 export CARGO_TERM_COLOR=never CARGO_INCREMENTAL=0
-export UNSTUCK_REQUIRE_FULL_POSTGRES=1
 # Most tests wait for a server or a terminal, so more of them can run at once than there are cores.
 export RUST_TEST_THREADS="${RUST_TEST_THREADS:-4}"
 # The checks must never connect to a database of the person who runs them.

@@ -81,9 +81,7 @@ async fn a_copy_has_what_its_template_has_and_a_marker_of_its_own() {
 #[tokio::test]
 async fn the_loopback_port_wants_the_password() {
     let cluster = shared().await;
-    let Some((port, password)) = cluster.tcp_port_and_password() else {
-        return;
-    };
+    let (port, password) = cluster.tcp_port_and_password().unwrap();
     let over_tcp = sqlx::postgres::PgConnectOptions::new_without_pgpass()
         .host("127.0.0.1")
         .port(port)

@@ -160,9 +160,7 @@ async fn the_witnesses_see_what_must_not_be() {
             .is_empty()
     );
     // … and the log every statement, the read outside a read-only transaction too.
-    let Ok(log) = shared().await.statement_log_path() else {
-        return;
-    };
+    let log = shared().await.statement_log_path().unwrap();
     let mut watch = Watch::new(log, CULPRIT);
     watch.look();
     assert_eq!(

@@ -168,10 +168,9 @@ const YES: &str = r"approve demo shop-eu \S+ EUR [\d.]+";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
-    let Some(two) = TwoTerminals::new("a second person", TwoTerminals::adopting(), &[]).await
-    else {
-        return;
-    };
+    let two = TwoTerminals::new("a second person", TwoTerminals::adopting(), &[])
+        .await
+        .unwrap();
     let TwoTerminals {
         shop,
         stuck,
@@ -245,9 +244,9 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
         ..MockChargeBehaviour::default()
     };
     let limits = [("absence_gap_s", 1), ("settle_s", 0)];
-    let Some(two) = TwoTerminals::new("a service retry", fate, &limits).await else {
-        return;
-    };
+    let two = TwoTerminals::new("a service retry", fate, &limits)
+        .await
+        .unwrap();
     let TwoTerminals {
         shop,
         stuck,
@@ -301,15 +300,13 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_no_is_one_enter_and_binds_and_another_request_runs_out() {
-    let Some(two) = TwoTerminals::new(
+    let two = TwoTerminals::new(
         "a no",
         TwoTerminals::adopting(),
         &[("break_glass_after_s", 1)],
     )
     .await
-    else {
-        return;
-    };
+    .unwrap();
     let TwoTerminals {
         shop,
         stuck,
@@ -373,15 +370,13 @@ async fn a_no_is_one_enter_and_binds_and_another_request_runs_out() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_glass_is_broken_for_an_incident_and_a_request_is_taken_back() {
-    let Some(two) = TwoTerminals::new(
+    let two = TwoTerminals::new(
         "break glass",
         TwoTerminals::adopting(),
         &[("break_glass_after_s", 2)],
     )
     .await
-    else {
-        return;
-    };
+    .unwrap();
     let TwoTerminals {
         shop,
         stuck,
@@ -454,9 +449,9 @@ async fn the_glass_is_broken_for_an_incident_and_a_request_is_taken_back() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_no_approver_is_told_so_and_nothing_is_decided() {
-    let Some(two) = TwoTerminals::new("no approver", TwoTerminals::adopting(), &[]).await else {
-        return;
-    };
+    let two = TwoTerminals::new("no approver", TwoTerminals::adopting(), &[])
+        .await
+        .unwrap();
     let TwoTerminals {
         mut shop,
         stuck,

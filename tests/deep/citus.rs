@@ -1,9 +1,8 @@
-//! A real Citus: a coordinator and two workers that ask for passwords. Where the extension is not installed, each test says so and ends.
+//! A real Citus: a coordinator and two workers that ask for passwords.
 
 mod writes;
 
 use std::fmt::Debug;
-use std::io::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,18 +38,14 @@ struct Citus {
 
 impl Citus {
     /// Starts three servers that have loaded Citus. They are plain servers until `join` is called.
-    async fn start(test: &str) -> Option<Self> {
+    async fn start() -> Self {
         let mut plain = shared().await.admin_options().connect().await.unwrap();
         let available = "SELECT count(*) FROM pg_available_extensions WHERE name = 'citus'";
-        if value(&mut plain, available).await == "0" || options().server_url.is_some() {
-            // Written past the test harness, which hides what a passing test prints.
-            writeln!(
-                std::io::stderr(),
-                "{test}: NOT RUN, the Citus extension is not installed for the PostgreSQL that the tests start"
-            )
-            .unwrap();
-            return None;
-        }
+        assert_eq!(
+            value(&mut plain, available).await,
+            "1",
+            "Citus is not installed"
+        );
         let mut options = options();
         for (name, value) in [
             ("shared_preload_libraries", "citus"),
@@ -67,12 +62,12 @@ impl Citus {
             Cluster::start(options).await.unwrap(),
         ];
         let admin = coordinator.admin_options().connect().await.unwrap();
-        Some(Self {
+        Self {
             coordinator,
             workers,
             admin,
             mapping: None,
-        })
+        }
     }
 
     async fn join(&mut self) {
@@ -211,10 +206,9 @@ async fn shown(store: &PgStore) -> Vec<(String, String)> {
 }
 
 #[tokio::test]
+#[ignore = "needs the Citus extension"]
 async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
-    let Some(mut citus) = Citus::start("the demo's tables on Citus").await else {
-        return;
-    };
+    let mut citus = Citus::start().await;
     citus
         .run(library::sql_file_text("reference/schema.sql").unwrap())
         .await;
@@ -252,8 +246,8 @@ async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
 }
 
 /// A team's tables, distributed by tenant but not co-located. They are larger than what the console lets Citus copy to one server.
-async fn with_a_team_s_tables(test: &str) -> Option<Citus> {
-    let mut citus = Citus::start(test).await?;
+async fn with_a_team_s_tables() -> Citus {
+    let mut citus = Citus::start().await;
     citus.join().await;
     citus.run(include_str!("../fixtures/citus/team.sql")).await;
     citus.mapping = Some(Arc::new(described(TEAM)));
@@ -266,7 +260,7 @@ async fn with_a_team_s_tables(test: &str) -> Option<Citus> {
         .await;
     citus.let_in("console").await;
     citus.let_in("service").await;
-    Some(citus)
+    citus
 }
 
 const TEAM: &str = include_str!("../fixtures/citus/team.toml");
@@ -294,10 +288,9 @@ async fn take(service: &mut PgConnection, key: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs the Citus extension"]
 async fn a_decision_is_stored_taken_and_closed() {
-    let Some(mut citus) = with_a_team_s_tables("stored decisions on Citus").await else {
-        return;
-    };
+    let mut citus = with_a_team_s_tables().await;
     let store = citus.store();
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.stuck.value().unwrap().len(), 5);
@@ -409,10 +402,9 @@ async fn a_decision_is_stored_taken_and_closed() {
 }
 
 #[tokio::test]
+#[ignore = "needs the Citus extension"]
 async fn doctor_and_init_see_the_shards() {
-    let Some(mut citus) = with_a_team_s_tables("doctor and init on Citus").await else {
-        return;
-    };
+    let mut citus = with_a_team_s_tables().await;
     let url = citus.login("console").to_url_lossy().to_string();
     let place = Place::new()
         .with("UNSTUCK_DATABASE_URL", &url)

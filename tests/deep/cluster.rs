@@ -29,9 +29,7 @@ fn server_runs_on(directory: &Path) -> bool {
 #[tokio::test]
 async fn dropping_it_stops_the_server_and_removes_the_directory() {
     let cluster = own().await;
-    let Some(directory) = cluster.directory() else {
-        return;
-    };
+    let directory = cluster.directory().unwrap();
     assert_eq!(number(&cluster.admin_options()).await, 42);
     assert!(server_runs_on(&directory));
     drop(cluster);
@@ -42,9 +40,7 @@ async fn dropping_it_stops_the_server_and_removes_the_directory() {
 #[tokio::test]
 async fn a_dead_parent_is_cleaned_up_after_by_the_supervisor() {
     let cluster = own().await;
-    let Some(directory) = cluster.directory() else {
-        return;
-    };
+    let directory = cluster.directory().unwrap();
     cluster.freeze_server().await.unwrap(); // a frozen server must go, too
     tokio::task::spawn_blocking(|| cluster.simulate_parent_process_crash())
         .await
@@ -57,9 +53,6 @@ async fn a_dead_parent_is_cleaned_up_after_by_the_supervisor() {
 #[tokio::test]
 async fn it_comes_back_after_a_kill_with_what_was_acknowledged() {
     let cluster = own().await;
-    if cluster.directory().is_none() {
-        return;
-    }
     let database = cluster.create_database("killed").await.unwrap();
     let mut before = database.admin_options().connect().await.unwrap();
     sqlx::query("CREATE TABLE kept (id int)")
@@ -93,10 +86,17 @@ async fn it_comes_back_after_a_kill_with_what_was_acknowledged() {
 }
 
 #[tokio::test]
+#[cfg_attr(
+    not(all(
+        feature = "bundled-postgres",
+        target_arch = "x86_64",
+        target_os = "linux",
+        target_env = "gnu"
+    )),
+    ignore = "needs the bundled PostgreSQL"
+)]
 async fn with_the_systems_programs_hidden_the_bundled_server_runs_and_says_so() {
-    if !is_bundled() {
-        return;
-    }
+    assert!(is_bundled());
     let hidden = ClusterOptions {
         programs: PostgresBinarySearch::Hidden,
         server_url: None,
@@ -130,9 +130,7 @@ async fn with_the_systems_programs_hidden_the_bundled_server_runs_and_says_so() 
 #[tokio::test]
 async fn a_server_of_somebody_is_worked_on_only_in_databases_of_our_own() {
     let host = own().await;
-    let Some((port, password)) = host.tcp_port_and_password() else {
-        return;
-    };
+    let (port, password) = host.tcp_port_and_password().unwrap();
     let url = format!("postgres://postgres:{password}@127.0.0.1:{port}/postgres?sslmode=disable");
     let guest = Cluster::start(ClusterOptions {
         server_url: Some(url),

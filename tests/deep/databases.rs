@@ -211,9 +211,7 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_without_a_response() {
-    let Some((port, _)) = shared().await.tcp_port_and_password() else {
-        return;
-    };
+    let (port, _) = shared().await.tcp_port_and_password().unwrap();
     let (eu, ap) = tokio::join!(start_demo("calm", 7), named("ap", 8));
     ask(&eu, "SELECT unstuck.set_environment('eu', 'demo')").await;
     let (wire, mute) = (

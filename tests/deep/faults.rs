@@ -27,10 +27,7 @@ const DAY: u64 = 86_400;
 const OVER: u64 = 300;
 
 async fn play(purpose: &str, retention: u64, actions: &[Action], part: Part) {
-    let Some(fixture) = Box::pin(Fixture::open(purpose, retention)).await else {
-        println!("{purpose}: skipped, this server has no loopback port of ours");
-        return;
-    };
+    let fixture = Box::pin(Fixture::open(purpose, retention)).await.unwrap();
     Box::pin(Rounds::new(fixture).all(actions, part)).await;
 }
 

@@ -107,15 +107,10 @@ async fn every_command_of_the_pages_runs() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn promtool_takes_the_metrics_and_the_alerts() {
-    let Ok(rules) = Command::new("promtool")
+    let rules = Command::new("promtool")
         .args(["check", "rules", &format!("{ROOT}/docs/alerts.yml")])
         .output()
-    else {
-        return assert!(
-            std::env::var_os("UNSTUCK_REQUIRE_FULL_POSTGRES").is_none(),
-            "promtool is missing"
-        );
-    };
+        .expect("promtool is installed");
     assert!(rules.status.success(), "{rules:?}");
     let demo = start_demo("slow-provider", 7).await;
     demo.wait_until_incident_set_up().await.unwrap();

@@ -12,10 +12,7 @@ async fn a_person_at_the_real_binary_leaves_only_what_they_may() {
     let stuck = shop.stuck(1).await.remove(0);
     let login = shop.login("kim").await;
     // Somebody's server has no loopback port of ours.
-    let Some(terminal) = terminal::Terminal::at(shared().await, &shop, &login) else {
-        shop.close().await;
-        return;
-    };
+    let terminal = terminal::Terminal::at(shared().await, &shop, &login).unwrap();
     let order = stuck.order.clone();
     tokio::task::spawn_blocking(move || {
         let mut pty = terminal.sit();

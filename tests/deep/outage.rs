@@ -20,7 +20,7 @@ use crate::support::keys::Key;
 use crate::support::model::{rendered, samples};
 use crate::support::pty::{Ended, Pty};
 use crate::support::shop::{Shop, by_hand};
-use crate::support::store::server_timers;
+use crate::support::store::require_server_timeouts;
 use crate::support::terminal::Terminal;
 
 const LOCK_HELD: &str = "session holds a lock";
@@ -180,9 +180,6 @@ fn stuck(model: &Model) -> Option<u64> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
     let cluster = own().await;
-    if cluster.directory().is_none() {
-        return;
-    }
     let mut shop = Shop::on_cluster(&cluster, "killed", by_hand()).await;
     shop.stuck(2).await;
     // Past the policy's grace they count as stuck.
@@ -270,9 +267,7 @@ async fn connections_that_are_cut_are_made_again() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
-    if !server_timers("a locked table on the screen").await {
-        return;
-    }
+    require_server_timeouts().await;
     let mut shop = Shop::open("locked", by_hand()).await;
     shop.stuck(1).await;
     shop.run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'")
@@ -355,9 +350,6 @@ fn away(pty: &mut Pty) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
     let cluster = own().await;
-    if cluster.directory().is_none() {
-        return;
-    }
     let mut shop = Shop::on_cluster(&cluster, "the binary", by_hand()).await;
     shop.stuck(2).await;
     let login = shop.login("kim").await;

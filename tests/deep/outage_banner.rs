@@ -36,9 +36,6 @@ fn says_what_it_knows(pty: &mut Pty) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_database_that_dies_or_freezes_is_a_banner_and_comes_back() {
     let cluster = own().await;
-    if cluster.directory().is_none() {
-        return;
-    }
     let _log = LogGuard::over(&cluster);
     let story = incident::find_incident_by_name("oom-kill").expect("the story");
     let demo = DemoEnvironment::start_on_cluster(

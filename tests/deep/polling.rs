@@ -22,6 +22,15 @@ fn count(snapshot: &Snapshot, signal: Signal) -> Option<u64> {
 const CUT: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
 
 #[tokio::test]
+#[cfg_attr(
+    not(all(
+        feature = "bundled-postgres",
+        target_arch = "x86_64",
+        target_os = "linux",
+        target_env = "gnu"
+    )),
+    ignore = "needs the bundled PostgreSQL"
+)]
 async fn a_statement_the_server_does_not_stop_is_cancelled_from_another_connection() {
     // Only the bundled server has no time-outs of its own: there our own deadline has to do it.
     let bundled = ClusterOptions {
@@ -29,10 +38,7 @@ async fn a_statement_the_server_does_not_stop_is_cancelled_from_another_connecti
         server_url: None,
         ..cluster::options()
     };
-    let Ok(cluster) = Cluster::start(bundled).await else {
-        println!("skipped: no bundled server in this build");
-        return;
-    };
+    let cluster = Cluster::start(bundled).await.unwrap();
     let mut ground = Ground::on_cluster(&cluster, Tables::Plain).await;
     let mut options = ground.options();
     options.read_within = Duration::from_millis(300);

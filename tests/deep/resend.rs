@@ -15,11 +15,9 @@ use payments::application::CONCURRENT_RESENDS;
 use crate::support::webhook_shop::{DAY, IDEMPOTENT, RESEND, Row, WebhookShop};
 
 /// Opens a shop whose `stripe` is the program in `UNSTUCK_TEST_STRIPE_CLI`, which `.ci/deep` installs.
-async fn shop_with_real_cli() -> Option<WebhookShop> {
-    let Some(real) = std::env::var_os("UNSTUCK_TEST_STRIPE_CLI") else {
-        eprintln!("NOT RUN: UNSTUCK_TEST_STRIPE_CLI does not name Stripe's CLI");
-        return None;
-    };
+async fn shop_with_real_cli() -> WebhookShop {
+    let real = std::env::var_os("UNSTUCK_TEST_STRIPE_CLI")
+        .expect("UNSTUCK_TEST_STRIPE_CLI names Stripe's CLI");
     let mut shop = WebhookShop::open(IDEMPOTENT).await;
     shop.place = shop
         .place
@@ -41,7 +39,7 @@ async fn shop_with_real_cli() -> Option<WebhookShop> {
     )
     .unwrap();
     std::fs::set_permissions(login, std::fs::Permissions::from_mode(0o600)).unwrap();
-    Some(shop)
+    shop
 }
 
 #[track_caller]
@@ -55,10 +53,9 @@ fn assert_none_sent_twice(shop: &WebhookShop, when: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Stripe's CLI"]
 async fn the_real_cli_resends_with_its_own_login_and_its_refusal_is_noticed() {
-    let Some(shop) = shop_with_real_cli().await else {
-        return;
-    };
+    let shop = shop_with_real_cli().await;
     shop.sell_many("a", 12).await;
     shop.deliveries.lock().unwrap().is_denied = true;
     let denied = shop.apply(&shop.plan());
@@ -200,7 +197,7 @@ async fn a_run_that_is_killed_at_any_await_sends_no_event_twice() {
 async fn benchmark_against_a_shell_loop() {
     let mut seconds = Vec::new();
     for is_loop in [true, false] {
-        let shop = shop_with_real_cli().await.unwrap();
+        let shop = shop_with_real_cli().await;
         shop.sell_many("a", 400).await;
         shop.deliveries.lock().unwrap().response_time = Duration::from_millis(150);
         let elapsed = clock::stopwatch();

@@ -37,10 +37,7 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
     let stuck = shop.stuck_as(cast.into_iter()).await.remove(0);
     two.retry_request(&stuck).await;
     let pats = shop.login_in("pat", "unstuck_operator").await;
-    let Some(terminal) = Terminal::for_login(shared().await, &shop, &pats, "pat", "demo") else {
-        shop.close().await;
-        return;
-    };
+    let terminal = Terminal::for_login(shared().await, &shop, &pats, "pat", "demo").unwrap();
     tokio::task::spawn_blocking(move || {
         let mut pty = terminal.sit();
         pty.wait_for(r"! released for retry 1 NOT CLAIMED · oldest \d+");

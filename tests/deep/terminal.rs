@@ -107,10 +107,8 @@ fn a_signal_from_outside_ends_it_in_order() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "needs a debug build")]
 fn a_panic_of_the_drawing_thread_is_readable_afterwards() {
-    if !cfg!(debug_assertions) {
-        return;
-    }
     let place = DemoFolder::new();
     let mut pty = open_with(&place, "UNSTUCK_PANIC", "ui");
     pty.press(Key::Ctrl('l'));
@@ -127,10 +125,8 @@ fn a_panic_of_the_drawing_thread_is_readable_afterwards() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "needs a debug build")]
 fn a_panic_in_a_background_task_is_a_notice_and_the_console_goes_on() {
-    if !cfg!(debug_assertions) {
-        return;
-    }
     let place = DemoFolder::new();
     let mut pty = open_with(&place, "UNSTUCK_PANIC", "task");
     pty.press(Key::Ctrl('l'));

@@ -19,7 +19,7 @@ use sqlx::Executor;
 use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 
-use crate::support::store::{Ground, Tables, demo, policy, server_timers};
+use crate::support::store::{Ground, Tables, demo, policy, require_server_timeouts};
 
 const PAYMENT: &str =
     "SELECT status || ' ' || coalesce(provider_ref, '-') FROM payments WHERE id = 'P-102'";
@@ -263,10 +263,9 @@ async fn a_connection_lost_after_sending_is_unknown_and_read_back_never_repeated
 }
 
 #[tokio::test]
+#[ignore = "needs an installed PostgreSQL"]
 async fn a_record_somebody_holds_a_lock_on_is_a_conflict_and_the_intent_is_closed() {
-    if !server_timers("a locked record").await {
-        return;
-    }
+    require_server_timeouts().await;
     let mut ground = Ground::new(Tables::Installed).await;
     let (store, context) = (ground.store(), context("kim"));
     let record_facts = looked_up(&store, &context).await;

@@ -1,6 +1,5 @@
 //! Server certificates that libpq takes, among them those that `openssl x509 -req` writes, and those it refuses.
 
-use std::io::Write as _;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -107,15 +106,9 @@ fn psql(programs: &Path, text: &str, home: &str) -> Result<(), String> {
     }
 }
 
-/// The bundled server has no TLS, so only the refusal to connect without it can be checked there.
-async fn assert_verification_is_refused_without_tls(cluster: &Cluster) {
-    assert!(
-        std::env::var_os("UNSTUCK_REQUIRE_FULL_POSTGRES").is_none(),
-        "certificates cannot be tested on the bundled server, which has no TLS: install PostgreSQL"
-    );
-    // Written to the stream itself, because the test harness hides what a passing test prints.
-    let notice = "NOT TESTED: server certificates. The bundled PostgreSQL has no TLS; install PostgreSQL to test them.";
-    writeln!(std::io::stderr(), "{notice}").unwrap();
+#[tokio::test]
+async fn a_server_without_tls_is_refused_where_tls_is_required() {
+    let cluster = cluster::shared().await;
     let port = cluster.tcp_port_and_password().unwrap().0;
     let text = format!("host=127.0.0.1 port={port} user=nobody dbname=postgres sslmode=require");
     let refusal = reached(address(&text, &[])).await.unwrap_err();
@@ -123,10 +116,11 @@ async fn assert_verification_is_refused_without_tls(cluster: &Cluster) {
 }
 
 #[tokio::test]
+#[ignore = "needs an installed PostgreSQL"]
 async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_where_not() {
     let cluster = cluster::own().await;
     let PostgresServerSource::System { path, .. } = cluster.server_source() else {
-        return assert_verification_is_refused_without_tls(&cluster).await;
+        panic!("this test needs an installed PostgreSQL, because the bundled one has no TLS");
     };
     let programs = std::fs::canonicalize(path.join("initdb"))
         .unwrap()

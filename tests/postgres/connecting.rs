@@ -46,12 +46,8 @@ type Variables<'a> = &'a [(&'a str, &'a str)];
 #[tokio::test]
 async fn whatever_psql_takes_leads_in() {
     let ground = Ground::new(Tables::Installed).await;
-    let (Some((port, _)), Some(folder)) = (
-        shared().await.tcp_port_and_password(),
-        shared().await.directory(),
-    ) else {
-        return;
-    };
+    let (port, _) = shared().await.tcp_port_and_password().unwrap();
+    let folder = shared().await.directory().unwrap();
     let (port, sockets) = (port.to_string(), folder.join("s").display().to_string());
     let (name, user, password) = (
         ground.database.name(),
@@ -134,9 +130,7 @@ async fn whatever_psql_takes_leads_in() {
 #[tokio::test]
 async fn of_several_servers_the_wanted_one_is_taken() {
     let ground = Ground::new(Tables::Installed).await;
-    let Some((port, _)) = shared().await.tcp_port_and_password() else {
-        return;
-    };
+    let (port, _) = shared().await.tcp_port_and_password().unwrap();
     let (name, user, password) = (
         ground.database.name(),
         &ground.login.name,
@@ -191,12 +185,8 @@ async fn of_several_servers_the_wanted_one_is_taken() {
 #[tokio::test]
 async fn each_way_to_fail_has_its_own_sentence() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let (Some((port, _)), Some(folder)) = (
-        shared().await.tcp_port_and_password(),
-        shared().await.directory(),
-    ) else {
-        return;
-    };
+    let (port, _) = shared().await.tcp_port_and_password().unwrap();
+    let folder = shared().await.directory().unwrap();
     let sockets = folder.join("s").display().to_string();
     let (name, user) = (ground.database.name().to_owned(), ground.login.name.clone());
     let password = ground.login.password.clone();

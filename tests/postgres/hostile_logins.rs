@@ -10,7 +10,7 @@ use store::options::StoreOptions;
 
 use super::approving::{requested_retry, take, with_two_people};
 use crate::support::people::{Person, charge, with};
-use crate::support::store::{Ground, Tables, demo, server_timers};
+use crate::support::store::{Ground, Tables, demo, require_server_timeouts};
 
 const OPERATOR: &[&str] = &["unstuck_operator"];
 /// Everything a session can change about how a row is written as text.
@@ -73,6 +73,7 @@ async fn a_console_whose_login_has_other_settings_reads_the_same_version() {
 }
 
 #[tokio::test]
+#[ignore = "needs an installed PostgreSQL"]
 async fn no_login_locks_the_log_without_being_named() {
     let mut ground = Ground::new(Tables::Installed).await;
     let (mut kim, mut mallory) = (
@@ -97,9 +98,7 @@ async fn no_login_locks_the_log_without_being_named() {
         .unwrap();
     kim.call("do_refusal", &json!({ "why": "rm" })).await.done();
     // What is left is a transaction that ends with nothing: it has a name, and the server ends it when it falls silent.
-    if !server_timers("a transaction that has the log").await {
-        return;
-    }
+    require_server_timeouts().await;
     mallory.line.execute("BEGIN").await.unwrap();
     mallory
         .call("do_refusal", &json!({ "why": "rm" }))

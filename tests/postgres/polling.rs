@@ -12,7 +12,7 @@ use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 
 use crate::support::cluster;
-use crate::support::store::{Ground, Tables, server_timers};
+use crate::support::store::{Ground, Tables, require_server_timeouts};
 
 fn count(snapshot: &Snapshot, signal: Signal) -> Option<u64> {
     snapshot
@@ -205,10 +205,9 @@ async fn the_hour_of_requests_is_counted_once() {
 }
 
 #[tokio::test]
+#[ignore = "needs an installed PostgreSQL"]
 async fn a_locked_table_makes_its_panels_not_known_and_leaves_the_others() {
-    if !server_timers("a locked table").await {
-        return;
-    }
+    require_server_timeouts().await;
     let ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
     store.poll().await.unwrap();
@@ -235,10 +234,9 @@ async fn a_locked_table_makes_its_panels_not_known_and_leaves_the_others() {
 }
 
 #[tokio::test]
+#[ignore = "needs an installed PostgreSQL"]
 async fn a_store_that_connects_while_a_table_is_locked_looks_again() {
-    if !server_timers("connecting to a locked table").await {
-        return;
-    }
+    require_server_timeouts().await;
     let ground = Ground::new(Tables::Installed).await;
     let mut locker = ground.other().await;
     locker
@@ -260,10 +258,9 @@ async fn a_store_that_connects_while_a_table_is_locked_looks_again() {
 }
 
 #[tokio::test]
+#[ignore = "needs an installed PostgreSQL"]
 async fn an_audit_that_does_not_finish_is_not_known() {
-    if !server_timers("an unfinished audit").await {
-        return;
-    }
+    require_server_timeouts().await;
     let ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
     store.connect().await.unwrap();

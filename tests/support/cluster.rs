@@ -34,6 +34,8 @@ pub async fn own() -> Cluster {
 /// What the tests ask of a cluster.
 pub fn options() -> ClusterOptions {
     ClusterOptions {
+        // The tests read the log of their server, connect to its port and kill it, so they always start their own.
+        server_url: None,
         log_statements: StatementLogging::All,
         synchronous_commit: SynchronousCommit::On,
         settings: vec![
@@ -96,7 +98,7 @@ pub async fn prepared(
     let is_shared = SHARED
         .get()
         .is_some_and(|shared| std::ptr::eq(shared, cluster));
-    if !is_shared || cluster.directory().is_none() {
+    if !is_shared {
         return make(purpose).await;
     }
     let template = template.get_or_init(|| make("a template")).await;

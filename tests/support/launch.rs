@@ -23,14 +23,7 @@ pub struct Launch {
     folder: PathBuf,
 }
 
-const PASSED_ON: &[&str] = &[
-    "HOME",
-    "TMPDIR",
-    "RUST_BACKTRACE",
-    "UNSTUCK_LAB_SERVER_URL",
-    "UNSTUCK_POSTGRES_BIN",
-    "UNSTUCK_REQUIRE_FULL_POSTGRES",
-];
+const PASSED_ON: &[&str] = &["HOME", "TMPDIR", "RUST_BACKTRACE", "UNSTUCK_POSTGRES_BIN"];
 
 /// The binary under test. Benchmarks and the longest runs name an optimised one in `UNSTUCK_TEST_BINARY`.
 pub fn binary() -> &'static Path {

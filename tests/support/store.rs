@@ -1,6 +1,6 @@
 //! A database with the service's tables, and a store over it: what the tests of the store stand on.
 
-use demo::cluster::{Cluster, PostgresServerSource, TemporaryDatabase};
+use demo::cluster::{Cluster, TemporaryDatabase};
 use demo::sql;
 use mapping::library;
 use payments::environment::{Environment, EnvironmentKind};
@@ -239,14 +239,10 @@ pub fn policy() -> Policy {
     }
 }
 
-/// Whether server time-outs fire on this cluster; says so when they do not, so that a skip is seen.
-pub async fn server_timers(test: &str) -> bool {
-    let bundled = matches!(
-        shared().await.server_source(),
-        PostgresServerSource::Bundled { .. }
+/// Fails the test on the bundled server, whose timeouts never fire.
+pub async fn require_server_timeouts() {
+    assert!(
+        shared().await.server_source().supports_server_timeouts(),
+        "this test needs an installed PostgreSQL"
     );
-    if bundled {
-        println!("{test}: skipped, the bundled server has no server time-outs");
-    }
-    !bundled
 }

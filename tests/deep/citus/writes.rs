@@ -22,8 +22,8 @@ const STUCK: Sale = Sale {
 };
 
 /// Starts a cluster with the shop's tables. Its operator can read them, and nothing more.
-async fn open_shop(test: &str) -> Option<(Citus, TenantShop)> {
-    let mut citus = Citus::start(test).await?;
+async fn open_shop() -> (Citus, TenantShop) {
+    let mut citus = Citus::start().await;
     citus.join().await;
     citus.run(TABLES).await;
     citus.run(DISTRIBUTION).await;
@@ -32,7 +32,7 @@ async fn open_shop(test: &str) -> Option<(Citus, TenantShop)> {
         .await;
     citus.let_in("console").await;
     let shop = TenantShop::open(citus.coordinator.admin_options(), &citus.login("console")).await;
-    Some((citus, shop))
+    (citus, shop)
 }
 
 async fn set_up(citus: &mut Citus, shop: &mut TenantShop) {
@@ -41,10 +41,9 @@ async fn set_up(citus: &mut Citus, shop: &mut TenantShop) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the Citus extension"]
 async fn a_service_goes_from_init_to_a_replayed_retry() {
-    let Some((mut citus, mut shop)) = open_shop("a resume on Citus").await else {
-        return;
-    };
+    let (mut citus, mut shop) = open_shop().await;
     let neighbour = Sale { tenant: 3, ..STUCK };
     shop.charge(STUCK, 2 * HOUR).await;
     shop.charge(neighbour, 2 * HOUR - 60).await;
@@ -71,10 +70,9 @@ async fn a_service_goes_from_init_to_a_replayed_retry() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the Citus extension"]
 async fn a_payment_that_was_marked_as_failed_is_corrected() {
-    let Some((mut citus, mut shop)) = open_shop("a correction on Citus").await else {
-        return;
-    };
+    let (mut citus, mut shop) = open_shop().await;
     shop.charge(STUCK, 2 * HOUR).await;
     set_up(&mut citus, &mut shop).await;
     assert!(shop.settings().contains("\ncorrections = true"));
@@ -118,10 +116,9 @@ async fn a_payment_that_was_marked_as_failed_is_corrected() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the Citus extension"]
 async fn an_upgrade_alone_turns_no_write_on() {
-    let Some((mut citus, mut shop)) = open_shop("an upgrade on Citus").await else {
-        return;
-    };
+    let (mut citus, mut shop) = open_shop().await;
     shop.charge(STUCK, 2 * HOUR).await;
     set_up(&mut citus, &mut shop).await;
     // Earlier releases installed everything but this table.
@@ -140,10 +137,9 @@ async fn an_upgrade_alone_turns_no_write_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the Citus extension"]
 async fn a_row_that_the_service_has_locked_is_skipped() {
-    let Some((mut citus, mut shop)) = open_shop("a locked row on Citus").await else {
-        return;
-    };
+    let (mut citus, mut shop) = open_shop().await;
     shop.charge(STUCK, 2 * HOUR).await;
     set_up(&mut citus, &mut shop).await;
     let plan = shop.plan_all();
@@ -220,10 +216,9 @@ async fn restart(citus: &mut Citus, victim: Victim) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the Citus extension"]
 async fn rows_and_audit_log_agree_after_servers_are_killed_during_a_run() {
-    let Some((mut citus, mut shop)) = open_shop("killed servers of Citus").await else {
-        return;
-    };
+    let (mut citus, mut shop) = open_shop().await;
     for nth in 0..400 {
         let sale = Sale {
             tenant: 1 + nth % 8,

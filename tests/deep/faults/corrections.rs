@@ -136,10 +136,9 @@ async fn at_every_await_of_a_run_of_corrections() {
         tables: ORDERS,
         mapping: mapping(),
     };
-    let Some(fixture) = Box::pin(Fixture::open_with("faults: corrections", DAY, Some(own))).await
-    else {
-        return;
-    };
+    let fixture = Box::pin(Fixture::open_with("faults: corrections", DAY, Some(own)))
+        .await
+        .unwrap();
     let mut rounds = Rounds::new(fixture);
     // Some awaits occur only in a console's first run, or after a pause.
     let first: BTreeSet<Point> = Box::pin(discover(&mut rounds)).await.into_iter().collect();

@@ -162,9 +162,7 @@ async fn play(rounds: &mut Rounds, point: &Point, fault: Fault) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn at_every_await_of_a_group_plan() {
-    let Some(mut rounds) = open("faults: group").await else {
-        return;
-    };
+    let mut rounds = open("faults: group").await.unwrap();
     // Some awaits occur only in a console's first run, or after a pause.
     let first: BTreeSet<Point> = discover(&mut rounds).await.into_iter().collect();
     let mut points = discover(&mut rounds).await;
@@ -213,9 +211,7 @@ async fn run_to_end(mut player: Player) -> Vec<PlanStepStatus> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_canary_whose_rules_could_not_be_checked_does_not_release_the_batch() {
-    let Some(mut rounds) = open("faults: canary").await else {
-        return;
-    };
+    let mut rounds = open("faults: canary").await.unwrap();
     let (_, order) = rounds.fixture.group(PAYMENTS).await;
     let mut player = pause_after_canary(&mut rounds, &order).await;
     player.go().await;
@@ -239,9 +235,7 @@ async fn a_canary_whose_rules_could_not_be_checked_does_not_release_the_batch() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_final_check_of_a_small_plan_sees_a_refund_after_the_stored_look_up() {
-    let Some(mut rounds) = open("faults: late refund").await else {
-        return;
-    };
+    let mut rounds = open("faults: late refund").await.unwrap();
     let (payments, order) = rounds.fixture.group(PAYMENTS).await;
     let player = pause_after_canary(&mut rounds, &order).await;
     let provider = rounds.fixture.provider_control();

@@ -38,9 +38,7 @@ async fn waiting_for(act_within: Duration, purpose: &str) -> Option<(Shop, Stuck
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_answer_that_was_lost_is_unknown_and_reads_back_as_done() {
-    let Some((shop, stuck, mut kim, wire)) = Box::pin(behind_a_wire("an answer lost")).await else {
-        return;
-    };
+    let (shop, stuck, mut kim, wire) = Box::pin(behind_a_wire("an answer lost")).await.unwrap();
     let armed = kim.ready(&stuck).await;
     wire.cut(Cut::AfterSending);
     let outcome = kim.act(armed).await.outcome;
@@ -82,9 +80,7 @@ async fn an_answer_that_was_lost_is_unknown_and_reads_back_as_done() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_call_that_was_lost_is_unknown_and_reads_back_as_not_done() {
-    let Some((shop, stuck, mut kim, wire)) = Box::pin(behind_a_wire("a call lost")).await else {
-        return;
-    };
+    let (shop, stuck, mut kim, wire) = Box::pin(behind_a_wire("a call lost")).await.unwrap();
     let armed = kim.ready(&stuck).await;
     wire.cut(Cut::BeforeArriving);
     let outcome = kim.act(armed).await.outcome;
@@ -119,9 +115,7 @@ async fn a_call_that_was_lost_is_unknown_and_reads_back_as_not_done() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
-    let Some((shop, stuck, mut kim, wire)) = Box::pin(behind_a_wire("evidence lost")).await else {
-        return;
-    };
+    let (shop, stuck, mut kim, wire) = Box::pin(behind_a_wire("evidence lost")).await.unwrap();
     let armed = kim.armed(RequestedAction::LookUp, &stuck).await.unwrap();
     wire.cut(Cut::BeforeArriving);
     let acted = kim.act(armed).await;
@@ -154,11 +148,9 @@ async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_call_that_nobody_asks_about_is_closed_and_not_repeated() {
-    let Some((shop, stuck, mut kim, wire)) =
-        Box::pin(waiting_for(Duration::from_secs(8), "nobody asks")).await
-    else {
-        return;
-    };
+    let (shop, stuck, mut kim, wire) = Box::pin(waiting_for(Duration::from_secs(8), "nobody asks"))
+        .await
+        .unwrap();
     let armed = kim.ready(&stuck).await;
     wire.cut(Cut::BeforeArriving);
     assert!(matches!(
