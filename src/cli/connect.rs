@@ -27,7 +27,7 @@ use payments::time::Seconds;
 use pgconnect::ConnectionPoolingMode;
 use pgconnect::EnvVarReader;
 use provider::{HttpProvider, ProviderRequestLimits, ProviderSetupError};
-use store::options::{StoreClientKind, StoreOptions};
+use store::options::{QueryCheck, StoreClientKind, StoreOptions};
 use store::postgres::PgStore;
 
 /// Returns a PostgreSQL store for these settings. The store has not connected yet.
@@ -58,12 +58,25 @@ fn store_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
 
 /// Returns a PostgreSQL store for a one-off command, whose queries may take longer than the console's.
 pub(crate) fn build_store_for_command(settings: &Settings) -> Result<PgStore, SettingsError> {
+    build_command_store(settings, QueryCheck::OnUse)
+}
+
+/// Returns a command's store that also finds the faults of queries that the command does not run.
+pub(crate) fn build_store_for_doctor(settings: &Settings) -> Result<PgStore, SettingsError> {
+    build_command_store(settings, QueryCheck::OnConnecting)
+}
+
+fn build_command_store(
+    settings: &Settings,
+    query_check: QueryCheck,
+) -> Result<PgStore, SettingsError> {
     let mut patient = settings.clone();
     patient.poll = patient.poll.max(Seconds(5));
     let mut options = store_options(&patient)?;
     // There is no later poll to fill in the five minutes that `check` reports on.
     options.rates_back = ResponseCountsPerMinute::RECENT_WINDOW;
     options.lifetime = StoreClientKind::Command;
+    options.query_check = query_check;
     Ok(PgStore::new(options))
 }
 

@@ -109,7 +109,7 @@ pub async fn run(
 ) -> ExitCode {
     let mut findings = vec![check_configuration(settings), check_operator_name(settings)];
     let mut always_shown = findings.len();
-    let store = match connect::build_store_for_command(settings) {
+    let store = match connect::build_store_for_doctor(settings) {
         Ok(store) => {
             findings.extend(check_database(&store, settings).await);
             store.cached_server_info().map(|_| Arc::new(store))

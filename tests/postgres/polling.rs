@@ -9,6 +9,7 @@ use payments::rule::{RuleCheckCoverage, RuleState};
 use pgconnect::ConnectionPoolingMode;
 use sqlx::Executor;
 use store::background::BackgroundWorkOutcome;
+use store::options::QueryCheck;
 use store::postgres::PgStore;
 
 use crate::support::cluster;
@@ -374,6 +375,27 @@ async fn a_right_that_was_taken_away_is_named_and_only_its_panels_are_off() {
     let snapshot = store.poll().await.unwrap();
     assert!(snapshot.signals.missing_value_reason().is_some());
     assert!(snapshot.stuck.value().is_some());
+}
+
+#[tokio::test]
+async fn a_query_that_is_checked_on_use_fails_with_the_same_reason() {
+    let mut ground = Ground::new(Tables::Installed).await;
+    ground
+        .run("REVOKE SELECT ON outbox FROM unstuck_reader")
+        .await;
+    let mut reasons = Vec::new();
+    for query_check in [QueryCheck::OnConnecting, QueryCheck::OnUse] {
+        let mut options = ground.options();
+        options.query_check = query_check;
+        let store = PgStore::new(options);
+        let off = store.connect().await.unwrap().off;
+        let is_listed = off.iter().any(|panel| panel.query == "get_pulse");
+        assert_eq!(is_listed, query_check == QueryCheck::OnConnecting);
+        let snapshot = store.poll().await.unwrap();
+        assert!(snapshot.stuck.value().is_some());
+        reasons.push(snapshot.signals.missing_value_reason().unwrap().to_owned());
+    }
+    assert_eq!(reasons[0], reasons[1]);
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ mod rights;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::options::StoreOptions;
+use super::options::{QueryCheck, StoreOptions};
 use super::reading::{
     self, PrefetchRequests, ReadOnlyConnection, SqlParameter, TransactionAfterPrefetch,
     expect_single_row,
@@ -36,7 +36,7 @@ use payments::environment::Environment;
 /// How complete an inspection of the database was.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum InspectionStatus {
-    /// The inspection is complete: every query can run on this database or has been turned off.
+    /// The inspection is complete: every query that it checked can run on this database or has been turned off.
     Whole,
     /// A query cannot run because a column or a privilege is missing. Somebody may fix that later.
     Unfit,
@@ -393,7 +393,8 @@ impl DatabaseInspection {
         );
     }
 
-    /// Lets the server plan every query and rule. An error in one file affects only its own panel.
+    /// Lets the server plan every rule, and every query unless it is checked on use. An error in one file affects only
+    /// its own panel.
     async fn explain_queries_and_rules(
         &mut self,
         options: &StoreOptions,
@@ -406,9 +407,16 @@ impl DatabaseInspection {
         } else {
             Vec::new()
         };
-        let queries = self.profile.queries.values().flatten();
-        let queries =
-            queries.map(|checked| reading::StatementRequest::for_query_plan_only(checked, &[]));
+        let is_older = matches!(self.version, SchemaVersion::Older(_));
+        // With Citus or an older schema, some failures turn a query off, and that must be known before it is used.
+        let plans_queries =
+            options.query_check == QueryCheck::OnConnecting || self.server.citus || is_older;
+        let mut requests = Vec::new();
+        if plans_queries {
+            for checked in self.profile.queries.values().flatten() {
+                requests.push(reading::StatementRequest::for_query_plan_only(checked, &[]));
+            }
+        }
         let rules = self
             .profile
             .rules
@@ -416,12 +424,12 @@ impl DatabaseInspection {
             .filter(|file| file.unfit.is_none());
         let rules =
             rules.map(|file| reading::StatementRequest::for_query_plan_only(&file.checked, &given));
-        let ahead = PrefetchRequests::new(queries.chain(rules), TransactionAfterPrefetch::Continue);
+        requests.extend(rules);
+        let ahead = PrefetchRequests::new(requests, TransactionAfterPrefetch::Continue);
         reading.prefetch(ahead).await;
         let sql = Arc::make_mut(&mut self.info.sql);
-        let is_older = matches!(self.version, SchemaVersion::Older(_));
         for (query, statement) in &mut self.profile.queries {
-            if let Ok(checked) = statement {
+            if plans_queries && let Ok(checked) = statement {
                 match reading.explain_query(checked).await {
                     Ok(_) => drop(
                         sql.insert(checked.source_file_name().to_owned(), checked.shared_sql()),

@@ -30,6 +30,15 @@ pub enum StoreClientKind {
     Installer,
 }
 
+/// When the store finds out that a named query does not fit the tables. Its caller gets the same error either way.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum QueryCheck {
+    /// The server plans every query during the inspection, which lists those that fail.
+    OnConnecting,
+    /// A query fails when it is run. Planning all of them takes longer than most commands need for their own work.
+    OnUse,
+}
+
 #[derive(Clone)]
 pub(super) enum ConnectionTarget {
     Address(Arc<PgConnectionSettings>),
@@ -44,6 +53,7 @@ pub struct StoreOptions {
     /// The pooling mode that is assumed before a connection pooler is detected.
     pub pooling: ConnectionPoolingMode,
     pub lifetime: StoreClientKind,
+    pub query_check: QueryCheck,
     /// The team's policy values, which are passed to the queries for rules and health signals.
     pub policy: Policy,
     /// The configured environment. Changes are refused if the database records a different one.
@@ -114,6 +124,7 @@ impl StoreOptions {
             server,
             pooling: ConnectionPoolingMode::default(),
             lifetime: StoreClientKind::Console,
+            query_check: QueryCheck::OnConnecting,
             policy: Policy::default(),
             environment: None,
             mapping: None,
