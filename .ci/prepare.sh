@@ -9,8 +9,6 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 exec </dev/null
 
 export CARGO_TERM_COLOR=never CARGO_INCREMENTAL=0
-# Most tests wait for a server or a terminal, so more of them can run at once than there are cores.
-export RUST_TEST_THREADS="${RUST_TEST_THREADS:-4}"
 # The checks must never connect to a database of the person who runs them.
 unset UNSTUCK_DATABASE_URL PGSERVICE PGHOST PGHOSTADDR PGPORT PGDATABASE PGUSER PGPASSWORD
 
@@ -70,4 +68,10 @@ run_tests() {
     done
     [ "$ran" -eq 1 ] || fail "no test ran for: $*"
   }
+}
+
+# Prints the twenty slowest tests in the given logs of `run_tests`.
+slowest_tests() {
+  step 'the slowest tests'
+  sed -nE 's/^test (.*) \.\.\. .*<([0-9]+)\.[0-9]+s>$/\2 s\t\1/p' "$@" | sort -rn | sed -n 1,20p
 }

@@ -128,7 +128,8 @@ impl Shop {
     /// Writes the provider's section and this text as the configuration.
     fn configure(&self, text: &str) {
         let provider = format!(
-            "[providers.acquirer]\nadapter = 'generic'\nbase_url = '{}'\nlookup_by_key = 'strong'\nkey_retention = '24h'\n",
+            "[providers.acquirer]\nadapter = 'generic'\nbase_url = '{}'\nrequests_per_second = 1000\n\
+             lookup_by_key = 'strong'\nkey_retention = '24h'\n",
             self.provider.address()
         );
         std::fs::write(self.place.path().join("unstuck.toml"), provider + text).unwrap();
