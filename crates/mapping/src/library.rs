@@ -30,10 +30,15 @@ pub fn install_script_parts(parts: &[&str]) -> String {
 
 /// Returns the file name and the text of each built-in rule.
 pub(crate) fn built_in_rule_files() -> impl Iterator<Item = (&'static str, &'static str)> {
+    files_in("rules/")
+}
+
+/// Returns the path and the text of each file below a folder, whose name must end with a slash.
+pub(crate) fn files_in(folder: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
     FILES
         .iter()
         .copied()
-        .filter(|(path, _)| path.starts_with("rules/"))
+        .filter(move |(path, _)| path.starts_with(folder))
 }
 
 #[cfg(test)]

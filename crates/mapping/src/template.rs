@@ -434,3 +434,6 @@ fn prepend_ctes(entries: &[String], sql: &str) -> String {
         (entries, None) => format!("WITH {entries}\n{sql}"),
     }
 }
+
+#[cfg(test)]
+mod tests;
