@@ -1,25 +1,27 @@
+# Both workflows use the oldest supported Rust, which is `rust-version` in Cargo.toml.
 name: checks
 on:
   push: { branches: [main] }
   pull_request:
   schedule: [{ cron: '17 3 * * *' }]
   workflow_dispatch:
+  workflow_call: # by release.yml, for a tag
 
 permissions: { contents: read }
 
 jobs:
   # Every change: lints, docs, quick tests, the demo without a terminal.
-  # Every night and on request, the deep tests follow on the same build.
+  # Every night, on request and for a tag, the deep tests follow on the same build.
   run:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      - uses: dtolnay/rust-toolchain@1.95.0
         with: { components: 'clippy, rustfmt' }
       - uses: Swatinem/rust-cache@v2
       - run: sudo -E env "PATH=$PATH" .ci/run
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
         run: sudo -E env "PATH=$PATH" .ci/deep
 
   # A tag ships binaries for macOS, so every change has to build there.
@@ -28,7 +30,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      - uses: dtolnay/rust-toolchain@1.95.0
       - uses: Swatinem/rust-cache@v2
       - name: for production
         run: cargo run --locked -p unstuck --no-default-features -- --version
@@ -37,14 +39,14 @@ jobs:
       - name: collect the licences of the crates
         run: .ci/licences >target/licences-of-crates.txt
 
-  # Every night, and on request before a release: the packages, PostgreSQL 14 and 18, and the soak test.
+  # Every night, on request and for a tag: the packages, PostgreSQL 14 and 18, and the soak test.
   release:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      - uses: dtolnay/rust-toolchain@1.95.0
       - uses: Swatinem/rust-cache@v2
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo -E env "PATH=$PATH" .ci/release

@@ -1,5 +1,5 @@
-# For a version's tag, makes a GitHub release and attaches the archives, the Debian packages, the wheels and the licences.
-# Nothing is uploaded to a registry. This workflow has not run yet, because no tag has been pushed.
+# For a version's tag, runs all checks, and attaches the archives, the Debian packages, the wheels and the licences to a draft
+# release. The draft is published only if all of that succeeds. Nothing is uploaded to a registry.
 name: release
 on:
   push: { tags: ['v*'] }
@@ -7,11 +7,16 @@ on:
 permissions: { contents: write }
 
 jobs:
-  release:
+  checks:
+    uses: ./.github/workflows/ci.yml
+    permissions: { contents: read }
+
+  draft:
+    needs: checks
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      - uses: dtolnay/rust-toolchain@1.95.0
       - name: the tag names the version in Cargo.toml
         run: |
           package_id=$(cargo pkgid --locked -p unstuck)
@@ -19,13 +24,13 @@ jobs:
       - name: collect the licences of the crates
         run: .ci/licences all >licences-of-crates.txt
       - uses: taiki-e/create-gh-release-action@v1
-        with: { changelog: CHANGELOG.md, token: '${{ secrets.GITHUB_TOKEN }}' }
+        with: { changelog: CHANGELOG.md, draft: true, token: '${{ secrets.GITHUB_TOKEN }}' }
       - name: attach the licences to the release
         run: gh release upload "$GITHUB_REF_NAME" LICENSE LICENSE-APACHE LICENSE-POSTGRESQL licences-of-crates.txt
         env: { GH_TOKEN: '${{ secrets.GITHUB_TOKEN }}' }
 
   binaries:
-    needs: release
+    needs: draft
     strategy:
       fail-fast: false
       matrix:
@@ -46,7 +51,7 @@ jobs:
           apt-get update && apt-get install -y gh jq python3
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      - uses: dtolnay/rust-toolchain@1.95.0
         with: { targets: '${{ matrix.target }}' }
       - name: collect the licences of the crates
         run: mkdir -p target && .ci/licences '${{ matrix.target }}' >target/licences-of-crates.txt
@@ -77,7 +82,7 @@ jobs:
           token: ${{ secrets.GITHUB_TOKEN }}
 
   debian:
-    needs: release
+    needs: draft
     strategy:
       fail-fast: false
       matrix:
@@ -91,7 +96,7 @@ jobs:
           apt-get update && apt-get install -y gh jq python3
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      - uses: dtolnay/rust-toolchain@1.95.0
       - run: .ci/package
       - name: attach both packages and their checksums to the release
         run: |
@@ -101,7 +106,7 @@ jobs:
         env: { GH_TOKEN: '${{ secrets.GITHUB_TOKEN }}' }
 
   wheels:
-    needs: release
+    needs: draft
     strategy:
       fail-fast: false
       matrix:
@@ -115,7 +120,7 @@ jobs:
     runs-on: ${{ matrix.os }}
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      - uses: dtolnay/rust-toolchain@1.95.0
         with: { targets: '${{ matrix.target }}' }
       - name: collect the licences of the crates
         run: mkdir -p target && .ci/licences '${{ matrix.target }}' >target/licences-of-crates.txt
@@ -127,4 +132,11 @@ jobs:
           args: --out target/wheels
       - name: attach the wheel to the release
         run: gh release upload "$GITHUB_REF_NAME" target/wheels/*.whl
+        env: { GH_TOKEN: '${{ secrets.GITHUB_TOKEN }}' }
+
+  publish:
+    needs: [binaries, debian, wheels]
+    runs-on: ubuntu-latest
+    steps:
+      - run: gh release edit "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft=false
         env: { GH_TOKEN: '${{ secrets.GITHUB_TOKEN }}' }
