@@ -42,7 +42,6 @@ use args::{
     ShowArgs, TriageArgs, UninstallArgs,
 };
 use config::ConfigSearchLocations;
-use config::schema::TomlFileKind;
 use config::settings::Settings;
 use out::{CommandResult, ExitCode, Failure, Out};
 use payments::time::format_timestamp;
@@ -222,12 +221,12 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         }
         Some(Command::Provider(command)) => return provider::run(command, out),
         Some(Command::ConfigSchema { adapter }) => {
-            let document = if *adapter {
-                TomlFileKind::Adapter
+            let schema = if *adapter {
+                include_str!("../docs/adapter.schema.json")
             } else {
-                TomlFileKind::Configuration
+                include_str!("../docs/unstuck.schema.json")
             };
-            out.print_lines(&document.json_schema());
+            out.print_lines(schema);
             return Ok(ExitCode::Ok);
         }
         Some(Command::Completions { shell }) => {

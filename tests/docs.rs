@@ -1,6 +1,7 @@
 //! Keeps the manual true. `UNSTUCK_BLESS=1 cargo test docs` rewrites its generated parts.
 
 mod commands;
+mod described;
 mod limits;
 mod links;
 mod output;

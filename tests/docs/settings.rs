@@ -1,11 +1,9 @@
-//! Generates the JSON Schemas, and the tables of keys for the configuration, mappings and adapters.
+//! Generates the tables of keys for the configuration, mappings and adapters from the JSON Schemas.
 
 use std::fmt::Write as _;
 
-use config::schema::{KeyDefault, TomlFileKind, TomlKeySpec, ValueType};
-use mapping::ColumnRoleKind;
-
-use super::pages::{generated, generated_file, page, table};
+use super::described::{Document, Fallback, Key, Shape};
+use super::pages::{generated, page, table};
 use crate::support::command::Place;
 
 /// One table of a TOML file.
@@ -14,8 +12,8 @@ pub struct Section<'k> {
     /// The headers that lead to the table, ending with its own, such as `[[lookup]]` and `[lookup.paging]`.
     pub headers: Vec<String>,
     /// The key whose value it is. The top of the file has none.
-    pub key: Option<&'k TomlKeySpec>,
-    pub keys: &'k [TomlKeySpec],
+    pub key: Option<&'k Key>,
+    pub keys: &'k [Key],
 }
 
 impl Section<'_> {
@@ -37,7 +35,7 @@ impl Section<'_> {
 }
 
 /// Returns the top of a file and every table in it that has a fixed set of keys.
-pub fn sections(keys: &[TomlKeySpec]) -> Vec<Section<'_>> {
+pub fn sections(keys: &[Key]) -> Vec<Section<'_>> {
     with_descendants(Section {
         headers: Vec::new(),
         key: None,
@@ -52,24 +50,21 @@ fn with_descendants(section: Section<'_>) -> Vec<Section<'_>> {
     all
 }
 
-fn child<'k>(parent: &Section<'k>, key: &'k TomlKeySpec) -> Option<Section<'k>> {
+fn child<'k>(parent: &Section<'k>, key: &'k Key) -> Option<Section<'k>> {
     let path = format!("{}.{}", parent.path(), key.name);
     let path = path.trim_start_matches('.');
-    let (header, keys) = if let ValueType::Table(keys)
-    | ValueType::OneOrMore(keys)
-    | ValueType::Relation(keys)
-    | ValueType::Step(keys) = &key.shape
-    {
-        (format!("[{path}]"), keys)
-    } else if let ValueType::Tables(keys) = &key.shape {
-        (format!("[[{path}]]"), keys)
-    } else if let ValueType::Map(name, values) = &key.shape
-        && let ValueType::Table(keys) = values.as_ref()
-    {
-        (format!("[{path}.{name}]"), keys)
-    } else {
-        return None;
-    };
+    let (header, keys) =
+        if let Shape::Table(keys) | Shape::OneOrMore(keys) | Shape::OpenTable(keys) = &key.shape {
+            (format!("[{path}]"), keys)
+        } else if let Shape::Tables(keys) = &key.shape {
+            (format!("[[{path}]]"), keys)
+        } else if let Shape::Map(name, values) = &key.shape
+            && let Shape::Table(keys) = values.as_ref()
+        {
+            (format!("[{path}.{name}]"), keys)
+        } else {
+            return None;
+        };
     let mut headers = parent.headers.clone();
     headers.push(header);
     Some(Section {
@@ -79,61 +74,37 @@ fn child<'k>(parent: &Section<'k>, key: &'k TomlKeySpec) -> Option<Section<'k>> 
     })
 }
 
-fn choices(words: &[&str]) -> String {
+fn choices(words: &[String]) -> String {
     let words: Vec<String> = words.iter().map(|word| format!("`\"{word}\"`")).collect();
     words.join(", ")
 }
 
-fn type_name(shape: &ValueType) -> String {
-    let name = match shape {
-        ValueType::Choice(words) => return choices(words),
-        ValueType::Role(ColumnRoleKind::Setting(words)) => return choices(words),
-        ValueType::Map(name, values) => return format!("{name} = {}", type_name(values)),
-        ValueType::Text | ValueType::Role(ColumnRoleKind::Zone) => "string",
-        ValueType::Texts | ValueType::Role(ColumnRoleKind::Words) => "list of strings",
-        ValueType::TextOrTexts => "string or list",
-        ValueType::Duration | ValueType::Role(ColumnRoleKind::Duration) => "duration",
-        ValueType::Integer => "integer",
-        ValueType::Integers => "list of integers",
-        ValueType::Boolean => "boolean",
-        ValueType::Pointer => "pointer",
-        ValueType::Pointers => "list of pointers",
-        ValueType::Scalars => "value or list",
-        ValueType::Row => "row",
-        ValueType::Rows => "row or list of rows",
-        ValueType::Table(_) | ValueType::Relation(_) | ValueType::Step(_) => "table",
-        ValueType::Tables(_) => "list of tables",
-        ValueType::OneOrMore(_) => "table or list of tables",
-        ValueType::Role(ColumnRoleKind::Id) => "id",
-        ValueType::Role(ColumnRoleKind::Text) => "text",
-        ValueType::Role(ColumnRoleKind::Scope) => "scope",
-        ValueType::Role(ColumnRoleKind::ProviderKey) => "text or template",
-        ValueType::Role(
-            ColumnRoleKind::Serial | ColumnRoleKind::Amount | ColumnRoleKind::Number,
-        ) => "number",
-        ValueType::Role(ColumnRoleKind::Time) => "time",
-        ValueType::Role(ColumnRoleKind::State) => "state",
-        ValueType::Role(ColumnRoleKind::Filter) => "condition",
-        ValueType::Role(ColumnRoleKind::Link) => "[link](#the-link)",
-        ValueType::Role(ColumnRoleKind::Points) => "points",
-    };
-    name.to_owned()
+fn type_name(shape: &Shape) -> String {
+    match shape {
+        Shape::Named(name) if name == "link" => "[link](#the-link)".to_owned(),
+        Shape::Named(name) => name.clone(),
+        Shape::Choice(words) => choices(words),
+        Shape::Map(name, values) => format!("{name} = {}", type_name(values)),
+        Shape::Table(_) | Shape::OpenTable(_) => "table".to_owned(),
+        Shape::Tables(_) => "list of tables".to_owned(),
+        Shape::OneOrMore(_) => "table or list of tables".to_owned(),
+    }
 }
 
-fn key_table(keys: &[TomlKeySpec]) -> String {
-    let row = |key: &TomlKeySpec| {
-        let alias = key.alias.map(|alias| format!(" or `{alias}`"));
+fn key_table(keys: &[Key]) -> String {
+    let row = |key: &Key| {
+        let alias = key.alias.as_ref().map(|alias| format!(" or `{alias}`"));
         let default = match &key.fallback {
-            KeyDefault::None => "–".to_owned(),
-            KeyDefault::Required => "**required**".to_owned(),
-            KeyDefault::Value(value) => format!("`{value}`"),
-            KeyDefault::Described(words) => (*words).to_owned(),
+            Fallback::None => "–".to_owned(),
+            Fallback::Required => "**required**".to_owned(),
+            Fallback::Value(value) => format!("`{value}`"),
+            Fallback::Described(words) => words.clone(),
         };
         [
             format!("`{}`{}", key.name, alias.unwrap_or_default()),
             type_name(&key.shape),
             default,
-            key.description.to_owned(),
+            key.description.clone(),
         ]
     };
     table(["key", "type", "default", "meaning"], keys.iter().map(row))
@@ -163,20 +134,12 @@ fn reference(all: &[Section<'_>]) -> String {
 }
 
 #[test]
-fn the_json_schemas_are_current_and_are_what_the_command_prints() {
-    for (document, file, words) in [
-        (
-            TomlFileKind::Configuration,
-            "docs/unstuck.schema.json",
-            &["config-schema"][..],
-        ),
-        (
-            TomlFileKind::Adapter,
-            "docs/adapter.schema.json",
-            &["config-schema", "--adapter"],
-        ),
+fn the_json_schemas_are_what_the_command_prints() {
+    for (document, words) in [
+        (Document::Configuration, &["config-schema"][..]),
+        (Document::Adapter, &["config-schema", "--adapter"]),
     ] {
-        generated_file(file, &document.json_schema());
+        let file = document.schema_file();
         // The schema is most useful while the configuration has mistakes.
         let ran = Place::new().file("unstuck.toml", "poll = ").run(words);
         assert_eq!(ran.code, 0, "{}", ran.complained);
@@ -189,7 +152,7 @@ fn the_json_schemas_are_current_and_are_what_the_command_prints() {
 
 #[test]
 fn the_page_of_the_configuration_is_current() {
-    let keys = TomlFileKind::Configuration.top_level_key_specs();
+    let keys = Document::Configuration.keys();
     let mut all = sections(&keys);
     all.retain(|section| !section.path().starts_with("schemas"));
     generated("docs/reference/configuration.md", "keys", &reference(&all));
@@ -197,7 +160,7 @@ fn the_page_of_the_configuration_is_current() {
 
 #[test]
 fn the_page_of_adapters_is_current() {
-    let keys = TomlFileKind::Adapter.top_level_key_specs();
+    let keys = Document::Adapter.keys();
     generated(
         "docs/providers/adapter.md",
         "keys",
@@ -208,7 +171,7 @@ fn the_page_of_adapters_is_current() {
 #[test]
 fn the_page_of_mappings_is_current() {
     let name = "docs/reference/mapping.md";
-    let keys = TomlFileKind::Configuration.top_level_key_specs();
+    let keys = Document::Configuration.keys();
     let all = sections(&keys);
     let keys_of = |path: &str| {
         all.iter()
@@ -224,7 +187,7 @@ fn the_page_of_mappings_is_current() {
         &key_table(keys_of("schemas.NAME.finish.adopt")),
     );
 
-    let relation = |key: &TomlKeySpec| {
+    let relation = |key: &Key| {
         let roles = key_table(keys_of(&format!("schemas.NAME.tables.{}", key.name)));
         format!("### {}\n\n{}\n\n{roles}", key.name, key.description)
     };

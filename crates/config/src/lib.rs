@@ -9,7 +9,6 @@ mod policy;
 mod providers;
 mod responses;
 mod rules;
-pub mod schema;
 mod secrets;
 pub mod settings;
 mod source;
