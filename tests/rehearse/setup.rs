@@ -265,3 +265,44 @@ async fn init_links_through_the_stored_request_and_keeps_a_copied_time() {
     assert_eq!(code, 1, "{report}");
     assert!(super::columns(&report).contains(&"response_body"));
 }
+
+/// Returns a shop whose first paid payments got another status an hour after their charge.
+async fn shop_with_later_status(status: &str, payments: u8) -> Shop {
+    let shop = Shop::start(&format!(
+        "ALTER TABLE payments ADD updated_at timestamptz;
+        UPDATE payments SET updated_at = created_at + interval '2 s';
+        UPDATE payments SET status = '{status}', updated_at = created_at + interval '1 hour' WHERE id <= {payments}"
+    ))
+    .await;
+    shop.provider.backdate(120);
+    shop.configure("");
+    shop
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_later_status_of_the_payments_is_neither_learned_nor_accepted() {
+    const FIRST: &str = "\npayments = { status = \"succeeded\"";
+    for later in ["shipped", "settled"] {
+        let shop = shop_with_later_status(later, 4).await;
+        let ran = shop.place.run(&["init", "--yes", "--finish"]);
+        let text = configuration(&shop.place);
+        assert!(text.contains(FIRST), "{ran:?}\n{text}");
+
+        let wrong = text.replace(FIRST, &FIRST.replace("succeeded", later));
+        std::fs::write(shop.place.path().join("unstuck.toml"), wrong).unwrap();
+        let (code, report) = rehearse(&shop.place);
+        assert_eq!(
+            (code, super::columns(&report)),
+            (1, vec!["status"]),
+            "{report}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn finish_stays_off_if_every_paid_payment_has_shipped() {
+    let shop = shop_with_later_status("shipped", 6).await;
+    let ran = shop.place.run(&["init", "--yes", "--finish"]);
+    assert_eq!(ran.code, 1, "{ran:?}");
+    assert!(!configuration(&shop.place).contains("\npayments = {"));
+}

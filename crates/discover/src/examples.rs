@@ -18,6 +18,7 @@ use super::{Basis, DiscoveredDatabase, TABLE_SAMPLE_TIMEOUT, roles, sample, samp
 use payments::evidence::ObservedCharge;
 use rehearsal::changes::InferredColumnChanges;
 use rehearsal::history::PaymentHistorySample;
+use rehearsal::paid_statuses::PaidStatuses;
 use store::reading::SqlParameter;
 
 /// The newest rows that meet a condition. The columns are listed because the login may not be allowed to read all.
@@ -101,6 +102,7 @@ impl DatabaseInspector<'_> {
         charges: &[Option<&ObservedCharge>],
     ) -> PaidAndFailedPaymentExamples {
         PaidAndFailedPaymentExamples {
+            paid_statuses: PaidStatuses::new(history, charges),
             succeeded: self
                 .read_outcome_examples(found, history, charges, ExamplePaymentOutcome::Succeeded)
                 .await,

@@ -16,7 +16,8 @@ use rehearsal::changes::{
 };
 use rehearsal::footprint::Footprint;
 use rehearsal::history::{self, PaymentOperationRowKind};
-use rehearsal::paid_orders::OrderSincePayment;
+use rehearsal::paid_orders::{OrderSincePayment, names_fulfilment};
+use rehearsal::paid_statuses::{PaidStatuses, status_text};
 use rehearsal::value::decode_if_json_document;
 use serde_json::{Value, json};
 
@@ -105,12 +106,13 @@ impl ResumeStepWrites {
     /// column.
     pub fn set_undetermined_column_value(&mut self, column: &str, value: Option<&Value>) {
         self.has_answer = true;
-        self.order_statuses.remove(column);
-        let events = self.events.iter_mut().map(|(_, event)| event);
-        for row in [&mut self.record, &mut self.payment, &mut self.order]
-            .into_iter()
-            .chain(events)
-        {
+        let mut rows = vec![&mut self.order];
+        // The order's status is no answer about a column of the same name in another table.
+        if self.order_statuses.remove(column).is_none() {
+            rows.extend([&mut self.record, &mut self.payment]);
+            rows.extend(self.events.iter_mut().map(|(_, event)| event));
+        }
+        for row in rows {
             row.retain_mut(|(name, own)| {
                 if name != column || !own.to_string().contains(FILL_IN_MARKER) {
                     return true;
@@ -274,6 +276,7 @@ pub(super) struct PastPaymentsWithSameOutcome {
 #[derive(Default)]
 pub(super) struct PaidAndFailedPaymentExamples {
     pub(super) succeeded: PastPaymentsWithSameOutcome,
+    pub(super) paid_statuses: PaidStatuses,
     pub(super) failed: PastPaymentsWithSameOutcome,
 }
 
@@ -315,13 +318,8 @@ fn propose_resume_step_writes(
         step.record = finished.infer_idempotency_record_writes();
     }
     if let Some(mapped) = found.mapped_payments_table() {
-        let rows = operations().filter_map(|one| Some((one, one.payment.as_ref()?)));
-        let finished = CompletedExampleRows::new(&templater, mapped, rows);
-        step.payment = if found.proposal.inserts_payment_on_completion() {
-            finished.values_for_new_payment_row()
-        } else {
-            finished.infer_payment_row_writes()
-        };
+        step.payment =
+            propose_payment_writes(found, &templater, mapped, examples, &samples.paid_statuses);
     }
     let proposal = &found.proposal;
     let own = proposal
@@ -374,6 +372,44 @@ fn propose_resume_step_writes(
     }
     step.guessed_roles = guessed_roles(found, &step);
     step
+}
+
+/// Proposes the values of the payment's row. Only paid rows with the status that paying writes are examples.
+fn propose_payment_writes(
+    found: &DiscoveredDatabase,
+    templater: &ColumnValueTemplateBuilder<'_>,
+    (table, roles): (&Table, &ProposedTableMapping),
+    examples: &PastPaymentsWithSameOutcome,
+    statuses: &PaidStatuses,
+) -> ColumnAssignments {
+    let mut rows: Vec<_> = (examples.operations.iter())
+        .filter_map(|example| Some((example, example.payment.as_ref()?)))
+        .collect();
+    let mut unproven = None;
+    if templater.outcome == ExamplePaymentOutcome::Succeeded
+        && !statuses.is_empty()
+        && let Some(column) = roles.column("status")
+    {
+        match statuses.proven(roles.mapped_values("succeeded")) {
+            Some(status) => rows.retain(|(_, row)| {
+                row.get(column)
+                    .is_some_and(|own| status_text(own) == status)
+            }),
+            None => unproven = Some(column),
+        }
+    }
+    let finished = CompletedExampleRows::new(templater, (table, roles), rows.into_iter());
+    let mut writes = if found.proposal.inserts_payment_on_completion() {
+        finished.values_for_new_payment_row()
+    } else {
+        finished.infer_payment_row_writes()
+    };
+    for (column, value) in &mut writes {
+        if unproven.is_some_and(|status| column == status || names_fulfilment(column)) {
+            *value = FILL_IN_MARKER.into();
+        }
+    }
+    writes
 }
 
 fn guessed_roles(found: &DiscoveredDatabase, step: &ResumeStepWrites) -> Vec<String> {

@@ -15,6 +15,7 @@ pub mod footprint;
 pub mod history;
 pub mod look_up;
 pub mod paid_orders;
+pub mod paid_statuses;
 pub mod report;
 pub mod resend;
 pub mod summary;

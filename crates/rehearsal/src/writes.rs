@@ -17,6 +17,7 @@ use crate::example::{StoredValueOrigin, describe_masked_value};
 use crate::history::{
     PaymentHistorySample, PaymentOperationRowKind, RehearsedRecoveryStep, SampledPaymentOperation,
 };
+use crate::paid_statuses::PaidStatuses;
 use crate::report::{RehearsalDifference, RehearsalReportBuilder};
 use crate::value::{StoredTime, ValueMismatch, WrittenValueComparer, decode_if_json_document};
 pub use planned::{
@@ -29,6 +30,7 @@ pub struct RecoveryStepRehearsal<'h> {
     history: &'h PaymentHistorySample,
     step: RehearsedRecoveryStep,
     changes: InferredColumnChanges,
+    paid_statuses: PaidStatuses,
     cases: Vec<RehearsedOperation<'h>>,
 }
 
@@ -84,6 +86,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
             history,
             step,
             changes,
+            paid_statuses: PaidStatuses::new(history, charges),
             cases,
         }
     }
@@ -202,6 +205,11 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 && let Some(status) = values.first()
             {
                 self.check_order_status_is_shown(row, &column.name, status, tally);
+            }
+            if (part, role) == (PaymentOperationRowKind::Payment, Some("status"))
+                && let Some(status) = values.first()
+            {
+                self.check_payment_status_is_first(row, &column.name, status, tally);
             }
             let mismatches = self.cases.iter().zip(values).filter_map(|(case, ours)| {
                 let theirs = case

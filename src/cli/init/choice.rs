@@ -161,7 +161,12 @@ async fn choose_row_writes(
     let mut kept = Vec::new();
     let order_before = draft.found.related.order.clone();
     if is_linked && let Some(answers) = &mut answers {
-        let asked: Vec<String> = finish.adopt.order_statuses.keys().cloned().collect();
+        let asked: Vec<String> = finish
+            .adopt
+            .unknown_columns()
+            .into_iter()
+            .map(Into::into)
+            .collect();
         kept = ask::ask_for_unknown_column_values(
             &mut finish,
             draft.found.related.order.as_mut(),
@@ -169,15 +174,18 @@ async fn choose_row_writes(
             out,
         );
         // The rehearsal objects to a status such as `fulfilled`, which a person has now vouched for.
-        let vouched = finish.adopt.order.iter().filter(|(column, status)| {
-            asked.contains(column) && status.as_str().is_some_and(names_fulfilment)
-        });
-        let table = look_ups
-            .rehearsal
-            .history
-            .tables
-            .get(&PaymentOperationRowKind::Order);
-        kept.extend(vouched.filter_map(|(column, _)| Some(format!("{}.{column}", table?.name))));
+        for (part, writes) in [
+            (PaymentOperationRowKind::Order, &finish.adopt.order),
+            (Payment, &finish.adopt.payment),
+        ] {
+            let vouched = writes.iter().filter(|(column, status)| {
+                asked.contains(column) && status.as_str().is_some_and(names_fulfilment)
+            });
+            let table = look_ups.rehearsal.history.tables.get(&part);
+            kept.extend(
+                vouched.filter_map(|(column, _)| Some(format!("{}.{column}", table?.name))),
+            );
+        }
     }
     let finish = &finish;
     let proven = search::rehearse_resume_steps(draft, finish, &kept, look_ups).await?;

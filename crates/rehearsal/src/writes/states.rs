@@ -6,6 +6,7 @@ use super::{PlannedRecoveryWrites, PlannedRow, RecoveryStepRehearsal};
 use crate::history::PaymentOperationRowKind::{Order, Payment};
 use crate::history::RehearsedRecoveryStep;
 use crate::paid_orders::{OrderSincePayment, SEVERAL_ORDERS, names_fulfilment};
+use crate::paid_statuses::status_text;
 use crate::report::{RehearsalDifference, RehearsalReportBuilder};
 
 impl RecoveryStepRehearsal<'_> {
@@ -54,10 +55,7 @@ impl RecoveryStepRehearsal<'_> {
         self.history.tables.get(&Order).is_some_and(|table| {
             let is_listed =
                 table.role_of_column(column) == Some("status") && !table.paid_statuses.is_empty();
-            let text = status
-                .as_str()
-                .map_or_else(|| status.to_string(), str::to_owned);
-            (!is_listed || table.paid_statuses.contains(&text))
+            (!is_listed || table.paid_statuses.contains(&status_text(status)))
                 && table
                     .unfinished
                     .iter()
@@ -83,12 +81,37 @@ impl RecoveryStepRehearsal<'_> {
             );
             return self.add_inconclusive_note(&what, tally);
         }
+        self.report_later_status(row, column, status, tally);
+    }
+
+    /// Reports a status that a payment row gets only some time after it is paid.
+    pub(super) fn check_payment_status_is_first(
+        &self,
+        row: &PlannedRow,
+        column: &str,
+        status: &Value,
+        tally: &mut RehearsalReportBuilder<'_>,
+    ) {
+        if self.step == RehearsedRecoveryStep::Adopt
+            && self.paid_statuses.is_later(&status_text(status))
+        {
+            self.report_later_status(row, column, status, tally);
+        }
+    }
+
+    fn report_later_status(
+        &self,
+        row: &PlannedRow,
+        column: &str,
+        status: &Value,
+        tally: &mut RehearsalReportBuilder<'_>,
+    ) {
         let difference = RehearsalDifference {
             detail: format!(
-                "A resume would write {status} to {column}, but no orders show that they get it when they are paid. The goods might never leave."
+                "A resume would write {status} to {column}, but no rows show that they get it when they are paid. The goods might never leave."
             ),
             fix: format!(
-                "{}: write the status that an order has right after its payment.",
+                "{}: write the status that the row has right after the payment.",
                 self.history.config_location(row.line)
             ),
             ..self.new_difference_for_table(&row.table, Some(column))
