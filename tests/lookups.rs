@@ -5,6 +5,7 @@ mod declines;
 mod lists;
 mod objects;
 mod ownership;
+mod replaced_queries;
 
 use std::sync::Arc;
 

@@ -4,6 +4,7 @@
 //! a database. On connecting, `statement` checks its functions and columns against the server. A rule that fails the
 //! second step is reported as NOT KNOWN with the reason.
 
+mod documents;
 mod header;
 mod replacement;
 mod statement;
@@ -131,11 +132,13 @@ pub fn built_in_rule_ids() -> Vec<String> {
 /// disabled rules.
 pub async fn apply_rule_settings(
     settings: &RuleSettings,
+    schema: &crate::Schema,
     profile: &mut QueryProfile,
     reading: &mut impl Database,
 ) {
     Box::pin(replacement::apply_query_files(
         &settings.replacements,
+        schema,
         profile,
         reading,
     ))

@@ -181,7 +181,7 @@ pub(super) async fn inspect_database_quickly(
     let schema = mapping::resolve_schema(options.mapping.as_deref(), writes, reading).await?;
     let mut profile = QueryProfile::for_schema(&schema, installed);
     profile.disable_unconfigured_rules(&options.policy.rules);
-    mapping::own_rules::apply_rule_settings(&options.rules, &mut profile, reading).await;
+    mapping::own_rules::apply_rule_settings(&options.rules, &schema, &mut profile, reading).await;
     let not_yet = "The tables have not been inspected yet.";
     let info = DatabaseServerInfo {
         profile: profile.name.clone(),

@@ -104,8 +104,13 @@ impl Database for ReadOnlyConnection {
         )
     }
 
-    async fn fetch_generated(&mut self, checked: &Checked) -> Result<Value, StoreError> {
-        expect_single_row(self.run_query(checked, &[]).await?)
+    async fn fetch_generated_with(
+        &mut self,
+        checked: &Checked,
+        parameters: &[Value],
+    ) -> Result<Value, StoreError> {
+        let given: Vec<SqlParameter> = parameters.iter().map(scalar_parameter).collect();
+        expect_single_row(self.run_query(checked, &given).await?)
     }
 
     async fn describe(&mut self, checked: &Checked) -> Result<ResultColumnTypes, StoreError> {
@@ -119,4 +124,11 @@ impl Database for ReadOnlyConnection {
 
 fn text_array_parameters(arrays: &[Vec<String>]) -> Vec<SqlParameter> {
     arrays.iter().cloned().map(SqlParameter::Texts).collect()
+}
+
+fn scalar_parameter(value: &Value) -> SqlParameter {
+    if let Some(text) = value.as_str() {
+        return SqlParameter::Text(text.to_owned());
+    }
+    value.as_i64().map_or(SqlParameter::Null, SqlParameter::Int)
 }

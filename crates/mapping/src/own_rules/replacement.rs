@@ -1,9 +1,10 @@
 //! Files of `--queries` that replace the built-in query or rule of the same name.
 //!
-//! A file must pass the gate and return the columns that this release reads. Otherwise it is left
-//! out with a warning, and the built-in one is used.
+//! A file must pass the gate and return the columns and documents that this release reads. Otherwise it is
+//! left out with a warning, and the built-in one is used.
 
-use super::{CustomRule, RuleFileError, parse_rule_query, statement};
+use super::{CustomRule, RuleFileError, documents, parse_rule_query, statement};
+use crate::Schema;
 use crate::database::{Database, ResultColumnTypes};
 use crate::gate::{self, UserSqlKind};
 use crate::library;
@@ -52,11 +53,12 @@ impl QueryProfile {
 
 pub(super) async fn apply_query_files(
     files: &[ReplacementQueryFile],
+    schema: &Schema,
     profile: &mut QueryProfile,
     reading: &mut impl Database,
 ) {
     for file in files {
-        let result = apply_query_file(file, profile, reading).await;
+        let result = apply_query_file(file, schema, profile, reading).await;
         let file = file.shown.clone();
         profile.replacements.push(match result {
             Ok(()) => QueryFileOutcome::Used { file },
@@ -67,6 +69,7 @@ pub(super) async fn apply_query_files(
 
 async fn apply_query_file(
     file: &ReplacementQueryFile,
+    schema: &Schema,
     profile: &mut QueryProfile,
     reading: &mut impl Database,
 ) -> Result<(), String> {
@@ -96,9 +99,11 @@ async fn apply_query_file(
                 format!("that query is off, so its columns are not known ({why})")
             })?;
             let checked = check_replacement_query(&file.shown, text, built_in, reading).await;
-            profile
-                .queries
-                .insert(query, Ok(checked.map_err(built_in_is_used)?));
+            let checked = checked.map_err(built_in_is_used)?;
+            documents::check(query, &checked, schema, reading)
+                .await
+                .map_err(|why| built_in_is_used(why.to_string()))?;
+            profile.queries.insert(query, Ok(checked));
             Ok(())
         }
         _ => Err(format!(
