@@ -42,6 +42,18 @@ async fn init_learns_everything_that_the_service_writes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_provider_key_is_tried_unless_a_known_charge_shows_it() {
+    let without_ids = "UPDATE idempotency_records SET key = 'pay:acme:' || key, response_body = '';
+        UPDATE payments SET idempotency_key = 'pay:acme:' || idempotency_key;
+        ALTER TABLE payments DROP charge_id";
+    let shop = Shop::start(without_ids).await;
+    shop.configure("");
+    let ran = shop.place.run(&["init", "--yes"]);
+    let text = configuration(&shop.place);
+    assert!(text.contains("\n# provider_key ="), "{ran:?}\n{text}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_step_with_a_value_that_no_rule_gives_stays_off() {
     let receipts = "ALTER TABLE payments ADD receipt text; UPDATE payments SET receipt = md5(id::text) WHERE status = 'succeeded'";
     let shop = Shop::start(receipts).await;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use payments::evidence::ObservedCharge;
 use rehearsal::history::{PaymentHistorySample, PaymentOperationRowKind, SampledPaymentOperation};
 
-use super::basis::Basis::Proven;
+use super::basis::Basis::{self, Proven};
 use super::{DiscoveredDatabase, ProposedDatabaseMapping, ProposedTableMapping, row};
 use mapping::ColumnRoleSource;
 
@@ -49,13 +49,9 @@ impl ProposedDatabaseMapping {
 
     /// Sets the template of the provider's idempotency key on the idempotency table's mapping, or on the payments' if
     /// there is no such table.
-    pub fn set_provider_key_template(&mut self, template: String) {
+    pub fn set_provider_key_template(&mut self, template: String, basis: Basis) {
         if let Some(relation) = self.reset_provider_key_mapping(PaymentOperationRowKind::Record) {
-            relation.set_field_mapping(
-                "provider_key",
-                ColumnRoleSource::Template(template),
-                Proven,
-            );
+            relation.set_field_mapping("provider_key", ColumnRoleSource::Template(template), basis);
         }
     }
 
@@ -106,7 +102,8 @@ impl DiscoveredDatabase {
             })
             .collect();
         if let Some(template) = find_idempotency_key_template(&names, &examples) {
-            self.proposal.set_provider_key_template(template.clone());
+            self.proposal
+                .set_provider_key_template(template.clone(), Proven);
             return Some(template);
         }
         let (first, _) = pairs.first()?;

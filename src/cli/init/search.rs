@@ -29,10 +29,6 @@ const REFERENCE_COLUMN_CANDIDATES: [ChargeLinkColumn; 4] = [
     ChargeLinkColumn::Key,
 ];
 
-/// Common templates of the idempotency key that a service sends to the provider. They are tried when no charge shows
-/// its key.
-const COMMON_PROVIDER_KEY_TEMPLATES: [&str; 4] = ["{key}", "{scope}:{key}", "{payment}", "{order}"];
-
 /// The optional roles of the payments with which a wrong guess makes every lookup fail.
 const DROPPABLE_GUESSES: [&str; 4] = ["provider", "provider_key", "provider_account", "reference"];
 
@@ -202,24 +198,6 @@ async fn find_draft_that_finds_paid_payments<'a>(
                 "The guess for `{role}` was dropped, because the provider finds your payments only without it."
             );
             guesses.push((guess, finding));
-        }
-    }
-    let proposal = &draft.found.proposal;
-    let placeholders = proposal.provider_key_placeholders();
-    for template in COMMON_PROVIDER_KEY_TEMPLATES
-        .into_iter()
-        .filter(|_| !proposal.maps_provider_idempotency_key())
-    {
-        if template.split(':').all(|part| placeholders.contains(&part)) {
-            let mut guess = draft.clone();
-            guess
-                .found
-                .proposal
-                .set_provider_key_template(template.to_owned());
-            guesses.push((
-                guess,
-                format!("The provider finds your payments by the idempotency key {template}."),
-            ));
         }
     }
     let unchanged = draft

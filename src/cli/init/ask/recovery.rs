@@ -173,7 +173,7 @@ pub fn ask_for_provider_key(
                 text.replace(placeholder, "")
             });
         if without_scope.contains('{') && !fixed_text.contains(['{', '}']) {
-            proposal.set_provider_key_template(answer);
+            proposal.set_provider_key_template(answer, Basis::Answered);
             return true;
         }
         out.print_line("  Write a template such as pay:{key}, or - if you do not know it.");
