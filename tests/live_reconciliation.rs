@@ -10,6 +10,7 @@ mod gateways;
 mod open_items;
 mod recheck;
 mod resuming;
+mod reused_ids;
 mod saved_state;
 mod stored_items;
 mod stripe_chain;

@@ -59,6 +59,7 @@ struct PaymentBeingLookedUp<'q> {
     /// The lookup query for the payment, with its ids in the form in which the service sent them to the provider.
     sent: ProviderLookUpQuery,
     life: OrderTimeSpan,
+    first_row_at: Option<Instant>,
 }
 
 /// The result so far of looking up one payment at the provider.
@@ -106,12 +107,13 @@ pub async fn ask_provider_about_payments(
     }
     let report = calibrate_provider(store, provider).await;
     let mut lookup = BatchLookup::new(store, account, freshness, &report);
-    let sent = match store
+    let sent = store
         .read_provider_ids_and_order_times(queries, &lookup.links)
-        .await
-    {
-        Ok(sent) => sent,
-        Err(error) => {
+        .await;
+    let serial_ids = store.serial_ids(&lookup.links, provider.first_row()).await;
+    let (sent, serial_ids) = match (sent, serial_ids) {
+        (Ok(sent), Ok(serial_ids)) => (sent, serial_ids),
+        (Err(error), _) | (_, Err(error)) => {
             let failed = |query| unsent_lookup(provider, query, &error);
             return queries.iter().map(failed).collect();
         }
@@ -126,7 +128,9 @@ pub async fn ask_provider_about_payments(
         Box::pin(lookup.search_order_charges(&mut all)).await;
     }
     Box::pin(lookup.add_unmatched_charges(&mut all)).await;
-    lookup.attribute_charges_to_payments(&mut all).await;
+    lookup
+        .attribute_charges_to_payments(&mut all, &serial_ids)
+        .await;
     if lookup.learned != ProviderChargeCache::default() {
         account.add_evidence(&lookup.learned).await;
     }
@@ -155,6 +159,7 @@ impl<'q> PaymentBeingLookedUp<'q> {
             own,
             sent: sent.query,
             life: sent.life.unwrap_or(always),
+            first_row_at: sent.first_row_at,
         }
     }
 }

@@ -43,6 +43,7 @@ pub async fn calibrate_provider(
             mode: None,
             sampled: 0,
             found: 0,
+            rows_follow_charges: false,
             links: provider.charge_fields_holding_our_ids(),
             misleading_fields: std::collections::BTreeSet::new(),
             objects: std::collections::BTreeSet::new(),

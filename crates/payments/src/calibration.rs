@@ -58,6 +58,9 @@ pub struct ProviderCalibrationReport {
     /// location separately.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub locations: BTreeSet<String>,
+    /// Whether most of the sampled rows were created after their charges.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rows_follow_charges: bool,
 }
 
 impl ProviderCalibrationReport {

@@ -19,6 +19,7 @@ mod other_records;
 mod owner;
 mod proof;
 pub mod reported;
+mod serial_ids;
 mod subject;
 mod unknown_id;
 
@@ -30,6 +31,8 @@ pub use details::{
 pub use owner::ChargeOwner;
 pub(crate) use proof::AbsenceProofSource;
 pub use proof::{AbsenceProof, OrderChargeSearchCoverage, OrderTimeSpan};
+pub use serial_ids::{FirstRow, REUSED_ID, SerialIds};
+pub(crate) use serial_ids::{NamedRow, SAME_MOMENT};
 pub use subject::LookupSubject;
 pub use unknown_id::UnknownIdReason;
 

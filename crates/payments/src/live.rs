@@ -69,7 +69,7 @@ pub use round::{
 };
 pub use rows::{
     BookedRefund, BookedRefundSelection, ChargeRowMatch, ChargeTie, DatabaseRowMatches,
-    PaymentMethodGroup, PaymentRow, RowMatchStrength,
+    NamedPurchase, PaymentMethodGroup, PaymentRow, RowMatchStrength,
 };
 pub use rule_candidates::{CandidateProgress, MoneyRule, RuleCandidate, report_decided_by_balance};
 pub use state::{

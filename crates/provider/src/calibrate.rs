@@ -15,7 +15,7 @@ use payments::calibration::probe::{
 };
 use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use payments::evidence::{
-    LiveOrTestMode, LookupOutcome, LookupTraceEntry, ObservedCharge, ResponseUse,
+    FirstRow, LiveOrTestMode, LookupOutcome, LookupTraceEntry, ObservedCharge, ResponseUse,
 };
 use payments::ids::ProviderRef;
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
@@ -70,6 +70,19 @@ impl HttpProvider {
         let calibrations = self.lock_calibrations();
         let mut reports = calibrations.reports.values();
         reports.any(|report| report.calibration == LookUpCalibrationResult::Confirmed)
+    }
+
+    /// Returns when the shop writes its rows, as far as the calibrated payments show.
+    pub fn first_row(&self) -> FirstRow {
+        let calibrations = self.lock_calibrations();
+        if calibrations
+            .reports
+            .values()
+            .any(|report| report.rows_follow_charges)
+        {
+            return FirstRow::PerhapsAfterCharge;
+        }
+        FirstRow::BeforeCharge
     }
 
     /// Returns which field of the provider's charges holds each of our ids, as configured or as detected by test

@@ -70,6 +70,7 @@ pub enum RehearsalInconclusiveReason {
     NotFinal,
     DeclineNotFinal,
     SharedOrder,
+    RowCameLate,
     /// The payment is one of a few whose rows disagree with the provider. That points to a fault in those rows, not in
     /// the configuration.
     Contradicted,
@@ -92,6 +93,7 @@ impl RehearsalInconclusiveReason {
                 "would have been left open, because the decline is not proven to be final"
             }
             Self::SharedOrder => "cannot be told apart from other payments of the same order",
+            Self::RowCameLate => "got a row only some time after the charge",
             Self::Contradicted => "disagreed with the provider, which unstuck check reports",
             Self::ChargedTwice => {
                 "had a second charge for the same order, which unstuck triage explains"
@@ -147,6 +149,9 @@ pub fn judge_rehearsed_look_up(
     }
     let charge = find_operation_charge(operation, evidence);
     let verdict = match charge {
+        Some(charge) if charge.details.has_reused_id => {
+            RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::RowCameLate, String::new())
+        }
         Some(charge) => rehearsal_verdict_for_charge(operation, crashed, evidence, charge, context),
         None => judge_charge_not_found(operation, evidence, context),
     };

@@ -1,5 +1,7 @@
 //! Translates between our ids and those that a provider was sent, and finds the rows that its charges belong to.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 use super::postgres::PgStore;
@@ -11,11 +13,15 @@ use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::calibration::probe::{self, PaidPaymentSample};
 use payments::environment::Environment;
-use payments::evidence::{LinkedRowIds, ObservedCharge, OrderTimeSpan, RowStoringChargeId};
+use payments::evidence::{
+    FirstRow, LinkedRowIds, ObservedCharge, OrderTimeSpan, RowStoringChargeId, SerialIds,
+};
 use payments::ids::{OrderId, PaymentId, ProviderAccount, ProviderName, ProviderRef, Tenant};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
+use payments::live::DatabaseRowMatches;
 use payments::policy::Policy;
 use payments::query::ProviderLookUpQuery;
+use payments::terms::{OrderPaymentModel, PaymentRowInsertTiming};
 use payments::time::{Instant, Seconds};
 
 /// The number of paid payments that are read as possible samples for testing a provider's lookups (calibration).
@@ -94,6 +100,8 @@ pub struct LookUpQueryWithIdsAsSent {
     pub query: ProviderLookUpQuery,
     /// The time span of the order's rows, or `None` if neither the lookup query nor any row has a time.
     pub life: Option<OrderTimeSpan>,
+    /// The beginning of that span, but never the time of a charge without a row.
+    pub first_row_at: Option<Instant>,
 }
 
 rows! {
@@ -176,10 +184,16 @@ impl PgStore {
         let unchanged = |query: &ProviderLookUpQuery| LookUpQueryWithIdsAsSent {
             query: query.clone(),
             life: None,
+            first_row_at: None,
         };
         let mut sent: Vec<LookUpQueryWithIdsAsSent> = queries.iter().map(unchanged).collect();
         for names in rows {
-            let Some(LookUpQueryWithIdsAsSent { query, life }) = sent.get_mut(names.nth) else {
+            let Some(LookUpQueryWithIdsAsSent {
+                query,
+                life,
+                first_row_at,
+            }) = sent.get_mut(names.nth)
+            else {
                 continue;
             };
             query.account = names.account;
@@ -191,12 +205,79 @@ impl PgStore {
             }
             let first_use = query.window.map(|window| window.from);
             let began_at = names.began_at.into_iter().chain(first_use).min();
+            *first_row_at = if query.id.as_charge().is_some() {
+                names.began_at
+            } else {
+                began_at
+            };
             *life = began_at.map(|began_at| OrderTimeSpan {
                 began_at,
                 changed_at: names.changed_at.unwrap_or(began_at),
             });
         }
         Ok(sent)
+    }
+
+    /// Returns the terms by which serial ids on charges are judged. `calibrated` holds only where the mapping has a
+    /// dated row that waits for its charge.
+    pub async fn serial_ids(
+        &self,
+        links: &ChargeFieldLinks,
+        calibrated: FirstRow,
+    ) -> Result<SerialIds, StoreError> {
+        let terms = self.get_or_inspect_database().await?.profile.terms;
+        let is_paid_once = terms.orders != OrderPaymentModel::PaidSeveralTimes;
+        let has_waiting_orders = (self.options.mapping.as_ref())
+            .and_then(|mapping| mapping.tables.get(&Relation::Orders))
+            .is_some_and(|orders| {
+                orders.has_column_role("created_at") && orders.has_column_role("status")
+            });
+        let has_waiting_rows = terms.payment_row == PaymentRowInsertTiming::First
+            || (is_paid_once && has_waiting_orders);
+        Ok(SerialIds {
+            links: links.clone(),
+            first_row: if has_waiting_rows {
+                calibrated
+            } else {
+                FirstRow::PerhapsAfterCharge
+            },
+            is_paid_once,
+            clock_skew: self.policy().skew,
+        })
+    }
+
+    /// Drops the matches that rest only on reused ids. Orders are dated by the query that dates them for a lookup, which
+    /// runs only if a charge is older than their payments.
+    pub async fn untie_reused_ids(
+        &self,
+        matches: &mut DatabaseRowMatches,
+        charges: &[ObservedCharge],
+        serial_ids: &SerialIds,
+    ) -> Result<(), StoreError> {
+        let suspects =
+            Vec::from_iter(matches.named_by_reused_ids(charges, serial_ids, &BTreeMap::new()));
+        if suspects.is_empty() {
+            return Ok(());
+        }
+        let asked = suspects
+            .iter()
+            .enumerate()
+            .map(|(n, purchase)| PaymentIdsToTranslate {
+                n,
+                payment: None,
+                order: purchase.order.as_ref(),
+                tenant: purchase.tenant.as_ref(),
+            });
+        let given = [SqlParameter::json(&asked.collect::<Vec<_>>())];
+        let (rows, _) = self
+            .run_interactive_query::<IdsSentToProvider>(NamedQuery::SentNames, &given)
+            .await?;
+        let beginnings = rows
+            .iter()
+            .filter_map(|row| Some((suspects.get(row.nth)?.clone(), row.began_at?)))
+            .collect();
+        matches.untie(&matches.named_by_reused_ids(charges, serial_ids, &beginnings));
+        Ok(())
     }
 
     /// Notes on each charge the rows that store one of its ids, and replaces linked codes and references by our own ids.

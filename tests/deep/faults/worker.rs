@@ -110,6 +110,7 @@ pub async fn open(settings: &WorkerSettings) -> Console {
             mode: None,
             sampled: 1,
             found: 1,
+            rows_follow_charges: false,
             links: adapter.charge_fields_holding_our_ids(),
             misleading_fields: [].into(),
             objects: [].into(),

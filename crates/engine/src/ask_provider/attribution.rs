@@ -1,6 +1,6 @@
 //! Asks the database which payment each charge of a lookup belongs to.
 
-use payments::evidence::{LookupOutcome, ObservedCharge};
+use payments::evidence::{LookupOutcome, ObservedCharge, SerialIds};
 use payments::links::ChargeLinkColumn;
 
 use super::{BatchLookup, PartialLookup};
@@ -9,24 +9,35 @@ use super::{BatchLookup, PartialLookup};
 const CHARGE_MATCHING_BATCH_SIZE: usize = 500;
 
 impl BatchLookup<'_> {
-    pub(super) async fn attribute_charges_to_payments(&self, all: &mut [PartialLookup<'_>]) {
+    pub(super) async fn attribute_charges_to_payments(
+        &self,
+        all: &mut [PartialLookup<'_>],
+        serial_ids: &SerialIds,
+    ) {
         let is_translated = self.links.has_link_for_column(ChargeLinkColumn::OrderCode)
             || self.links.has_link_for_column(ChargeLinkColumn::Reference);
         let is_doubtful = |found: &&mut PartialLookup<'_>| {
             let stored = found.subject.own.provider_ref.as_ref();
             let mut charges = found.evidence.charges().iter();
-            charges.any(|hit| is_translated || !stored.is_some_and(|id| hit.is_known_by_id(id)))
+            let is_rowless = found.subject.own.id.as_charge().is_some();
+            charges.any(|hit| {
+                is_translated || is_rowless || !stored.is_some_and(|id| hit.is_known_by_id(id))
+            })
         };
         let mut doubtful: Vec<&mut PartialLookup<'_>> =
             all.iter_mut().filter(is_doubtful).collect();
         for some in doubtful.chunks_mut(CHARGE_MATCHING_BATCH_SIZE) {
-            self.match_charges_to_payments(some).await;
+            self.match_charges_to_payments(some, serial_ids).await;
         }
     }
 
     /// Maps the order codes and references on the provider's charges to our own ids, and drops the
     /// charges of other payments.
-    async fn match_charges_to_payments(&self, all: &mut [&mut PartialLookup<'_>]) {
+    async fn match_charges_to_payments(
+        &self,
+        all: &mut [&mut PartialLookup<'_>],
+        serial_ids: &SerialIds,
+    ) {
         let mut charges: Vec<ObservedCharge> = Vec::new();
         for found in &*all {
             charges.extend_from_slice(found.evidence.charges());
@@ -68,7 +79,7 @@ impl BatchLookup<'_> {
                     &[]
                 }
             };
-            evidence.attribute_charges(own, subject.life, &self.links, named);
+            evidence.attribute_charges(own, subject.life, subject.first_row_at, serial_ids, named);
         }
     }
 }

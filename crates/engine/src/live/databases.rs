@@ -11,7 +11,7 @@ use tokio::time::{Instant as Moment, sleep_until, timeout};
 use crate::batches::{Batches, Remedy};
 use crate::clock;
 use monitor::store_error::StoreError;
-use payments::evidence::ObservedCharge;
+use payments::evidence::{FirstRow, ObservedCharge, SerialIds};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use payments::live::{DatabaseRowMatches, FindingAcknowledgementKey, ReconciliationFailure};
 use payments::shared::Shared;
@@ -191,8 +191,10 @@ impl SharedDatabases {
         charges: &[Shared<ObservedCharge>],
     ) -> Vec<Option<DatabaseRowMatches>> {
         let links = provider.charge_fields_holding_our_ids();
-        self.run_query_on_each(|store| match_in_batches(store, charges.to_vec(), links.clone()))
-            .await
+        self.run_query_on_each(|store| {
+            match_in_batches(store, charges.to_vec(), links.clone(), provider.first_row())
+        })
+        .await
     }
 
     /// Returns those findings in `keys` that an operator has acknowledged in any database. An
@@ -213,14 +215,16 @@ async fn match_in_batches(
     store: Arc<PgStore>,
     charges: Vec<Shared<ObservedCharge>>,
     links: ChargeFieldLinks,
+    first_row: FirstRow,
 ) -> Result<DatabaseRowMatches, StoreError> {
+    let serial_ids = store.serial_ids(&links, first_row).await?;
     let mut all = DatabaseRowMatches::default();
     let mut batches = Batches::new(charges.len(), MAX_CHARGES_PER_QUERY);
     while let Some(positions) = batches.current() {
         let first = positions.start;
         let batch = charges.get(positions).unwrap_or_default();
         let mut batch: Vec<ObservedCharge> = batch.iter().map(Shared::to_inner).collect();
-        match match_batch(&store, &mut batch, &links).await {
+        match match_batch(&store, &mut batch, &serial_ids).await {
             Ok(found) => {
                 all.append(found, first);
                 batches.note_success();
@@ -242,15 +246,18 @@ async fn match_in_batches(
 async fn match_batch(
     store: &PgStore,
     charges: &mut [ObservedCharge],
-    links: &ChargeFieldLinks,
+    serial_ids: &SerialIds,
 ) -> Result<DatabaseRowMatches, StoreError> {
+    let links = &serial_ids.links;
     if links.has_link_for_column(ChargeLinkColumn::OrderCode)
         || links.has_link_for_column(ChargeLinkColumn::Reference)
     {
         store.attribute_charges_to_rows(charges, links).await?;
     }
     let mut found = match_charges_and_check_clock(store, charges).await?;
-    found.drop_coincidental_row_number_matches(charges, links);
+    store
+        .untie_reused_ids(&mut found, charges, serial_ids)
+        .await?;
     Ok(found)
 }
 

@@ -1,6 +1,7 @@
 //! The one state of a purchase.
 
 use super::{Basis, Discrepancy, Doubt, DoubtKind, Ledger, OpenEnd, RecordState, Role, RowReading};
+use crate::evidence::REUSED_ID;
 
 /// The state of a purchase. The first that applies wins.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -106,10 +107,10 @@ impl Ledger<'_> {
         }
     }
 
-    /// Returns the doubts that were passed in, and one if a charge that no id ties to anybody may be this purchase's.
+    /// Returns the doubts that were passed in, and those about charges that may or may not be this purchase's.
     pub(super) fn doubts(&self) -> Vec<Doubt> {
         let possible = (self.entries.iter())
-            .filter(|entry| entry.role == Role::Possible)
+            .filter(|entry| entry.role == Role::Possible && !entry.charge.details.has_reused_id)
             .count();
         let subject = match possible {
             1 => "One charge at the provider".to_owned(),
@@ -124,6 +125,22 @@ impl Ledger<'_> {
             Doubt::new(DoubtKind::Blind, why)
         });
         let given = self.purchase.coverage.doubts.iter().cloned();
-        given.chain(unattributed).collect()
+        let mut doubts: Vec<Doubt> = given.chain(unattributed).collect();
+        for entry in self.entries {
+            if entry.role == Role::None || !entry.charge.details.has_reused_id {
+                continue;
+            }
+            // A charge without a row counts in its own operation, where it must lead to no refund.
+            let kind = if entry.is_counted() {
+                DoubtKind::Foreign
+            } else {
+                DoubtKind::Blind
+            };
+            doubts.push(Doubt::new(
+                kind,
+                format!("{} {REUSED_ID}.", entry.charge.provider_ref),
+            ));
+        }
+        doubts
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use strum::VariantArray as _;
 
 use super::{LookUpCalibrationResult, ProviderCalibrationReport};
-use crate::evidence::{LiveOrTestMode, ObservedCharge};
+use crate::evidence::{LiveOrTestMode, ObservedCharge, SAME_MOMENT};
 use crate::ids::{
     Operator, OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId,
 };
@@ -220,7 +220,14 @@ pub fn build_calibration_report(
             .or_else(|| diagnose_missing_link(subject, probes))
             .or_else(|| diagnose_wrong_id_field(subject, &pairs))
             .or_else(|| diagnose_wrong_list_filter(subject, &links, &pairs));
+    let late_rows = pairs.iter().filter(|(row, found)| {
+        found
+            .charge
+            .made_at()
+            .is_some_and(|at| SAME_MOMENT.after(at) < row.created_at)
+    });
     ProviderCalibrationReport {
+        rows_follow_charges: late_rows.count() * 2 > pairs.len(),
         database: subject.database.clone(),
         at: now,
         calibration: match failure {

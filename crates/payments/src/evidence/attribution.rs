@@ -4,15 +4,12 @@
 use std::collections::BTreeSet;
 
 use super::{
-    AbsenceCertainty, ChargeMatchBasis, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
-    OrderTimeSpan, RowStoringChargeId,
+    AbsenceCertainty, ChargeMatchBasis, ChargeStatusClass, Evidence, LookupOutcome, NamedRow,
+    ObservedCharge, OrderTimeSpan, RowStoringChargeId, SerialIds,
 };
 use crate::ids::{OrderId, PaymentId, Tenant};
-use crate::links::{ChargeFieldLinks, ChargeLinkColumn};
 use crate::query::ProviderLookUpQuery;
-
-/// The maximum number of digits of an id that is treated as a serial row id. Such an id is not unique across tables.
-const MAX_ROW_NUMBER_DIGITS: usize = 9;
+use crate::time::Instant;
 
 /// The payment and the order in our database that the ids on a charge refer to.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -59,23 +56,36 @@ impl ObservedCharge {
             && attribute_or_reject_charge(&mut charge, query, named)
     }
 
-    /// Returns true if all of our ids on the charge are numeric row ids, which are not unique across tables. An order
-    /// code or a merchant reference counts as unique, even if it is numeric.
-    pub(crate) fn has_only_row_numbers_as_our_ids(&self, links: &ChargeFieldLinks) -> bool {
-        let is_row_number = |id: &str, unique: ChargeLinkColumn| {
-            !links.has_link_for_column(unique)
-                && id.len() <= MAX_ROW_NUMBER_DIGITS
-                && id.bytes().all(|byte| byte.is_ascii_digit())
+    /// Whether the charge names the purchase of a lookup, which began at `began_at`, only by ids that were given out again.
+    fn names_by_reused_ids(
+        &self,
+        query: &ProviderLookUpQuery,
+        began_at: Instant,
+        named: &LinkedRowIds,
+        serial_ids: &SerialIds,
+    ) -> bool {
+        let reference = self.reference.as_ref().map(PaymentId::as_str);
+        let own_order = query.order.as_ref().map(OrderId::as_str);
+        // Some services send the order as the reference.
+        let order = (self.order.as_ref().map(OrderId::as_str).or(reference))
+            .filter(|id| Some(*id) == own_order)
+            .map(|id| NamedRow { id, began_at });
+        let names_sibling =
+            named.payment.is_some() && own_order.is_some() && named.order == query.order;
+        let payment = if self.reference == query.payment {
+            let began_at = query.window.map_or(began_at, |window| window.from);
+            reference.map(|id| NamedRow { id, began_at })
+        } else if names_sibling && serial_ids.is_paid_once {
+            reference.map(|id| NamedRow { id, began_at })
+        } else {
+            None
         };
-        let order = self.order.as_ref();
-        let payment = self.reference.as_ref();
-        order.is_none_or(|id| is_row_number(id.as_str(), ChargeLinkColumn::OrderCode))
-            && payment.is_none_or(|id| is_row_number(id.as_str(), ChargeLinkColumn::Reference))
+        self.details.stored_by.is_empty() && serial_ids.are_reused(self, order, payment)
     }
 
     /// Returns true if the charge was created and paid before the earliest time at which the order can have been
     /// charged.
-    pub(crate) fn predates_order(&self, life: OrderTimeSpan) -> bool {
+    fn predates_order(&self, life: OrderTimeSpan) -> bool {
         let made_at = self.created_at.max(self.details.paid_at);
         made_at.is_some_and(|at| at < life.earliest_possible_charge_time())
     }
@@ -90,12 +100,14 @@ impl Evidence {
 
     /// Drops the charges that the database shows to be somebody else's, and ties those of our order to it.
     ///
-    /// `named` has an entry for each charge, in their order.
+    /// `named` has an entry for each charge, in their order. `first_row_at` is the beginning of `life`, except for a
+    /// charge without a row, which is a part of its own life.
     pub fn attribute_charges(
         &mut self,
         query: &ProviderLookUpQuery,
         life: OrderTimeSpan,
-        links: &ChargeFieldLinks,
+        first_row_at: Option<Instant>,
+        serial_ids: &SerialIds,
         named: &[LinkedRowIds],
     ) {
         let LookupOutcome::Found {
@@ -120,13 +132,18 @@ impl Evidence {
             if is_only_linked && is_strangers {
                 return false;
             }
-            let is_coincidence = hit.details.stored_by.is_empty()
-                && (hit.order.is_some() || hit.reference.is_some())
-                && hit.has_only_row_numbers_as_our_ids(links)
-                && hit.predates_order(life);
-            if is_only_linked && (is_coincidence || named.is_ambiguous) {
+            let is_rowless = query
+                .id
+                .as_charge()
+                .is_some_and(|id| hit.is_known_by_id(&id));
+            hit.details.has_reused_id = (is_only_linked || is_rowless)
+                && first_row_at
+                    .is_some_and(|at| hit.names_by_reused_ids(query, at, &named, serial_ids));
+            if is_only_linked && (hit.details.has_reused_id || named.is_ambiguous) {
                 mark_charge_unattributed(hit);
-                return query.money.as_ref().is_none_or(|ours| *ours == hit.money());
+                // A clock may be wrong, so a charge of about that time stands in the way of "not charged".
+                return (hit.details.has_reused_id && !hit.predates_order(life))
+                    || query.money.as_ref().is_none_or(|ours| *ours == hit.money());
             }
             attribute_or_reject_charge(hit, query, &named)
         });

@@ -44,6 +44,9 @@ pub struct ChargeDetails {
     pub stored_by: Vec<RowStoringChargeId>,
     #[serde(skip_serializing_if = "ChargeMatchBasis::is_matched_by_id")]
     pub found_by: ChargeMatchBasis,
+    /// Whether the charge named the purchase only by serial ids of rows that are younger than it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_reused_id: bool,
     /// The provider's webhook event that announces this charge. The event is searched for only while the service has
     /// not recorded the charge.
     #[serde(skip_serializing_if = "Option::is_none")]

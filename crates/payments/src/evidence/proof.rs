@@ -7,7 +7,7 @@ use crate::query::TimeWindow;
 use crate::time::{Instant, Seconds, format_timestamp};
 
 /// The longest time by which a charge may precede the earliest database row of its order.
-const MAX_CHARGE_TIME_BEFORE_ORDER: Seconds = Seconds(3_600);
+pub(super) const MAX_CHARGE_TIME_BEFORE_ORDER: Seconds = Seconds(3_600);
 
 /// The name of the step in a provider lookup that records the search for the order's other charges.
 const ORDER_SEARCH_STEP_NAME: &str = "the order's other charges";

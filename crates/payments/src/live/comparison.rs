@@ -16,7 +16,7 @@ use crate::balance::{
     Balance, Choice, Discrepancy, Entry, FindingKind, OpenEnd, OrderState, PaymentRowState,
     RowReading,
 };
-use crate::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::evidence::{ChargeStatusClass, ObservedCharge, REUSED_ID};
 use crate::ids::{PaymentId, ProviderName, ProviderRef};
 use crate::shared::Shared;
 use crate::time::{Instant, Seconds};
@@ -97,7 +97,13 @@ impl ChargeComparer<'_> {
                 {
                     ChargeComparisonOutcome::Agrees
                 }
-                ChargeAttribution::Nobody => self.evaluate_unattributed(charge),
+                ChargeAttribution::Nobody => {
+                    let has_reused_id = databases
+                        .iter()
+                        .flatten()
+                        .any(|matches| matches.with_reused_id.contains(&index));
+                    self.evaluate_unattributed(charge, has_reused_id)
+                }
                 ChargeAttribution::Purchase(owned) => {
                     let best = owned.best;
                     members.entry(owned.purchase.clone()).or_default().push(
@@ -137,7 +143,11 @@ impl ChargeComparer<'_> {
 
     /// Evaluates a charge that matches no order. Such a charge is never reported as a double
     /// charge.
-    fn evaluate_unattributed(&self, charge: &TrackedCharge) -> ChargeComparisonOutcome {
+    fn evaluate_unattributed(
+        &self,
+        charge: &TrackedCharge,
+        has_reused_id: bool,
+    ) -> ChargeComparisonOutcome {
         let is_relevant = charge.presence == ChargePresenceAtProvider::Found
             && (charge.has_unrefunded_amount() || charge.may_still_take_money())
             && (charge.made_at() >= self.since || charge.finding.is_some());
@@ -155,7 +165,16 @@ impl ChargeComparer<'_> {
                 money: charge.charge.captured(),
                 detail: detail.to_owned(),
             };
-            self.finding(charge, None, &what)
+            let finding = self.finding(charge, None, &what);
+            if !has_reused_id {
+                return finding;
+            }
+            // The order with that id would name another customer as the payer.
+            Shared::from(ReconciliationFinding {
+                order: None,
+                detail: format!("it {REUSED_ID}"),
+                ..finding.to_inner()
+            })
         });
         ChargeComparisonOutcome::Kept {
             purchase: None,

@@ -6,9 +6,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::balance::{Decisions, PaymentRowState, StoredPurchases, StoredRow};
-use crate::evidence::{ObservedCharge, OrderTimeSpan};
+use crate::evidence::{NamedRow, ObservedCharge, SerialIds};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId, Tenant};
-use crate::links::ChargeFieldLinks;
 use crate::money::Money;
 use crate::query::TimeWindow;
 use crate::time::Instant;
@@ -115,6 +114,33 @@ pub struct DatabaseRowMatches {
     pub decisions: Decisions,
     /// The reason why the rows of a charge could not be read, by the charge's index.
     pub unreadable: BTreeMap<usize, String>,
+    /// The indexes of the charges that carry a serial id which a younger row has now.
+    pub with_reused_id: BTreeSet<usize>,
+}
+
+/// One charge, and one purchase that its ids lead to.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct NamedPurchase {
+    charge: usize,
+    pub order: Option<OrderId>,
+    pub tenant: Option<Tenant>,
+}
+
+impl ChargeRowMatch {
+    fn purchase(&self) -> NamedPurchase {
+        NamedPurchase {
+            charge: self.charge,
+            order: self.row.order.clone(),
+            tenant: self.stored.tenant.clone(),
+        }
+    }
+
+    fn names_order(&self) -> bool {
+        matches!(
+            self.tie,
+            RowMatchStrength::Order | RowMatchStrength::PaymentAndOrder
+        )
+    }
 }
 
 impl DatabaseRowMatches {
@@ -163,7 +189,7 @@ impl DatabaseRowMatches {
             rows: matches.into_values().collect(),
             paid_once,
             decisions: purchases.decisions,
-            unreadable: BTreeMap::new(),
+            ..Self::default()
         }
     }
 
@@ -171,39 +197,58 @@ impl DatabaseRowMatches {
     pub fn append(&mut self, batch: Self, first: usize) {
         self.paid_once = batch.paid_once;
         self.decisions.merge(batch.decisions);
+        self.with_reused_id
+            .extend(batch.with_reused_id.iter().map(|charge| charge + first));
         for mut hit in batch.rows {
             hit.charge += first;
             self.rows.push(hit);
         }
     }
 
-    /// Drops a charge's matches with payment rows if it refers to them only by a numeric row id and is older than all
-    /// of them. Numeric ids of different tables and applications can be equal by chance.
-    pub fn drop_coincidental_row_number_matches(
-        &mut self,
+    /// Returns the purchases that a charge names only by reused ids. An order counts as old as its first payment,
+    /// unless `beginnings` has an earlier time.
+    pub fn named_by_reused_ids(
+        &self,
         charges: &[ObservedCharge],
-        links: &ChargeFieldLinks,
-    ) {
-        let mut collisions = BTreeSet::new();
-        for hits in self.rows.chunk_by(|one, next| one.charge == next.charge) {
-            let (Some(first), Some(began_at)) = (
-                hits.first(),
-                hits.iter().map(|hit| hit.row.created_at).min(),
-            ) else {
-                continue;
-            };
-            let life = OrderTimeSpan {
-                began_at,
-                changed_at: began_at,
-            };
-            let collides = charges.get(first.charge).is_some_and(|charge| {
-                charge.has_only_row_numbers_as_our_ids(links) && charge.predates_order(life)
-            });
-            if collides && hits.iter().all(|hit| hit.tie != RowMatchStrength::Stored) {
-                collisions.insert(first.charge);
+        serial_ids: &SerialIds,
+        beginnings: &BTreeMap<NamedPurchase, Instant>,
+    ) -> BTreeSet<NamedPurchase> {
+        let mut purchases: BTreeMap<NamedPurchase, Vec<&ChargeRowMatch>> = BTreeMap::new();
+        for hits in self.rows.chunk_by(|hit, next| hit.charge == next.charge) {
+            if hits.iter().all(|hit| hit.tie != RowMatchStrength::Stored) {
+                for hit in hits {
+                    purchases.entry(hit.purchase()).or_default().push(hit);
+                }
             }
         }
-        self.rows.retain(|hit| !collisions.contains(&hit.charge));
+        purchases.retain(|purchase, hits| {
+            let times = hits.iter().map(|hit| hit.row.created_at);
+            let began_at = times.chain(beginnings.get(purchase).copied()).min();
+            let order = hits.iter().find(|hit| hit.names_order()).and_then(|hit| {
+                Some(NamedRow {
+                    id: hit.row.order.as_ref()?.as_str(),
+                    began_at: began_at?,
+                })
+            });
+            let payment = hits
+                .iter()
+                .find(|hit| hit.tie >= RowMatchStrength::Payment)
+                .map(|hit| NamedRow {
+                    id: hit.row.payment.as_str(),
+                    began_at: hit.row.created_at,
+                });
+            charges
+                .get(purchase.charge)
+                .is_some_and(|charge| serial_ids.are_reused(charge, order, payment))
+        });
+        purchases.into_keys().collect()
+    }
+
+    /// Drops the matches that [`Self::named_by_reused_ids`] has returned.
+    pub fn untie(&mut self, reused: &BTreeSet<NamedPurchase>) {
+        self.rows.retain(|hit| !reused.contains(&hit.purchase()));
+        self.with_reused_id
+            .extend(reused.iter().map(|purchase| purchase.charge));
     }
 }
 

@@ -1,0 +1,78 @@
+//! Decides whether a serial id on a charge means the row that has this id now.
+//!
+//! After a failover or a restore, sequences give the ids of lost rows to new customers, and other applications count
+//! from 1 too. A charge that is older than the row was then made for another one.
+
+use super::ObservedCharge;
+use super::proof::MAX_CHARGE_TIME_BEFORE_ORDER;
+use crate::links::{ChargeFieldLinks, ChargeLinkColumn};
+use crate::time::{Instant, Seconds};
+
+/// The maximum number of digits of an id that is treated as a serial one.
+const MAX_DIGITS: usize = 9;
+
+/// A row that was written first can seem this much younger than its charge, because providers round their times.
+pub(crate) const SAME_MOMENT: Seconds = Seconds(5);
+
+/// Says what is wrong with such a charge. It follows the charge's name.
+pub const REUSED_ID: &str = "is older than the order or payment whose id it carries, so it may be another \
+    customer's. A failover or a restore gives the ids of lost rows out again";
+
+/// When a shop writes the first row of a purchase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FirstRow {
+    BeforeCharge,
+    PerhapsAfterCharge,
+}
+
+/// What has to be known about a shop to judge the serial ids on its charges.
+#[derive(Debug, Clone)]
+pub struct SerialIds {
+    pub links: ChargeFieldLinks,
+    pub first_row: FirstRow,
+    pub is_paid_once: bool,
+    pub clock_skew: Seconds,
+}
+
+/// An id on a charge, and the time at which its order or payment began in our database.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct NamedRow<'a> {
+    pub id: &'a str,
+    pub began_at: Instant,
+}
+
+impl SerialIds {
+    /// Whether all that ties a charge to a purchase are serial ids of younger rows.
+    pub(crate) fn are_reused(
+        &self,
+        charge: &ObservedCharge,
+        order: Option<NamedRow<'_>>,
+        payment: Option<NamedRow<'_>>,
+    ) -> bool {
+        let Some(made_at) = charge.created_at.max(charge.details.paid_at) else {
+            return false;
+        };
+        // An order that is paid several times has charges from before each of its later payments.
+        let is_dated = self.is_paid_once || payment.is_some();
+        let margin = if self.first_row == FirstRow::BeforeCharge && is_dated {
+            self.clock_skew.max(SAME_MOMENT)
+        } else {
+            MAX_CHARGE_TIME_BEFORE_ORDER
+        };
+        let latest = margin.after(made_at);
+        (order.is_some() || payment.is_some())
+            && order.is_none_or(|row| {
+                row.began_at > latest && self.is_serial(row.id, ChargeLinkColumn::OrderCode)
+            })
+            && payment.is_none_or(|row| {
+                row.began_at > latest && self.is_serial(row.id, ChargeLinkColumn::Reference)
+            })
+    }
+
+    /// An id that was translated from an order code or a merchant reference is unique, whatever it looks like.
+    fn is_serial(&self, id: &str, unique: ChargeLinkColumn) -> bool {
+        !self.links.has_link_for_column(unique)
+            && id.len() <= MAX_DIGITS
+            && id.bytes().all(|byte| byte.is_ascii_digit())
+    }
+}
