@@ -17,6 +17,8 @@ use monitor::cause::{unresolved_record_list_indexes, unresolved_records_by_index
 use monitor::lookup_summary::{BackgroundProviderLookups, PaymentLookupSummary};
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use payments::balance::FindingKind;
+use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{RecordId, Version};
 use payments::live::LiveReconciliationStatus;
 use payments::policy::OperatorContext;
@@ -74,6 +76,7 @@ impl LookupTask {
             context,
             published,
             known: BTreeMap::new(),
+            failing_since: HashMap::new(),
         };
         tokio::spawn(surveyor.run(open));
         Self {
@@ -181,6 +184,8 @@ struct LookupWorker {
     published: watch::Sender<Arc<BackgroundProviderLookups>>,
     /// The provider lookup result of each payment, with the time at which that payment is looked up again.
     known: BTreeMap<RecordId, (Target, Option<PaymentLookupSummary>, Instant)>,
+    /// The first of each payment's failed lookups in a row. Its age sets the delay, in place of the payment's.
+    failing_since: HashMap<RecordId, Instant>,
 }
 
 impl LookupWorker {
@@ -192,6 +197,7 @@ impl LookupWorker {
             let now = clock::now().0;
             let listed: HashSet<&RecordId> = open.iter().map(|target| &target.id).collect();
             self.known.retain(|id, _| listed.contains(id));
+            self.failing_since.retain(|id, _| listed.contains(id));
             let (mut new, old): (Vec<&Target>, Vec<&Target>) = open.iter().partition(|target| {
                 self.known
                     .get(&target.id)
@@ -254,10 +260,14 @@ impl LookupWorker {
             if let Some(result) =
                 PaymentLookupSummary::from_newest_lookup(&record, &self.context, record.at)
             {
-                results.insert(
-                    result.id.clone(),
-                    (result, age(record.detail.record.created_at, now)),
-                );
+                // An old payment must not stay NOT KNOWN for hours after a short outage.
+                let since = if record.newest_provider_look_up().is_some_and(has_failed) {
+                    *self.failing_since.entry(result.id.clone()).or_insert(now)
+                } else {
+                    self.failing_since.remove(&result.id);
+                    record.detail.record.created_at
+                };
+                results.insert(result.id.clone(), (result, age(since, now)));
             }
         }
         for target in targets {
@@ -292,6 +302,20 @@ impl LookupWorker {
             .send_replace(Arc::new(BackgroundProviderLookups::new(all.collect())));
         Some(())
     }
+}
+
+fn has_failed(lookup: &Evidence) -> bool {
+    matches!(
+        lookup.outcome,
+        LookupOutcome::Unreachable { .. }
+            | LookupOutcome::Found {
+                unanswered: Some(_),
+                ..
+            }
+    ) || matches!(
+        lookup.provider_calibration_result(),
+        Some(LookUpCalibrationResult::Failed { .. })
+    )
 }
 
 fn summary_with_unknown_state(target: &Target, at: Instant) -> Option<PaymentLookupSummary> {

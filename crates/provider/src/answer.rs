@@ -37,13 +37,12 @@ pub fn classify_response(
                 "{status}: the provider sent a redirect, which is never followed"
             ));
         }
-        401 => "the provider rejected the credentials; check the secret",
+        _ if let Some(meaning) = outage_meaning(status) => meaning,
         403 => "the key is not allowed to read this",
         404 if declared.is_none() => {
             "this may be a missing route, so it is not proof that the charge does not exist"
         }
-        429 => "the provider's rate limit was reached",
-        500..=599 => "the provider had a server error",
+        501 => "the provider does not support this request",
         _ if declared.is_some() => match &json {
             Ok(_) => {
                 "the response lacks the provider's code for \"no such object\", so it is not \
@@ -62,6 +61,17 @@ pub fn classify_response(
         Some(description) => format!("{status}: {meaning}. The provider says: {description}"),
         None => format!("{status}: {meaning}"),
     })
+}
+
+/// Explains a status that any other request would probably get too.
+pub fn outage_meaning(status: u16) -> Option<&'static str> {
+    match status {
+        401 => Some("the provider rejected the credentials; check the secret"),
+        408 => Some("the provider reported a timeout"),
+        429 => Some("the provider's rate limit was reached"),
+        500 | 502..=599 => Some("the provider had a server error"),
+        _ => None,
+    }
 }
 
 pub fn parse_json_body(reply: &ProviderHttpResponse) -> Result<Json, String> {

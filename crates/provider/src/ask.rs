@@ -35,6 +35,7 @@ use super::adapter::{
 };
 use super::answer::classify_response;
 use super::auth::ProviderAuthScheme;
+use super::breaker::Unanswered;
 use super::caveats;
 use super::checkout;
 use super::clock;
@@ -729,20 +730,26 @@ impl<'a> LookUpRunner<'a> {
         });
         let reply = match timeout_at(self.deadline, sent).await {
             Ok(reply) => reply,
-            Err(_) => Err("timeout: the lookup as a whole took too long".to_owned()),
+            Err(_) => Err("timeout: the lookup as a whole took too long"
+                .to_owned()
+                .into()),
         };
         let reply = match reply {
             Ok(reply) => reply,
-            Err(why) => {
+            Err(Unanswered { why, retry_after_s }) => {
                 steps.push(LookupTraceEntry {
                     asked: LookupSubject::Described(asked),
                     answered: why.clone(),
                     body_sha256: None,
-                    retry_after_s: None,
+                    retry_after_s,
                     request_id: None,
                     ..LookupTraceEntry::default()
                 });
-                return Err(no_response_outcome(why));
+                return Err(LookUpCompleteness::NoResponse {
+                    why,
+                    retry_after_s,
+                    status: None,
+                });
             }
         };
         let answer = classify_response(&reply, expected.absent, self.adapter, self.client);
@@ -788,5 +795,21 @@ impl<'a> LookUpRunner<'a> {
                 }
             }
         })
+    }
+}
+
+impl LookUpCompleteness {
+    /// Returns the reason why a request has no complete result.
+    pub fn into_reason(self) -> String {
+        match self {
+            Self::NoResponse { why, .. } => why,
+            Self::FilterIgnored => {
+                "the provider listed charges outside the requested period".to_owned()
+            }
+            Self::NotAsked(_) => "the provider has no lookup by that id".to_owned(),
+            Self::Complete | Self::TooLong(_) | Self::Unpaged | Self::Unsupported(_) => {
+                "the provider's list may be incomplete".to_owned()
+            }
+        }
     }
 }

@@ -190,19 +190,13 @@ impl HttpProvider {
         rows: impl IntoIterator<Item = &'r PaidPaymentSample>,
         adapter: &Adapter,
     ) -> (Vec<KnownPaidPaymentLookup<'r>>, Vec<LookupTraceEntry>) {
-        let turn = self.ensure_not_backing_off();
         let mut probing = Vec::new();
         for row in rows {
-            let turn = turn.clone();
             probing.push(async move {
                 let mut steps = Vec::new();
-                let answer = match turn {
-                    Ok(()) => {
-                        self.look_up_paid_sample_payment(row, adapter, &mut steps)
-                            .await
-                    }
-                    Err(why) => PaidRowLookupOutcome::Unanswered(why),
-                };
+                let answer = self
+                    .look_up_paid_sample_payment(row, adapter, &mut steps)
+                    .await;
                 (KnownPaidPaymentLookup { row, answer }, steps)
             });
         }
@@ -283,12 +277,8 @@ impl HttpProvider {
         id: &ProviderRef,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> PaidRowLookupOutcome {
-        let found = self.inspect_charge_ignoring_backoff(
-            id,
-            row.account.as_ref(),
-            WrapperObjectsToFetch::All,
-            steps,
-        );
+        let found =
+            self.inspect_with_wrappers(id, row.account.as_ref(), WrapperObjectsToFetch::All, steps);
         match found.await {
             Ok(Some(inspected)) => PaidRowLookupOutcome::Found(Box::new(inspected)),
             Ok(None) => PaidRowLookupOutcome::Missing,

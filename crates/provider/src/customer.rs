@@ -24,9 +24,6 @@ impl HttpProvider {
         let mut list = lists.find(|one| one.customer_parameter.is_some())?.clone();
         let parameter = list.customer_parameter.take()?;
         list.path.add_parameter(&parameter, customer);
-        if let Err(why) = self.ensure_not_backing_off() {
-            return Some(Err(why));
-        }
         let mut asking = self.new_look_up_runner(&[], &adapter);
         asking.account = account.cloned();
         let mut rest = LookUpCompleteness::Unpaged;
@@ -46,6 +43,6 @@ impl HttpProvider {
                 break;
             }
         }
-        Some(Err(self.describe_failure_and_apply_backoff(rest)))
+        Some(Err(rest.into_reason()))
     }
 }

@@ -14,6 +14,7 @@ use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, 
 use reqwest::{Client, RequestBuilder, Url, redirect, retry};
 
 use super::auth::ProviderAuthScheme;
+use super::breaker::CircuitBreaker;
 use super::credentials::Credentials;
 use super::fixed::{LoginOrStatusPostRequest, SignedStatusQuery};
 use super::rate_limit::ProviderRateLimiters;
@@ -111,7 +112,10 @@ pub struct ReadOnlyHttpClient {
     tokens: login::BearerTokenCache,
     recent: status::VnPayResponseCache,
     body_limit: usize,
-    pub pace: ProviderRateLimiters,
+    pace: ProviderRateLimiters,
+    breaker: CircuitBreaker,
+    /// A search index can be down by itself, and most lookups can do without it.
+    search_breaker: CircuitBreaker,
 }
 
 impl fmt::Debug for ReadOnlyHttpClient {
@@ -159,6 +163,8 @@ impl ReadOnlyHttpClient {
             recent: status::VnPayResponseCache::default(),
             body_limit: limits.body,
             pace,
+            breaker: CircuitBreaker::default(),
+            search_breaker: CircuitBreaker::default(),
         })
     }
 

@@ -7,9 +7,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
 
-use payments::evidence::{
-    Evidence, LiveOrTestMode, LookupOutcome, LookupSubject, LookupTraceEntry,
-};
+use payments::evidence::{Evidence, LiveOrTestMode};
 use payments::ids::{ProviderAccount, ProviderName};
 use payments::live::{
     ChangeListPage, ChangeListRequest, ListFailure, ListFailureKind, join_length_prefixed,
@@ -24,11 +22,12 @@ use super::ask::{
     ChargeListCursor, ChargePageBatch, LookUpCompleteness, LookUpRequestLog, LookUpRunner,
     MAX_CONCURRENT_LOOK_UPS, RefundAndDisputeListResult,
 };
+use super::breaker::Outage;
 use super::calibrate::ProviderCalibrationCache;
 use super::credentials::Credentials;
 use super::fingerprint::account_fingerprint;
 use super::get_only::{ProviderRequestLimits, ReadOnlyHttpClient};
-use super::rate_limit::{ProviderRateLimiters, RateLimitDelay};
+use super::rate_limit::ProviderRateLimiters;
 use super::reply::{AttemptPeriodListing, LookUpReply};
 
 /// The reason why a configured provider cannot be used. It never holds a secret.
@@ -179,14 +178,9 @@ impl HttpProvider {
         let mut asking = self.new_look_up_runner(queries, &adapter);
         asking.attempt_period = period;
         if let [only] = queries {
-            return vec![
-                self.look_up_payment_unless_backing_off(only, &mut asking)
-                    .await,
-            ];
+            return vec![self.look_up_payment(only, &mut asking).await];
         }
-        if self.client.pace.requests.ensure_not_paused().is_ok() {
-            Box::pin(asking.prefetch_shared_lists()).await;
-        }
+        Box::pin(asking.prefetch_shared_lists()).await;
         self.look_up_concurrently(queries, &asking).await
     }
 
@@ -198,9 +192,7 @@ impl HttpProvider {
         let adapter = self.adapter_with_detected_id_fields();
         let mut asking = self.new_look_up_runner(queries, &adapter);
         asking.attempt_period = AttemptPeriodListing::Skip;
-        if self.client.pace.requests.ensure_not_paused().is_ok() {
-            Box::pin(asking.prefetch_known_charges()).await;
-        }
+        Box::pin(asking.prefetch_known_charges()).await;
         let replies = self.look_up_concurrently(queries, &asking).await;
         replies.into_iter().map(|reply| reply.evidence).collect()
     }
@@ -213,10 +205,7 @@ impl HttpProvider {
         let mut look_ups = Vec::with_capacity(queries.len());
         for query in queries {
             let mut own = asking.new_runner_for_account(query.account.clone());
-            look_ups.push(async move {
-                self.look_up_payment_unless_backing_off(query, &mut own)
-                    .await
-            });
+            look_ups.push(async move { self.look_up_payment(query, &mut own).await });
         }
         stream::iter(look_ups)
             .buffered(MAX_CONCURRENT_LOOK_UPS)
@@ -253,78 +242,18 @@ impl HttpProvider {
         LookUpRunner::for_queries(queries, adapter, &self.client, self.limits)
     }
 
-    /// Fails while we are backing off at the provider's request.
-    pub(super) fn ensure_not_backing_off(&self) -> Result<(), String> {
-        let wait = |too_soon: RateLimitDelay| {
-            format!(
-                "the next request to the provider has to wait {} s",
-                too_soon.wait_s
-            )
-        };
-        self.client.pace.requests.ensure_not_paused().map_err(wait)
+    /// Returns the failures since the provider's last answer, if there are any.
+    pub fn outage(&self) -> Option<Outage> {
+        self.client.outage()
     }
 
-    /// Returns the reason why a provider request got no usable response, and pauses further requests if the provider
-    /// asked for that.
-    pub(super) fn describe_failure_and_apply_backoff(&self, rest: LookUpCompleteness) -> String {
-        match rest {
-            LookUpCompleteness::NoResponse {
-                why, retry_after_s, ..
-            } => {
-                self.client
-                    .pace
-                    .requests
-                    .pause_requests(retry_after_s.unwrap_or(0));
-                why
-            }
-            LookUpCompleteness::FilterIgnored => {
-                "the provider listed charges outside the requested period".to_owned()
-            }
-            LookUpCompleteness::NotAsked(_) => "the provider has no lookup by that id".to_owned(),
-            LookUpCompleteness::Complete
-            | LookUpCompleteness::TooLong(_)
-            | LookUpCompleteness::Unpaged
-            | LookUpCompleteness::Unsupported(_) => {
-                "the provider's list may be incomplete".to_owned()
-            }
-        }
-    }
-
-    async fn look_up_payment_unless_backing_off(
+    async fn look_up_payment(
         &self,
         query: &ProviderLookUpQuery,
         asking: &mut LookUpRunner<'_>,
     ) -> LookUpReply {
-        let turn = self.client.pace.requests.ensure_not_paused();
         let mut trace = LookUpRequestLog::new();
-        let outcome = if let Err(too_soon) = turn {
-            let why = "not asked, because the provider asked for a pause or too many lookups are \
-             waiting";
-            let retry_after_s = Some(too_soon.wait_s);
-            trace.steps.push(LookupTraceEntry {
-                asked: LookupSubject::described("nothing"),
-                answered: why.to_owned(),
-                body_sha256: None,
-                retry_after_s,
-                request_id: None,
-                ..LookupTraceEntry::default()
-            });
-            LookupOutcome::Unreachable {
-                why: why.to_owned(),
-                retry_after_s,
-            }
-        } else {
-            let outcome = Box::pin(asking.look_up_payment(query, &mut trace)).await;
-            if let Some(seconds) = trace
-                .steps
-                .iter()
-                .filter_map(|step| step.retry_after_s)
-                .max()
-            {
-                self.client.pace.requests.pause_requests(seconds);
-            }
-            outcome
-        };
+        let outcome = Box::pin(asking.look_up_payment(query, &mut trace)).await;
         let evidence = Evidence {
             id: None,
             operator: query.operator.clone(),
@@ -362,8 +291,6 @@ impl HttpProvider {
         let look_up = adapter.look_up_listing_charges_by_time().ok_or_else(|| {
             ListFailure::unavailable("the provider does not list charges by time")
         })?;
-        self.ensure_not_backing_off()
-            .map_err(ListFailure::unavailable)?;
         let pages = Box::pin(
             self.new_look_up_runner(&[], &adapter)
                 .new_runner_for_account(None)
@@ -382,7 +309,7 @@ impl HttpProvider {
             } else {
                 ListFailureKind::Unavailable
             };
-            let why = self.describe_failure_and_apply_backoff(rest);
+            let why = rest.into_reason();
             ListFailure { kind, why }
         })
     }
@@ -398,11 +325,10 @@ impl HttpProvider {
         if adapter.changes.is_empty() {
             return Ok(RefundAndDisputeListResult::default());
         }
-        self.ensure_not_backing_off()?;
         let mut asking = self.new_look_up_runner(&[], &adapter);
         asking.account = account.cloned();
         let changes = asking.list_refunds_and_disputes(window).await;
-        changes.map_err(|rest| self.describe_failure_and_apply_backoff(rest))
+        changes.map_err(LookUpCompleteness::into_reason)
     }
 
     pub fn change_list_names(&self) -> Vec<String> {
@@ -426,13 +352,12 @@ impl HttpProvider {
         let look_up = (adapter.changes.iter().chain(&adapter.failure_list))
             .find(|list| list.name == request.list);
         let look_up = look_up.ok_or("the adapter has no such list")?;
-        self.ensure_not_backing_off()?;
         let asking = self.new_look_up_runner(&[], &adapter);
         let asking = asking.new_runner_for_account(request.account.clone());
         let page = asking
             .read_changes(look_up, request.window, request.cursor.clone())
             .await;
-        page.map_err(|rest| self.describe_failure_and_apply_backoff(rest))
+        page.map_err(LookUpCompleteness::into_reason)
     }
 
     /// Returns the provider's name, as the service writes it.
@@ -444,8 +369,6 @@ impl HttpProvider {
     pub async fn lookup(&self, query: &ProviderLookUpQuery) -> Evidence {
         let adapter = self.adapter_with_detected_id_fields();
         let mut asking = self.new_look_up_runner(std::slice::from_ref(query), &adapter);
-        self.look_up_payment_unless_backing_off(query, &mut asking)
-            .await
-            .evidence
+        self.look_up_payment(query, &mut asking).await.evidence
     }
 }

@@ -32,14 +32,8 @@ impl HttpProvider {
         id: &ProviderRef,
         account: Option<&ProviderAccount>,
     ) -> Result<Option<InspectedCharge>, String> {
-        self.ensure_not_backing_off()?;
         let found = self
-            .inspect_charge_ignoring_backoff(
-                id,
-                account,
-                WrapperObjectsToFetch::Used,
-                &mut Vec::new(),
-            )
+            .inspect_with_wrappers(id, account, WrapperObjectsToFetch::Used, &mut Vec::new())
             .await?;
         if let Some(location) = found.as_ref().and_then(|one| one.location.as_ref()) {
             self.add_location(location);
@@ -47,7 +41,7 @@ impl HttpProvider {
         Ok(found)
     }
 
-    pub(super) async fn inspect_charge_ignoring_backoff(
+    pub(super) async fn inspect_with_wrappers(
         &self,
         id: &ProviderRef,
         account: Option<&ProviderAccount>,
@@ -66,7 +60,7 @@ impl HttpProvider {
         let found = read_charge_and_enclosing_objects(&mut asking, id, &wrappers, steps)
             .boxed()
             .await;
-        found.map_err(|rest| self.describe_failure_and_apply_backoff(rest))
+        found.map_err(LookUpCompleteness::into_reason)
     }
 
     /// Finds out what the API key may read, by sending one request to each of the provider's endpoints that list

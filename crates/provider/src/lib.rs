@@ -18,6 +18,7 @@ mod amount;
 mod answer;
 mod ask;
 mod auth;
+mod breaker;
 mod calibrate;
 mod capabilities;
 mod caveats;
@@ -56,6 +57,7 @@ pub use address::validate_base_url as check_address;
 pub use ask::{
     ChargeListCursor, ChargePageBatch, MAX_REFUND_OR_DISPUTE_LIST_PAGES, RefundAndDisputeListResult,
 };
+pub use breaker::Outage;
 pub use calibrate::ExpectedLiveOrTestMode;
 pub use events::{EventQuery, EventsWanted, ListNotRead, MAX_EVENT_PAGES};
 pub use file::parse_adapter_file as read_adapter;

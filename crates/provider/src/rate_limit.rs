@@ -108,7 +108,7 @@ fn endpoint_of(target: &str) -> String {
     segments.collect::<Vec<_>>().join("/")
 }
 
-/// Allows a number of requests a second, and none during a pause that the provider asked for.
+/// Allows a number of requests a second.
 #[derive(Debug)]
 pub struct RequestRateLimiter {
     /// The most requests that may start in one period.
@@ -125,7 +125,6 @@ struct RateLimiterState {
     adjusted_at: Option<Instant>,
     /// The start times of the last requests, oldest first. Some may be in the future.
     starts: VecDeque<Instant>,
-    quiet_until: Option<Instant>,
 }
 
 /// The rate limiter's reply when a request may not start yet.
@@ -185,22 +184,6 @@ impl RequestRateLimiter {
         Ok(())
     }
 
-    /// Fails during a pause that the provider asked for.
-    pub fn ensure_not_paused(&self) -> Result<(), RateLimitDelay> {
-        let now = Instant::now();
-        match self.lock_state().quiet_until.filter(|until| *until > now) {
-            Some(until) => Err(RateLimitDelay::from_next_allowed_time(until, now)),
-            None => Ok(()),
-        }
-    }
-
-    /// Pauses all lookups for the time that the provider asked for.
-    pub fn pause_requests(&self, seconds: u64) {
-        let until = Instant::now().checked_add(Duration::from_secs(seconds));
-        let mut state = self.lock_state();
-        state.quiet_until = state.quiet_until.max(until);
-    }
-
     /// Halves the request rate after the provider reported its rate limit. Rejections that arrive within one second
     /// count as one.
     pub fn slow_down(&self, now: Instant) {
@@ -212,7 +195,6 @@ impl RequestRateLimiter {
     }
 
     fn reserve_start_time(&self, now: Instant) -> Result<Instant, RateLimitDelay> {
-        self.ensure_not_paused()?;
         let mut state = self.lock_state();
         if state.allowed < self.fastest
             && state
@@ -287,18 +269,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn request_is_refused_when_queue_is_too_long_or_limiter_is_paused() {
+    async fn request_is_refused_when_queue_is_too_long() {
         let pace = RequestRateLimiter::new(1);
         let now = Instant::now();
         let reserved = (0..100)
             .filter(|_| pace.reserve_start_time(now).is_ok())
             .count();
         assert_eq!(reserved, 11);
-        let other = RequestRateLimiter::new(2);
-        other.pause_requests(30);
-        assert!(matches!(
-            other.reserve_start_time(Instant::now()),
-            Err(RateLimitDelay { wait_s: 29..=31 })
-        ));
     }
 }

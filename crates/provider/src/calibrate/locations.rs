@@ -52,7 +52,7 @@ impl HttpProvider {
             if let Some(row) = unseen.pop()
                 && let Some(id) = &row.provider_ref
                 && let Ok(Some(found)) = self
-                    .inspect_charge_ignoring_backoff(
+                    .inspect_with_wrappers(
                         id,
                         row.account.as_ref(),
                         WrapperObjectsToFetch::Used,

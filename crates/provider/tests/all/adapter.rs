@@ -5,6 +5,7 @@ mod gateways;
 mod generic;
 mod lists;
 mod lookups;
+mod outage;
 mod secrets;
 mod server;
 mod stripe;

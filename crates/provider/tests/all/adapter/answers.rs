@@ -177,7 +177,7 @@ async fn a_provider_that_asks_for_quiet_gets_it() {
     let second = provider.lookup(&only_ref()).await;
     unreachable(&second, "asked for a pause");
     assert!(
-        matches!(second.steps.as_slice(), [step] if step.asked.to_string() == "nothing" && step.retry_after_s.is_some())
+        matches!(second.steps.as_slice(), [step] if step.response.is_none() && step.retry_after_s.is_some())
     );
     assert_eq!(server.seen().len(), 1, "it was not asked again");
 }
