@@ -12,6 +12,7 @@ use super::check::{ACKNOWLEDGE, check, run};
 use super::{HOUR, MAPPING, Shop};
 use crate::support::acting::described;
 use crate::support::command::Place;
+use crate::support::stripe::Fault;
 
 pub(super) const FINISH: &str = "[schemas.shop.finish]
 late_worker = 'guarded'
@@ -126,4 +127,22 @@ async fn the_batches_of_a_run_share_one_connection() {
     // The canary and the two batches would otherwise open one each. A long wait for the provider may renew it once.
     let writers = "SELECT count(DISTINCT pid) FROM writers HAVING count(*) = 30";
     assert!(shop.ground.number(writers).await < 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_stops_asking_a_provider_that_is_down_and_says_why() {
+    let mut shop = Shop::open().await;
+    for order in 100..160 {
+        shop.row(order, &format!("pi_{order}"), "open", HOUR).await;
+    }
+    shop.stripe.set_fault(Some(Fault::Outage));
+    let ran = run(&shop.machine(""), &["resume", "--all", "--json"], 3);
+    assert_eq!(
+        ran.complained
+            .matches("requests in a row failed (5")
+            .count(),
+        1,
+        "{ran:?}"
+    );
+    assert!(shop.stripe.take_requests() <= 50);
 }

@@ -148,9 +148,16 @@ pub async fn run(
     }
 }
 
-async fn look_up_all(planning: &mut PlanningJob<'_>, count: usize, out: &mut Out<'_>) {
+async fn look_up_all(
+    session: &OperatorSession,
+    planning: &mut PlanningJob<'_>,
+    count: usize,
+    out: &mut Out<'_>,
+) {
     let mut advance = progress::start_progress_bar("Looking up", count, out);
-    while let Some(batch) = Box::pin(planning.next_batch()).await {
+    while let Some(batch) =
+        progress::showing_outages(session, Box::pin(planning.next_batch()), out).await
+    {
         advance(batch.len(), out);
     }
 }
@@ -339,7 +346,7 @@ impl ResumePlanner<'_> {
             }
         }
         let mut planning = PlanningJob::new(self.session, &ids, self.keeping);
-        look_up_all(&mut planning, ids.len(), out).await;
+        look_up_all(self.session, &mut planning, ids.len(), out).await;
         let mut finished = Vec::new();
         if server.allows_corrections && planning.has_ordinary_steps() {
             self.caveat = Some(CORRECTIONS_FOLLOW.to_owned());
@@ -354,7 +361,7 @@ impl ResumePlanner<'_> {
             self.gaps.extend(found.gap.take());
             finished.extend(std::mem::take(&mut found.ids));
             planning = planning.followed_by(&finished);
-            look_up_all(&mut planning, finished.len(), out).await;
+            look_up_all(self.session, &mut planning, finished.len(), out).await;
         }
         if let Some(gap) = candidates.as_mut().and_then(|found| found.gap.take()) {
             self.caveat = Some(gap);

@@ -1,13 +1,16 @@
-//! Shows a progress bar on stderr while a large group of payments is processed.
+//! Shows a progress bar on stderr while a large group of payments is processed, and why a provider keeps it waiting.
 
 use std::time::Duration;
 
 use crate::cli::out::Out;
 use engine::clock;
+use engine::session::OperatorSession;
 use guard::saved_plan::BulkTaskProgress;
 
 /// The maximum number of payments that are printed one by one. A larger group gets a progress bar instead.
 pub const MAX_PAYMENTS_PRINTED_SINGLY: usize = 25;
+
+const OUTAGE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts a progress bar, and returns a function to call after each batch with the number of payments in that batch.
 pub fn start_progress_bar(
@@ -31,5 +34,28 @@ pub fn start_progress_bar(
             now.saturating_sub(std::mem::replace(&mut before, now)),
         );
         show(progress, out);
+    }
+}
+
+/// Awaits work that asks the providers, and shows their failures in the meantime.
+pub async fn showing_outages<T>(
+    session: &OperatorSession,
+    work: impl Future<Output = T>,
+    out: &mut Out<'_>,
+) -> T {
+    let mut work = std::pin::pin!(work);
+    let mut shown = String::new();
+    loop {
+        if let Some(result) = clock::with_timeout(OUTAGE_CHECK_INTERVAL, &mut work).await {
+            return result;
+        }
+        let reason = session.providers.iter().find_map(|account| {
+            let outage = account.provider().outage()?;
+            Some(format!("Waiting for {}: {}", account.name(), outage.why))
+        });
+        if let Some(reason) = reason.filter(|reason| *reason != shown) {
+            out.print_progress(&reason);
+            shown = reason;
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use guard::saved_plan::{ChargedLeftOut, KnownFinding, ProposedRecoveryStep, select_bulk_steps};
 use payments::evidence::LookupOutcome;
-use payments::ids::RecordId;
+use payments::ids::{ProviderName, RecordId};
 
 use crate::clock;
 use crate::executor::LookupStorage;
@@ -93,12 +93,10 @@ impl<'a> PlanningJob<'a> {
         for (before, answer) in records.into_iter().zip(answers) {
             let id = &before.detail.record.id;
             results.push((id.clone(), answer.clone()));
-            self.proposals.push(match answer {
+            let proposal = match answer {
                 Ok((record, evidence)) => {
                     if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }) {
-                        self.gaps.push(format!(
-                            "NOT KNOWN: the provider did not answer about {id}."
-                        ));
+                        self.note_unanswered(id, &evidence.provider);
                     }
                     ProposedRecoveryStep::new(record, evidence, context, clock::now())
                 }
@@ -111,9 +109,28 @@ impl<'a> PlanningJob<'a> {
                         context,
                     )
                 }
-            });
+            };
+            self.proposals.push(proposal);
         }
         Some(results)
+    }
+
+    /// Adds a gap for a payment without an answer. A provider that is down gets one gap for all of its payments.
+    fn note_unanswered(&mut self, id: &RecordId, provider: &ProviderName) {
+        let account = self
+            .session
+            .providers
+            .iter()
+            .find(|account| account.name() == provider);
+        let gap = match account.and_then(|account| account.provider().outage()) {
+            Some(outage) if outage.stops_requests() => format!(
+                "NOT KNOWN: {provider} was not asked any further, because {outage}. Plan again when it answers."
+            ),
+            Some(_) | None => format!("NOT KNOWN: the provider did not answer about {id}."),
+        };
+        if !self.gaps.contains(&gap) {
+            self.gaps.push(gap);
+        }
     }
 
     /// Returns the proposed recovery step for a single payment that the operator has named, and messages if the payment
