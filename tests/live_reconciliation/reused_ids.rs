@@ -66,6 +66,7 @@ async fn an_older_charge_neither_pays_an_order_nor_is_its_second() {
     assert_eq!(answer(&place, &["check"])["not_at_risk"]["abandoned"], 0);
     let plan = answer(&place, &["resume", "payment", "6"]);
     assert_eq!(plan["steps"][0]["step"], "refuse", "{plan}");
+    assert!(plan.to_string().contains("failover"), "{plan}");
     for asked in ["506", "507", "pi_old507"] {
         let ticket = answer(&place, &["triage", asked, "--lookup"]);
         assert_eq!(ticket["verdict"], "not_known", "{ticket}");

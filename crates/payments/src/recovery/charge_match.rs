@@ -1,7 +1,7 @@
 //! Checks that a charge can decide a payment: its owner, mode and amount, and any refund or
 //! dispute.
 
-use super::super::evidence::{ChargeOwner, ChargeStatusClass, ObservedCharge};
+use super::super::evidence::{ChargeOwner, ChargeStatusClass, ObservedCharge, REUSED_ID};
 use super::super::money::Money;
 use super::hits::Hit;
 use super::{ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, StepRefusal};
@@ -21,6 +21,12 @@ impl RecoveryInputs<'_> {
     pub(super) fn refuse_if_foreign(&self, hit: &Hit<'_>) -> Option<StepRefusal> {
         let charge = hit.charge;
         let name = &charge.provider_ref;
+        if charge.details.has_reused_id {
+            return Some(StepRefusal::new(
+                format!("{name} {REUSED_ID}."),
+                ESCALATION_ADVICE,
+            ));
+        }
         match &hit.owner {
             ChargeOwner::ThisPayment => self.refuse_if_wrong_live_or_test_mode(charge),
             ChargeOwner::Contested { ours, theirs } => Some(StepRefusal::new(
