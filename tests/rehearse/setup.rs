@@ -173,6 +173,21 @@ async fn a_login_that_could_read_before_the_install_still_can() {
     assert_eq!(rehearse(&place).0, 0);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shared_key_is_the_link_although_both_rows_store_the_charge() {
+    let renamed = "ALTER TABLE idempotency_records ADD charge_id text;
+        UPDATE idempotency_records SET charge_id = p.charge_id FROM payments p WHERE p.idempotency_key = key;
+        ALTER TABLE idempotency_records RENAME key TO request_key;
+        ALTER TABLE payments RENAME idempotency_key TO request_key";
+    let shop = Shop::start(renamed).await;
+    shop.configure("");
+    shop.place.run(&["init", "--yes"]);
+    assert_has_lines(
+        &configuration(&shop.place),
+        r#"record = { key = "request_key" }"#,
+    );
+}
+
 const PREFIXED: &str = "UPDATE idempotency_records SET key = 'POST:/payments:' || key";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -31,11 +31,17 @@ pub(super) fn map_key_link_from_catalogue(
     payments: &mut LinkedTableMapping<'_>,
 ) {
     map_charge_id_column_on_records(records, payments);
+    let by_key = find_link_by_idempotency_key(records, payments);
+    // A crash loses the provider's id, so even a guessed key goes first. The rows test that guess later.
+    let by_provider_ref = match by_key {
+        Some(_) => None,
+        None => find_link_by_provider_ref(records, payments),
+    };
     let candidates = [
         find_link_by_idempotency_row_id(records, payments),
-        find_link_by_idempotency_key(records, payments),
+        by_key,
         find_link_by_payment_id(records, payments),
-        find_link_by_provider_ref(records, payments),
+        by_provider_ref,
     ];
     // The first that is sure, or else the first.
     let found = candidates
