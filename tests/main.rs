@@ -51,6 +51,8 @@ mod roles;
 #[cfg(test)]
 mod shell;
 #[cfg(test)]
+mod signals;
+#[cfg(test)]
 mod simulator;
 #[cfg(test)]
 #[expect(dead_code, reason = "the other tier uses the rest")]

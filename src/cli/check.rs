@@ -27,6 +27,7 @@ use monitor::approvals::{
 };
 use monitor::cause::RecordsWithSameCause;
 use monitor::combined::{self, DatabaseStatus};
+use monitor::outcomes::RecentOutcomes;
 use monitor::situation::SnapshotWithAlarms;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
@@ -156,9 +157,14 @@ impl DatabaseCheckResult {
         };
         let why = causes
             .first()
-            .map(|first| format!("{} of them: {}", first.count_label(), first.cause));
+            .map(|first| format!("{} of them: {}", first.count_label(), first.description));
         let more = why
             .into_iter()
+            .chain(
+                snapshot
+                    .outcomes
+                    .and_then(RecentOutcomes::describe_failures),
+            )
             .chain(pending_approvals_sentence(&snapshot, snapshot.db_now));
         let more = more.chain(alarm::decided::waiting_for_service_remark(
             &snapshot,
@@ -167,6 +173,10 @@ impl DatabaseCheckResult {
         let is_unasked = assessment.alarms.is_empty() && snapshot.live.is_empty();
         let worst = alarm::check_command_status_line(&assessment, snapshot.db_now);
         let more = more.chain(responses::describe_http_response_counts(&snapshot, &worst));
+        let more = more.chain(responses::describe_unjudged_rates(
+            &snapshot,
+            &setup.normals,
+        ));
         let more = more.chain(live::reconciliation_sentences(&snapshot));
         let more = more.chain(live::describe_comparison_gaps(&snapshot));
         let more = more.chain(live::describe_unfinished_reconciliations(&snapshot, &worst));
@@ -232,7 +242,7 @@ impl DatabaseCheckResult {
                 "runbook": self.runbooks.get(&alarm.key),
             })
         };
-        let cause = |group: &RecordsWithSameCause| json!({ "why": group.cause.to_string(), "listed": group.records.len(), "since": group.since });
+        let cause = |group: &RecordsWithSameCause| json!({ "why": group.description, "listed": group.records.len(), "since": group.since });
         json!({
             "level": part.level(),
             "exit_code": exit_code_for_level(part.level()).number(),

@@ -193,7 +193,7 @@ fn the_screens_show_a_log_as_they_show_a_table() {
     let counts = tally.response_counts("the log access.log", now).unwrap();
     ResponseCountsReport::Known(Box::new(counts)).add_counts_to_snapshot(&mut snapshot);
     Console::showing(snapshot)
-        .shows("46.1%")
+        .shows("42.8% of the last 14")
         .shows("1 log line of the last hour could not be parsed")
         .keys("4")
         .shows("409: 3 (23.0%)")

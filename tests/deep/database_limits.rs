@@ -43,8 +43,7 @@ async fn a_lock_is_reported_with_who_holds_it_and_since_when() {
         .execute("BEGIN; SELECT count(*) FROM payments")
         .await
         .unwrap();
-    let me = "SELECT 'payments: process ' || pg_backend_pid() || ' of ' || user || ' (report), in a transaction since ' \
-        || to_char(now() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS')";
+    let me = "SELECT 'payments: process ' || pg_backend_pid() || ' of ' || user || ' (report), in a transaction for '";
     let holder: String = sqlx::query_scalar(me).fetch_one(&mut report).await.unwrap();
     // A migration waits for the report, and everybody else for the migration.
     let mut migration = ground
@@ -73,14 +72,14 @@ async fn a_lock_is_reported_with_who_holds_it_and_since_when() {
     };
     let output = why().await.unwrap();
     assert!(
-        output.contains(&holder) && output.contains("waits for it and keeps readers out"),
+        output.contains(&holder) && output.contains("waits for it and keeps others out"),
         "{output}"
     );
     report.execute("COMMIT").await.unwrap();
     let mut migration = waiting.await.unwrap().unwrap();
     let output = why().await.unwrap();
     assert!(
-        output.contains("(migration), in a transaction since") && !output.contains("waits"),
+        output.contains("(migration), in a transaction for") && !output.contains("waits"),
         "{output}"
     );
     migration.execute("COMMIT").await.unwrap();

@@ -43,7 +43,9 @@ async fn overlapping_reads_count_each_payment_once_in_its_minute() {
 
     for minute in 0..200 {
         assert_eq!(
-            traffic.in_minute(Seconds(minute * 60).after(start)),
+            traffic
+                .in_minute(Seconds(minute * 60).after(start))
+                .and_then(|count| count.paid),
             Some(3),
             "{minute}"
         );

@@ -319,7 +319,7 @@ fn read_alarm_thresholds(mut section: TomlSection<'_>) -> AlarmThresholds {
     ];
     let mut normals = AlarmThresholds::new();
     let mut words = Signal::ALL.map(Signal::as_str).to_vec();
-    words.extend(["409", "422", "503", "answers"]);
+    words.extend(["409", "422", "5xx", "503", "answers"]);
     for alias in ALARM_THRESHOLD_KEY_ALIASES {
         section.resolve_key_alias(alias);
         words.push(alias.alias);

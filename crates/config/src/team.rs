@@ -73,6 +73,7 @@ fn parse_runbook_entry(name: &str, text: &str) -> Result<String, String> {
         &[
             "409",
             "422",
+            "5xx",
             "recoverer",
             aliases::ESCALATED_KEY_ALIAS.alias,
         ],

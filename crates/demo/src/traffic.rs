@@ -118,13 +118,14 @@ async fn simulate_client(
                 .pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS)
                 .await;
         }
-        6..14 => {
+        // One of the two gets 409. On an ordinary day, that stays well below the share that warns.
+        6..8 => {
             tokio::join!(
                 clients.pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS),
                 clients.pay_with_retries(pod + 1, &purchase, MAX_CLIENT_ATTEMPTS)
             );
         }
-        14..22 => {
+        8..22 => {
             clients
                 .pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS)
                 .await;

@@ -9,12 +9,16 @@
 //! |---|---|---|
 //! | signal counts, the newest responses | in every poll, in one read-only transaction | `store::poll` |
 //! | the lists of stuck and unknown payments | when a count has changed, and otherwise every 10 s to 3 min | `store::poll` |
-//! | the audit log, approvals, providers, settlement breaks | every 5 s | `store::poll` |
+//! | the audit log, approvals, providers, locks, settlement breaks | every 5 s | `store::poll` |
 //! | rules on recent rows | when a rule is due | `store::poll` |
 //! | rules on old rows, the last hour of responses | in short transactions on another connection | `store::background` |
 //! | live reconciliation, `[responses]`, `[changes]` | in background tasks | `sources` |
+//! | the newest outcomes, deleted records, remembered violations | once by a command, and beside the polls of a console | `side_reads` |
 //! | order numbers, customers, the last day's work | in a background task of the console | `screen_details` |
 //! | the state of each open payment | by background lookups, and until then from the findings | `background_lookups` |
+
+mod recent_payments;
+mod side_reads;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -32,6 +36,8 @@ use monitor::snapshot::{ConsoleOnlySnapshotData, Snapshot};
 use monitor::store_error::StoreError;
 use payments::live::PartialReconciliationPolicy;
 use payments::policy::OperatorContext;
+use recent_payments::RecentPayments;
+use side_reads::SideReads;
 use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 
@@ -76,6 +82,7 @@ type PollResult = Result<Snapshot, StoreError>;
 /// Notices when a background source has a result that should be shown at once.
 pub(crate) struct BackgroundSourceWatcher {
     live: ReconciliationFeedWatcher,
+    side_reads: watch::Receiver<SideReads>,
     survey: Option<watch::Receiver<Arc<BackgroundProviderLookups>>>,
     details: Option<watch::Receiver<Arc<ConsoleOnlySnapshotData>>>,
 }
@@ -86,6 +93,7 @@ impl BackgroundSourceWatcher {
         let details = async { self.details.as_mut()?.changed().await.ok() };
         tokio::select! {
             () = self.live.wait_for_change() => {}
+            Ok(()) = self.side_reads.changed() => {}
             Some(()) = survey => {}
             Some(()) = details => {}
         }
@@ -100,6 +108,7 @@ pub struct Observer {
     details: Option<ScreenDetailsFeed>,
     open_with_findings: OpenPaymentsWithFindings,
     acknowledged: AcknowledgedViolations,
+    side_reads: watch::Sender<SideReads>,
     progress: Mutex<Option<(SnapshotStage, PollResult)>>,
 }
 
@@ -112,6 +121,7 @@ impl Observer {
             details: None,
             open_with_findings: OpenPaymentsWithFindings::default(),
             acknowledged: AcknowledgedViolations::default(),
+            side_reads: watch::Sender::default(),
             progress: Mutex::default(),
         }
     }
@@ -149,6 +159,7 @@ impl Observer {
     pub(crate) fn background_source_watcher(&self) -> BackgroundSourceWatcher {
         BackgroundSourceWatcher {
             live: self.sources.live.watch_for_updates(),
+            side_reads: self.side_reads.subscribe(),
             survey: self.survey.as_ref().map(LookupTask::subscribe_to_results),
             details: self.details.as_ref().map(ScreenDetailsFeed::subscribe),
         }
@@ -163,7 +174,11 @@ impl Observer {
     pub async fn take_snapshot(&self, depth: SnapshotDetailLevel) -> PollResult {
         match depth {
             SnapshotDetailLevel::Latest => {
-                let mut snapshot = self.poll().await?;
+                // They are taken first, because a poll knows only the periods that were queued before it.
+                let side_reads = self.side_reads.borrow().clone();
+                let mut snapshot = self.store.poll().await?;
+                side_reads.add_to_snapshot(&mut snapshot, self.sources.violations.as_ref());
+                Box::pin(self.acknowledged.remove_from(&mut snapshot, &self.store)).await;
                 self.open_with_findings
                     .recheck_if_any_closed(&snapshot, &self.store, &self.sources.live)
                     .await;
@@ -182,6 +197,9 @@ impl Observer {
             SnapshotDetailLevel::Reconciled => {
                 let mut snapshot = self.poll().await?;
                 self.sources.live.wait_for_first_results().await;
+                let recent =
+                    Box::pin(RecentPayments::read_deleted_records(&self.store, &snapshot)).await;
+                recent.add_to_snapshot(&mut snapshot);
                 self.recall_violations(&mut snapshot).await;
                 self.sources.live.wait_for_rule_candidates(&snapshot).await;
                 self.sources.live.add_results_to_snapshot(
@@ -284,7 +302,11 @@ impl Observer {
             self.poll().await
         };
         let recalled = match &mut polled {
-            Ok(snapshot) => self.recall_violations(snapshot).await,
+            Ok(snapshot) => {
+                let recent = Box::pin(RecentPayments::read(&self.store, snapshot)).await;
+                recent.add_to_snapshot(snapshot);
+                self.recall_violations(snapshot).await
+            }
             Err(_) => None,
         };
         *self.lock_progress() = Some((SnapshotStage::Reconciled, polled.clone()));

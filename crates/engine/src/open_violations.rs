@@ -1,14 +1,16 @@
 //! Gives `check` the violations of rules that earlier runs have found, and those of the rows that have
 //! changed since the last run. Its own poll reads only the newest rows.
+//!
+//! A console starts from the same violations and stores its own, but has the store check their rows in the background.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::clock;
 use super::item_storage::{ItemStorage, LocalState};
 use monitor::remark::Remark;
-use monitor::snapshot::Snapshot;
+use monitor::snapshot::{DataWarning, Snapshot};
 use monitor::store_error::StoreError;
 use payments::live::{FoundViolation, OpenViolations, RememberedViolation, RuleCheck};
 use payments::query::TimeWindow;
@@ -55,7 +57,7 @@ fn is_enforced_by_index(report: &RuleReport) -> bool {
     )
 }
 
-fn set_not_known(report: &mut RuleReport, why: String) {
+pub(crate) fn set_not_known(report: &mut RuleReport, why: String) {
     if matches!(report.state, RuleState::Holds { .. }) {
         report.state = RuleState::NotKnown { why };
     }
@@ -124,8 +126,49 @@ impl ViolationMemory {
         Some(Recalled { rules, ..recalled })
     }
 
+    pub(crate) fn unreadable(&self) -> Vec<DataWarning> {
+        self.storage.unreadable()
+    }
+
+    /// Loads the remembered violations for a console, and has their periods checked before any other older rows.
+    pub(crate) async fn queue_remembered_periods(&self) -> Result<OpenViolations, StoreError> {
+        let items = self.load().await?;
+        let rules: BTreeSet<&String> = items.open().map(|(_, item)| &item.rule).collect();
+        for rule in rules {
+            self.store
+                .queue_rule_checks(rule, &items.periods_to_check(rule));
+        }
+        Ok(items)
+    }
+
+    /// Stores the violations that a console shows, and ends those that it has seen go. The position of `check` stays.
+    pub(crate) async fn remember_polled(&self, items: &mut OpenViolations, snapshot: &Snapshot) {
+        // Rows that are hidden or late would end violations that still exist.
+        if !snapshot.warnings.is_empty() {
+            return;
+        }
+        let rules = self.store.rules_checked_by_period();
+        let found = self.store.polled_violations();
+        let mut updated = items.clone();
+        for report in &snapshot.rules {
+            if rules.contains(&report.rule.id) && !self.store.has_queued_checks(&report.rule.id) {
+                updated.record_rule(report, &found, snapshot.db_now);
+            }
+        }
+        if updated == *items {
+            return;
+        }
+        *items = updated;
+        if let Err(error) = self.storage.save(Some(&self.store), items, None).await {
+            tracing::warn!(%error, "the violations of rules could not be stored");
+        }
+    }
+
     async fn load(&self) -> Result<OpenViolations, StoreError> {
-        let shared = self.store.load_open_items(self.storage.subject()).await?;
+        let shared = self
+            .store
+            .load_open_items_beside_polls(self.storage.subject())
+            .await?;
         let mut items = self.storage.merge_with_own(vec![shared]);
         // Only their times are used, so those of another database can do no harm. Its position could skip our rows.
         let mut others = self.storage.of_other_configurations();

@@ -71,7 +71,7 @@ pub fn start_polling(
 
 /// Runs the poller, and starts it again whenever it panics.
 async fn supervise_poller(poller: Arc<DatabasePoller>, events: mpsc::Sender<PollerEvent>) {
-    while let Err(error) = tokio::spawn(Arc::clone(&poller).run_poll_loop()).await {
+    while let Err(error) = tokio::spawn(Arc::clone(&poller).run()).await {
         if error.is_cancelled() || events.send(PollerEvent::Restarted).await.is_err() {
             return;
         }
@@ -88,7 +88,14 @@ async fn run_background_work(
     events: mpsc::Sender<PollerEvent>,
 ) {
     let mut reported = None;
+    let elapsed = clock::stopwatch();
+    let mut rest_until = Duration::ZERO;
     while let Some(store) = wait_for_database_connection(&mut slot).await {
+        let rest = rest_until.saturating_sub(elapsed());
+        if !rest.is_zero() && !store.has_urgent_background_task() {
+            clock::with_timeout(rest, poll_ended.notified()).await;
+            continue;
+        }
         let working = Arc::clone(&store);
         // Each step has its own task, so that a panic loses only that step.
         let step = tokio::spawn(async move { working.run_next_background_task().await }).await;
@@ -101,7 +108,9 @@ async fn run_background_work(
             let _ = events.send(PollerEvent::Connected(Box::new(server))).await;
         }
         match step {
-            Ok(Ok(BackgroundWorkOutcome::Worked { rest })) => clock::sleep_for(rest).await,
+            Ok(Ok(BackgroundWorkOutcome::Worked { rest })) => {
+                rest_until = rest_until.max(elapsed() + rest);
+            }
             Ok(Ok(BackgroundWorkOutcome::Idle) | Err(_)) | Err(_) => poll_ended.notified().await,
         }
     }
@@ -122,7 +131,15 @@ struct DatabasePoller {
 }
 
 impl DatabasePoller {
-    async fn run_poll_loop(self: Arc<Self>) {
+    async fn run(self: Arc<Self>) {
+        let (polled, snapshots) = watch::channel(Arc::default());
+        tokio::select! {
+            () = Box::pin(self.run_poll_loop(polled)) => {}
+            () = self.observer.read_beside_polls(snapshots) => {}
+        }
+    }
+
+    async fn run_poll_loop(&self, polled: watch::Sender<Arc<Snapshot>>) {
         let mut generation = self
             .results
             .borrow()
@@ -133,7 +150,8 @@ impl DatabasePoller {
         while !self.results.is_closed() {
             generation = generation.saturating_add(1);
             let result = self.poll_once().await;
-            let (pause, next_try) = if result.is_ok() {
+            let (pause, next_try) = if let Ok(snapshot) = &result {
+                polled.send_replace(Arc::clone(snapshot));
                 failures = 0;
                 let every = self
                     .observer

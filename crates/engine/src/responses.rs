@@ -193,6 +193,11 @@ impl HttpResponseCountFeed {
         clock::with_timeout(timeout, latest.wait_for(Option::is_some)).await;
     }
 
+    /// Whether the first read is under way and not overdue.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.latest.borrow().is_none() && time::age(self.started, clock::now().0) < self.timeout
+    }
+
     /// Returns the newest response counts, or the reason why there are none.
     pub fn latest_counts(&self) -> ResponseCountsReport {
         let now = clock::now().0;

@@ -4,6 +4,7 @@ use super::changes::DeployChangeFeed;
 use super::live::ReconciliationFeed;
 use super::open_violations::ViolationMemory;
 use super::responses::HttpResponseCountFeed;
+use monitor::checking::FirstRead;
 use monitor::snapshot::Snapshot;
 use payments::live::PartialReconciliationPolicy;
 
@@ -18,7 +19,7 @@ pub struct ExternalDataSources {
     /// The counts of HTTP 409 and 422 responses, from the access log or Prometheus server
     /// configured in `[responses]`.
     pub responses: Option<HttpResponseCountFeed>,
-    /// The violations of rules that earlier runs of `check` have found.
+    /// The violations of rules that `check` and consoles have found.
     pub violations: Option<ViolationMemory>,
 }
 
@@ -48,7 +49,12 @@ impl ExternalDataSources {
             feed.add_changes_to_snapshot(snapshot);
         }
         if let Some(feed) = &self.responses {
+            let is_starting = feed.is_starting();
             feed.latest_counts().add_counts_to_snapshot(snapshot);
+            snapshot.checking.remove(&FirstRead::Responses);
+            if is_starting {
+                snapshot.checking.insert(FirstRead::Responses);
+            }
         }
         self.live.add_results_to_snapshot(snapshot, unfinished);
         crate::acknowledged_violations::remove_acknowledged_orphans(snapshot);

@@ -29,6 +29,12 @@ pub enum NamedQuery {
     /// Counts the payments that were created in each minute of a period.
     Traffic,
     LatestPayments,
+    /// Reads how the newest finished payments have ended.
+    RecentOutcomes,
+    /// Finds the open payments whose record is gone, although it cannot have expired.
+    DeletedRecords,
+    /// Finds the sessions that hold the rows of the given operations.
+    RowLocks,
     Providers,
     Recoverer,
     Offenders,
@@ -127,6 +133,15 @@ impl NamedQuery {
             cause.similar_cases_query_name()
         } else {
             self.into()
+        }
+    }
+
+    /// Returns the columns that were added after the query's release, and that a replaced file may therefore lack.
+    pub(crate) fn optional_columns(self) -> &'static [&'static str] {
+        if self == Self::Traffic {
+            &["paid", "failed"]
+        } else {
+            &[]
         }
     }
 

@@ -319,6 +319,7 @@ impl<'s> MappedRelation<'s> {
             ("guarded_status", status),
             ("is_served", format!("({is_served})")),
             ("row_version", self.row_version_sql().to_owned()),
+            ("row_locker", self.row_locker_sql().to_owned()),
         ]
     }
 
@@ -329,6 +330,15 @@ impl<'s> MappedRelation<'s> {
             "(ROW(t.*)::text || '@' || t.xmin::text)"
         } else {
             "ROW(t.*)::text"
+        }
+    }
+
+    /// Returns an SQL expression for the id of the last transaction that locked a row.
+    fn row_locker_sql(&self) -> &'static str {
+        if self.has_xmin() {
+            "t.xmax::text"
+        } else {
+            "NULL::text"
         }
     }
 
@@ -404,6 +414,7 @@ impl<'s> MappedRelation<'s> {
             ),
             ("row_text", "ROW(t.*)::text".to_owned()),
             ("row_version", self.row_version_sql().to_owned()),
+            ("row_locker", self.row_locker_sql().to_owned()),
         ]
     }
 

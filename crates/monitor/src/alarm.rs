@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::responses::ErrorStatus;
 use crate::snapshot::{Signal, SignalCount, Snapshot};
 use count::ShownCount;
 use guard::approval::{ResumeRequest, ResumeRequestState};
@@ -68,7 +69,7 @@ pub type AlarmThresholds = BTreeMap<String, u64>;
 /// A problem that needs a person, with the suggested next step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alarm {
-    /// Identifies the problem across polls: a signal's name, a rule's id, `409` or `422`.
+    /// Identifies the problem across polls: a signal's name, a rule's id, `409`, `422` or `5xx`.
     pub key: String,
     pub level: Level,
     /// A short summary such as `6 payments stuck`. It has no full stop, because it is also used as
@@ -106,9 +107,15 @@ impl Alarm {
         }
     }
 
-    /// Returns true if this alarm is about a spike of HTTP 409 or 422 responses.
-    pub fn is_http_error_spike(&self) -> bool {
-        ["409", "422"].contains(&self.key.as_str())
+    /// Returns the status whose rate this alarm is about, if any.
+    pub fn error_status(&self) -> Option<ErrorStatus> {
+        ErrorStatus::ALL
+            .into_iter()
+            .find(|status| status.code() == self.key)
+    }
+
+    pub(crate) fn is_about_failed_queries(&self) -> bool {
+        self.key == "not_answered"
     }
 
     /// Returns true if the alarm only says that some rules could not be checked.
@@ -118,7 +125,7 @@ impl Alarm {
 
     /// Returns true if the alarm says that the data is old or incomplete.
     pub(crate) fn is_data_warning(&self) -> bool {
-        ["data_in_doubt", "not_answered"].contains(&self.key.as_str())
+        self.key == "data_in_doubt" || self.is_about_failed_queries()
     }
 
     /// Returns the summary and the consequence as full sentences.
@@ -153,13 +160,17 @@ pub struct AlarmAssessment {
 
 impl AlarmAssessment {
     /// Returns the alarms to show, worst first. The alarms about stuck, unknown-outcome and pending
-    /// payments are merged into one.
+    /// payments are merged into one. It also stands for the 409s that the retries of stuck records get.
     pub fn alarms_to_show(&self) -> Vec<&Alarm> {
+        let has_stuck = self
+            .alarms
+            .iter()
+            .any(|alarm| alarm.signal == Some(Signal::Stuck));
         let is_merged = |alarm: &&Alarm| {
             matches!(
                 alarm.signal,
                 Some(Signal::Stuck | Signal::Unknown | Signal::Pending)
-            )
+            ) || (has_stuck && alarm.error_status() == Some(ErrorStatus::Conflict))
         };
         self.waiting
             .iter()
@@ -187,13 +198,6 @@ pub fn signal_alarm_level(counted: &SignalCount, normals: &AlarmThresholds) -> L
     }
 }
 
-/// Returns true if 409 responses have spiked, also where the alarm about stuck records stands for that.
-pub fn has_conflict_spike(snapshot: &Snapshot, normals: &AlarmThresholds) -> bool {
-    rates::key_conflict_alarms(snapshot, normals)
-        .next()
-        .is_some()
-}
-
 /// Computes the alarms and the overall level of a snapshot. The level is OK only if every query for
 /// the mapped tables has succeeded.
 pub fn compute_alarms_for_snapshot(
@@ -218,16 +222,18 @@ pub fn compute_alarms_for_snapshot(
             }
         })
         .collect();
-    let stuck = alarms
-        .iter()
-        .any(|alarm| alarm.signal == Some(Signal::Stuck));
     decided::downgrade_alarms_awaiting_service(snapshot, &mut alarms);
     alarms.extend(unclaimed_retries_alarm(snapshot));
-    alarms.extend(rates::payload_mismatch_alarm(snapshot, normals));
-    // Retries of a stuck record get 409. The alarm about stuck records already says so.
-    alarms.extend(rates::key_conflict_alarms(snapshot, normals).filter(|_| !stuck));
     alarms.extend(incomplete::incomplete_data_alarms(snapshot));
     alarms.extend(violations::rule_violation_alarms(snapshot));
+    // A violated rule may explain a rate, so it comes first.
+    for status in [
+        ErrorStatus::Mismatch,
+        ErrorStatus::Conflict,
+        ErrorStatus::ServerError,
+    ] {
+        alarms.extend(rates::rate_alarm(status, snapshot, normals));
+    }
     alarms.extend(settlement::open_breaks_alarm(snapshot));
     alarms.extend(
         snapshot

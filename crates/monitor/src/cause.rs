@@ -1,18 +1,22 @@
 //! Groups unresolved payments by cause. A cause is named only if the snapshot holds evidence for
 //! it.
 
+mod facts;
+
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fmt;
 use std::sync::Arc;
 
 use super::alarm::decided;
+use crate::locks::{Session, TableLock};
 use crate::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::ids::{Key, ProviderName, RecordId, Scope};
 use payments::live::WebhookCause;
 use payments::money::ExactOrCappedCount;
 use payments::money::Totals;
 use payments::payment::PaymentStatus;
+use payments::rates::start_of_minute;
 use payments::record::{Record, RecoveryPoint};
 use payments::rule::{RuleReport, RuleViolation};
 use payments::time::{Instant, Seconds};
@@ -45,15 +49,14 @@ const RECOVERY_WORKER_OFF_PHRASES: &[&str] = &[
 /// the first unresolved record.
 const RELATED_CHANGE_WINDOW: Seconds = Seconds(600);
 
-/// The minimum number of unresolved records that one provider must have to be named in the cause.
-const MIN_RECORDS_TO_BLAME_PROVIDER: usize = 3;
-
 pub(super) const ONE_DAY: Seconds = Seconds(86_400);
 
 /// What the snapshot shows about why a record is unresolved. It is displayed as a sentence without a full stop.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
     AwaitingService,
+    LockedTable(TableLock),
+    LockedRow(Session),
     /// The provider's deliveries show that its webhook did not arrive, for this reason.
     UndeliveredWebhook(String),
     /// The lease holder has exited, as the change `event` says.
@@ -64,23 +67,55 @@ pub enum Cause {
     ShortLease,
     OlderThanDay,
     SlowProvider(ProviderName),
-    /// Several records of this provider have no response, and nothing shows why.
-    NoStoredResponse(ProviderName),
-    NotFound,
+    FailingProvider(ProviderName),
+    ServerErrors,
+    /// Nothing shows why. The group's description says when and where its records stopped.
+    Stopped,
+}
+
+/// The order in which causes are named.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    Lock,
+    Webhook,
+    Failure,
+    Description,
+    NeedsNoOperator,
 }
 
 impl Cause {
     /// Whether this says why the records are unresolved, and does not only describe them.
     pub fn is_explanation(&self) -> bool {
+        self.rank() < Rank::Description
+    }
+
+    fn rank(&self) -> Rank {
         match self {
-            Self::UndeliveredWebhook(_)
+            Self::LockedTable(_) | Self::LockedRow(_) => Rank::Lock,
+            Self::UndeliveredWebhook(_) => Rank::Webhook,
+            Self::WorkerExit { .. }
+            | Self::ShortLease
+            | Self::SlowProvider(_)
+            | Self::FailingProvider(_)
+            | Self::ServerErrors => Rank::Failure,
+            Self::OlderThanDay | Self::Stopped => Rank::Description,
+            Self::AwaitingService => Rank::NeedsNoOperator,
+        }
+    }
+
+    fn describe(&self, records: &[&Record], now: Instant) -> String {
+        match self {
+            Self::LockedTable(lock) => format!("{self}{}", lock.details(now)),
+            Self::LockedRow(holder) => format!("{self}{}", holder.age_clause(now)),
+            Self::ServerErrors => format!("{self}; {}", facts::describe_stops(records, now)),
+            Self::Stopped => facts::describe_stops(records, now),
+            Self::AwaitingService
+            | Self::UndeliveredWebhook(_)
             | Self::WorkerExit { .. }
             | Self::ShortLease
-            | Self::SlowProvider(_) => true,
-            Self::AwaitingService
             | Self::OlderThanDay
-            | Self::NoStoredResponse(_)
-            | Self::NotFound => false,
+            | Self::SlowProvider(_)
+            | Self::FailingProvider(_) => self.to_string(),
         }
     }
 }
@@ -98,14 +133,13 @@ impl fmt::Display for Cause {
             Self::ShortLease => f.write_str("the lease is shorter than the provider's timeout"),
             Self::OlderThanDay => f.write_str("open for more than a day"),
             Self::SlowProvider(provider) => write!(f, "{provider} responded late or not at all"),
-            Self::NoStoredResponse(provider) => {
-                write!(
-                    f,
-                    "no response from {provider} is stored; {}",
-                    Self::NotFound
-                )
+            Self::FailingProvider(provider) => write!(f, "calls to {provider} failed at that time"),
+            Self::ServerErrors => f.write_str("the service responded with 5xx at that time"),
+            Self::LockedTable(lock) => {
+                write!(f, "table {} is locked by {}", lock.table, lock.holder)
             }
-            Self::NotFound => f.write_str("no common cause found"),
+            Self::LockedRow(holder) => write!(f, "row locked by {holder}"),
+            Self::Stopped => f.write_str("stopped without a known error"),
         }
     }
 }
@@ -114,6 +148,8 @@ impl fmt::Display for Cause {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordsWithSameCause {
     pub cause: Cause,
+    /// The cause with its times and counts. These change from poll to poll, so only `cause` identifies the group.
+    pub description: String,
     pub records: Vec<RecordId>,
     pub money: Totals,
     /// The creation time of the oldest unresolved record in the group.
@@ -212,6 +248,9 @@ pub(crate) fn has_same_causes(old: &Snapshot, new: &Snapshot) -> bool {
         && decided::record_ids_awaiting_service(old) == decided::record_ids_awaiting_service(new)
         && short_lease_violations(old).eq(short_lease_violations(new))
         && webhook_causes(old) == webhook_causes(new)
+        && old.locks.is_empty()
+        && new.locks.is_empty()
+        && facts::minutes_with_server_errors(old) == facts::minutes_with_server_errors(new)
 }
 
 /// Returns the causes that Stripe's deliveries show for the charges that are not recorded.
@@ -231,7 +270,7 @@ fn short_lease_violations(snapshot: &Snapshot) -> impl Iterator<Item = &RuleViol
         .flat_map(RuleReport::violations)
 }
 
-/// Groups unresolved records by cause, the largest group first.
+/// Groups unresolved records by cause. Locks come first, then webhooks, failures and plain facts, each by size.
 pub fn group_records_by_cause(
     snapshot: &Snapshot,
     waiting: &[&Record],
@@ -253,8 +292,13 @@ pub fn group_records_by_cause(
             undelivered.insert(id, &cause.why);
         }
     }
+    let error_minutes = facts::minutes_with_server_errors(snapshot);
     for record in waiting {
-        let cause = if decided.contains(&record.id) {
+        let cause = if let Some(lock) = &snapshot.locks.table {
+            Cause::LockedTable(lock.clone())
+        } else if let Some(lock) = snapshot.locks.rows.iter().find(|lock| lock.id == record.id) {
+            Cause::LockedRow(lock.holder.clone())
+        } else if decided.contains(&record.id) {
             Cause::AwaitingService
         } else if let Some(why) = undelivered.get(&record.id) {
             Cause::UndeliveredWebhook((*why).to_owned())
@@ -263,7 +307,7 @@ pub fn group_records_by_cause(
                 .iter()
                 .copied()
                 .find(|change| is_exit_of_lease_holder(change, record));
-            most_specific_cause(record, ended, waiting, &short_leases, snapshot)
+            most_specific_cause(record, ended, &error_minutes, &short_leases, snapshot)
         };
         by_cause.entry(cause).or_default().push(record);
     }
@@ -281,9 +325,11 @@ pub fn group_records_by_cause(
                 .iter()
                 .filter_map(|record| record.money.clone())
                 .collect();
+            let description = cause.describe(&records, snapshot.db_now);
             let records = records.iter().map(|record| record.id.clone()).collect();
             Some(RecordsWithSameCause {
                 cause,
+                description,
                 records,
                 money,
                 since,
@@ -294,15 +340,7 @@ pub fn group_records_by_cause(
     for webhook in &webhooks {
         add_rowless_charges(&mut groups, webhook);
     }
-    // Records without a common cause come after the other groups, and those that need no operator
-    // come last.
-    groups.sort_by_key(|group| {
-        (
-            group.cause == Cause::AwaitingService,
-            group.cause == Cause::NotFound,
-            Reverse(group.records.len()),
-        )
-    });
+    groups.sort_by_key(|group| (group.cause.rank(), Reverse(group.records.len())));
     groups
 }
 
@@ -315,6 +353,7 @@ fn add_rowless_charges(groups: &mut Vec<RecordsWithSameCause>, webhook: &Webhook
         let Some(group) = groups.iter_mut().find(|group| group.cause == cause) else {
             groups.push(RecordsWithSameCause {
                 cause: cause.clone(),
+                description: cause.to_string(),
                 records: vec![id],
                 money: finding.money.iter().cloned().collect(),
                 since: finding.at,
@@ -388,11 +427,10 @@ fn enumerate_stuck_and_unknown_records(
 fn most_specific_cause(
     record: &Record,
     ended: Option<&ChangeEvent>,
-    all: &[&Record],
+    error_minutes: &BTreeSet<Instant>,
     short_leases: &HashSet<(&Scope, &Key)>,
     snapshot: &Snapshot,
 ) -> Cause {
-    let is_old = |record: &Record| ONE_DAY.after(record.created_at) < snapshot.db_now;
     let was_called = matches!(
         record.recovery_point,
         Some(RecoveryPoint::ProviderCalled | RecoveryPoint::Charged)
@@ -402,9 +440,6 @@ fn most_specific_cause(
         record.payment_status == Some(PaymentStatus::Unknown)
             && all.any(|health| &health.provider == provider && health.timeouts > 0)
     };
-    let alike = all
-        .iter()
-        .filter(|other| other.provider == record.provider && !is_old(other));
     let has_short_lease = short_leases.contains(&(&record.id.scope, &record.id.key));
     match (ended, &record.provider) {
         (Some(change), provider) => Cause::WorkerExit {
@@ -412,15 +447,15 @@ fn most_specific_cause(
             after_calling: if was_called { provider.clone() } else { None },
         },
         _ if has_short_lease => Cause::ShortLease,
-        _ if is_old(record) => Cause::OlderThanDay,
+        _ if ONE_DAY.after(record.created_at) < snapshot.db_now => Cause::OlderThanDay,
         (_, Some(provider)) if times_out(provider) => Cause::SlowProvider(provider.clone()),
-        (_, Some(provider))
-            if alike.take(MIN_RECORDS_TO_BLAME_PROVIDER).count()
-                == MIN_RECORDS_TO_BLAME_PROVIDER =>
-        {
-            Cause::NoStoredResponse(provider.clone())
-        }
-        _ => Cause::NotFound,
+        _ => match facts::failing_provider(record, snapshot) {
+            Some(provider) => Cause::FailingProvider(provider.clone()),
+            None if error_minutes.contains(&start_of_minute(record.changed_at)) => {
+                Cause::ServerErrors
+            }
+            None => Cause::Stopped,
+        },
     }
 }
 

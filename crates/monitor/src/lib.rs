@@ -7,17 +7,29 @@ pub mod alarm;
 pub mod approvals;
 pub mod backlog;
 pub mod cause;
+pub mod checking;
 pub mod combined;
 mod corrections;
 pub mod document;
+pub mod locks;
 pub mod lookup_summary;
+pub mod outcomes;
 pub mod plans;
 pub mod readiness;
 pub mod remark;
 pub mod report;
+pub mod responses;
 pub mod situation;
 pub mod snapshot;
 pub mod store_error;
 pub mod traffic;
 pub mod trend;
 pub mod work;
+
+/// Joins words as in `a, b and c`.
+fn join_with_and<S: std::borrow::Borrow<str>>(words: &[S]) -> String {
+    match words {
+        [] | [_] => words.concat(),
+        [others @ .., last] => format!("{} and {}", others.join(", "), last.borrow()),
+    }
+}

@@ -12,6 +12,8 @@ pub enum Remark {
     SchemaVersion(String),
     UnusedQueryFile(String),
     ChangesCommandFailed(String),
+    /// A read has failed that does not decide the exit code, but without which nothing is all clear.
+    Unjudged(String),
     Other(String),
 }
 
@@ -21,6 +23,7 @@ impl fmt::Display for Remark {
         | Self::SchemaVersion(text)
         | Self::UnusedQueryFile(text)
         | Self::ChangesCommandFailed(text)
+        | Self::Unjudged(text)
         | Self::Other(text)) = self;
         f.write_str(text)
     }

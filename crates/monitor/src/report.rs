@@ -275,7 +275,6 @@ impl IncidentReport {
             .filter(|record| record.status != RecordStatus::Done)
             .collect();
         self.causes = group_records_by_cause(snapshot, &unfinished);
-        self.causes.retain(|group| group.cause.is_explanation());
     }
 
     pub fn totals_by_outcome(&self) -> BTreeMap<AffectedPaymentOutcome, PaymentTally> {

@@ -122,7 +122,7 @@ impl SnapshotWithAlarms {
         cause::unresolved_records_by_index(&self.snapshot, positions)
     }
 
-    /// Returns the unresolved records grouped by cause, the largest group first.
+    /// Returns the unresolved records grouped by cause.
     pub fn records_by_cause(&self, stuck_after: Seconds) -> &[RecordsWithSameCause] {
         self.causes.get_or_init(|| {
             cause::group_records_by_cause(&self.snapshot, &self.unresolved_records(stuck_after))

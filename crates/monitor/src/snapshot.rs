@@ -1,12 +1,16 @@
 //! The data that one poll reads from a database. Each snapshot fully replaces the previous one, so
 //! the screen never mixes two polls.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::checking::FirstRead;
+use crate::locks::Locks;
+use crate::outcomes::RecentOutcomes;
 use crate::remark::Remark;
+use crate::responses::ErrorStatus;
 use crate::store_error::StoreError;
 use guard::approval::request::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
@@ -98,6 +102,9 @@ pub struct SignalCount {
     pub oldest: Option<Instant>,
 }
 
+/// How far back the statistics of the calls to providers go.
+pub const PROVIDER_STATS_WINDOW: Seconds = Seconds(600);
+
 /// Statistics about the payment service's recent calls to one provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderHealth {
@@ -134,6 +141,30 @@ pub struct RejectedClient {
     pub conflicts: u64,
     pub mismatches: u64,
     pub last_at: Instant,
+}
+
+impl RejectedClient {
+    /// The scope of the row that sums up the clients that are not listed.
+    pub const OTHERS: &str = "(others)";
+    /// This many 422 responses for one key raise an alarm, whatever their share is.
+    pub(crate) const REUSED_KEY_MISMATCHES: u64 = 5;
+
+    /// Returns the scope, unless it is a placeholder.
+    pub fn name(&self) -> Option<&Scope> {
+        (!["-", Self::OTHERS].contains(&self.scope.as_str())).then_some(&self.scope)
+    }
+
+    pub fn count(&self, status: ErrorStatus) -> u64 {
+        match status {
+            ErrorStatus::Conflict => self.conflicts,
+            ErrorStatus::Mismatch => self.mismatches,
+            ErrorStatus::ServerError => 0,
+        }
+    }
+
+    pub fn has_reused_key(&self) -> bool {
+        self.key.is_some() && self.mismatches >= Self::REUSED_KEY_MISMATCHES
+    }
 }
 
 /// An event that may explain an incident, such as a deploy or a configuration change.
@@ -233,6 +264,14 @@ pub struct Snapshot {
     /// Notes that raise no alarm, for example that part of the table mapping was guessed or that
     /// the `[changes]` command failed.
     pub remarks: Vec<Remark>,
+    /// What is still being read for the first time.
+    #[serde(default)]
+    pub checking: BTreeSet<FirstRead>,
+    /// How the newest payments have ended, or `None` if that was not read.
+    #[serde(default)]
+    pub outcomes: Option<RecentOutcomes>,
+    #[serde(default)]
+    pub locks: Locks,
     /// What the mapping gives no way to compare with the provider, such as `refunds`.
     #[serde(skip)]
     pub comparison_gaps: Vec<&'static str>,

@@ -1,6 +1,6 @@
 //! The payments of each minute, and the latest ones.
 //!
-//! A payment counts in the minute in which it was created. That never changes, so a past minute is read only once.
+//! A payment counts in the minute in which it was created. A past minute is read again only while it has open payments.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use payments::ids::{OrderId, RecordId};
 use payments::money::Money;
 use payments::query::TimeWindow;
 use payments::rates::start_of_minute;
-use payments::time::{Instant, Seconds};
+use payments::time::{Instant, Seconds, age};
 
 /// The most payments that are listed as the latest.
 pub const LATEST_PAYMENTS: u64 = 30;
@@ -39,6 +39,31 @@ pub struct TrafficReading {
 pub struct MinuteCount {
     pub minute: Instant,
     pub payments: u64,
+    /// This and `failed` are `None` if a replaced query does not count them.
+    pub paid: Option<u64>,
+    pub failed: Option<u64>,
+}
+
+impl MinuteCount {
+    fn has_open_payments(self) -> bool {
+        self.paid
+            .zip(self.failed)
+            .is_some_and(|(paid, failed)| paid + failed < self.payments)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct CountedMinute {
+    count: MinuteCount,
+    read_at: Instant,
+}
+
+impl CountedMinute {
+    /// Whether its open payments may have ended. The older a minute is, the less often it is read.
+    fn is_outdated(self, now: Instant) -> bool {
+        let interval = Seconds(age(self.count.minute, now).0 / 10).max(COMMIT_DELAY);
+        self.count.has_open_payments() && age(self.read_at, now) > interval
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,7 +79,7 @@ pub struct LatestPayment {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Traffic {
-    minutes: BTreeMap<Instant, u64>,
+    minutes: BTreeMap<Instant, CountedMinute>,
     /// The period that was counted without a gap.
     counted: Option<TimeWindow>,
     latest: Option<Vec<LatestPayment>>,
@@ -75,12 +100,11 @@ impl Traffic {
             .max(start_of_minute(KEPT_FOR.before(counted.to)));
         self.minutes
             .retain(|minute, _| *minute >= counted.from && !(from..to).contains(minute));
-        self.minutes.extend(
-            reading
-                .minutes
-                .iter()
-                .map(|count| (count.minute, count.payments)),
-        );
+        let read_at = counted.to;
+        for count in reading.minutes {
+            self.minutes
+                .insert(count.minute, CountedMinute { count, read_at });
+        }
         self.counted = Some(counted);
         if to == counted.to {
             self.latest = reading.latest;
@@ -96,12 +120,36 @@ impl Traffic {
         self.latest.as_deref()
     }
 
-    /// Returns the number of payments in the minute that begins at `minute`, or `None` if it was not counted.
-    pub fn in_minute(&self, minute: Instant) -> Option<u64> {
+    /// Returns the payments of the minute that begins at `minute`, or `None` if it was not counted.
+    pub fn in_minute(&self, minute: Instant) -> Option<MinuteCount> {
         let counted = self.counted?;
-        (counted.from..=counted.to)
-            .contains(&minute)
-            .then(|| self.minutes.get(&minute).copied().unwrap_or(0))
+        if !(counted.from..=counted.to).contains(&minute) {
+            return None;
+        }
+        let empty = MinuteCount {
+            minute,
+            payments: 0,
+            paid: Some(0),
+            failed: Some(0),
+        };
+        Some(self.minutes.get(&minute).map_or(empty, |known| known.count))
+    }
+
+    pub fn has_outcomes(&self) -> bool {
+        self.minutes
+            .values()
+            .all(|known| known.count.paid.is_some())
+    }
+
+    /// Returns the next period after `since` whose open payments are to be counted again.
+    pub fn outdated_period(&self, since: Instant) -> Option<TimeWindow> {
+        let now = self.counted?.to;
+        let (from, _) = self
+            .minutes
+            .range(since..)
+            .find(|(_, known)| known.is_outdated(now))?;
+        let to = start_of_minute(LONGEST_READ.after(*from).min(COMMIT_DELAY.before(now)));
+        (*from < to).then_some(TimeWindow { from: *from, to })
     }
 
     /// Returns the first counted minute that has a payment.
@@ -132,8 +180,8 @@ impl Traffic {
     pub fn period_of_latest(&self, now: Instant) -> TimeWindow {
         let earliest = LONGEST_READ.before(now);
         let mut payments = 0;
-        for (minute, count) in self.minutes.range(earliest..).rev() {
-            payments += count;
+        for (minute, known) in self.minutes.range(earliest..).rev() {
+            payments += known.count.payments;
             if payments >= LATEST_PAYMENTS {
                 return TimeWindow {
                     from: *minute,

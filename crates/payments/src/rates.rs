@@ -65,6 +65,24 @@ impl ResponseCounts {
         }
     }
 
+    /// Returns at most `requests` of these responses, with the same shares.
+    #[must_use]
+    pub fn scaled_down_to(self, requests: u64) -> Self {
+        if self.requests <= requests {
+            return self;
+        }
+        let scale = |count: u64| count.saturating_mul(requests) / self.requests;
+        Self {
+            requests,
+            ok: scale(self.ok),
+            conflict: scale(self.conflict),
+            mismatch: scale(self.mismatch),
+            replayed: scale(self.replayed),
+            unavailable: scale(self.unavailable),
+            failed: scale(self.failed),
+        }
+    }
+
     /// Returns `part` as a share of all requests, in tenths of a percent. `None` if there were no
     /// requests.
     pub fn per_mille_of_requests(self, part: u64) -> Option<u64> {
@@ -206,16 +224,22 @@ impl ResponseCountsPerMinute {
             })
     }
 
-    /// Sums the HTTP response counts of the minutes that were read and that precede the most recent period, which lasts
-    /// `window` and ends at `now`.
-    pub fn sum_before_window(&self, window: Seconds, now: Instant) -> ResponseCounts {
+    /// Iterates over the counts that [`Self::sum_within_window`] leaves out, by minute and oldest first.
+    pub fn minutes_before_window(
+        &self,
+        window: Seconds,
+        now: Instant,
+    ) -> impl DoubleEndedIterator<Item = (Instant, ResponseCounts)> + '_ {
         let from = window.before(now);
-        self.iter()
-            .filter(|(start, _)| *start < from)
-            .fold(ResponseCounts::default(), |sum, (_, counts)| {
-                sum.add_counts(counts)
-            })
-            .subtract_counts(self.counts_until_end_of_minute(from))
+        self.minutes.range(..from).map(move |(start, counts)| {
+            if *start < start_of_minute(from) {
+                return (*start, *counts);
+            }
+            (
+                *start,
+                counts.subtract_counts(self.counts_until_end_of_minute(from)),
+            )
+        })
     }
 
     /// One value per minute for the last `count` minutes, `None` where a minute was not read.

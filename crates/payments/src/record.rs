@@ -96,6 +96,11 @@ pub struct Record {
 }
 
 impl Record {
+    /// Whether the payment names an idempotency record that does not exist.
+    pub fn is_lost(&self) -> bool {
+        matches!(&self.status, RecordStatus::Unrecognised(status) if status == "lost")
+    }
+
     /// Returns the idempotency record's id together with its current version.
     pub fn id_and_version(&self) -> VersionedRecordId {
         VersionedRecordId {

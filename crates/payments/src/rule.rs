@@ -44,6 +44,9 @@ pub const PAYMENT_VS_ORDER_RULE_IDS: [&str; 2] = ["I17", "I18"];
 /// The ids of the critical built-in rules whose violation says that a purchase's money is wrong.
 pub const MONEY_RULE_IDS: [&str; 5] = ["I1", "I4", "I12", "I17", "I19"];
 
+/// The id of the built-in rule that no idempotency record is deleted early.
+pub const LOST_RECORD_RULE_ID: &str = "I5";
+
 /// The id of the built-in rule that compares Adyen's events with the payments.
 pub const ADYEN_EVENT_RULE_ID: &str = "I19";
 

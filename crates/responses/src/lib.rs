@@ -7,6 +7,7 @@
 //! Log text is written by whoever sends a request. Every buffer and table therefore has a limit,
 //! and no message repeats a line.
 
+mod clients;
 pub mod filter;
 pub mod follow;
 mod key_in_use;
@@ -34,17 +35,5 @@ pub struct HttpResponseCounts {
     pub commonest_fault: Option<line::LogLineError>,
 }
 
-/// The most clients that are listed for getting 409 or 422 responses. A database table of responses has the same limit.
-const MAX_REJECTED_CLIENTS_LISTED: usize = 50;
-
 /// The placeholder for a client's scope or route when the log or the metrics do not have one.
 pub const MISSING_VALUE_PLACEHOLDER: &str = "-";
-
-fn most_often_rejected_clients(
-    offenders: impl IntoIterator<Item = RejectedClient>,
-) -> Vec<RejectedClient> {
-    let mut offenders: Vec<RejectedClient> = offenders.into_iter().collect();
-    offenders.sort_by_key(|one| std::cmp::Reverse(one.conflicts.saturating_add(one.mismatches)));
-    offenders.truncate(MAX_REJECTED_CLIENTS_LISTED);
-    offenders
-}

@@ -10,14 +10,12 @@ use payments::rates::{
 };
 use payments::time::{self, Instant, Seconds};
 
+use crate::clients::RefusalTally;
 use crate::filter::LoggedRequestFilter;
 use crate::line::{AccessLogParser, LogLineError, LoggedHttpResponse, ParsedLogLine};
 use crate::split::RawLine;
 use crate::{HttpResponseCounts, MISSING_VALUE_PLACEHOLDER, RESPONSE_COUNT_WINDOW};
 use monitor::snapshot::REJECTED_CLIENTS_WINDOW;
-
-/// The most rejected clients that are kept for one minute. Further ones are added up in one row.
-const MAX_REJECTED_CLIENTS_PER_MINUTE: usize = 500;
 
 /// After this many unparsable log lines in a row, a time window without responses counts as an error and not as a lack
 /// of traffic.
@@ -87,13 +85,11 @@ impl LineStatistics {
     }
 }
 
-type RejectedClientKey = (Scope, String, Option<Key>);
-
 #[derive(Debug, Default)]
 pub struct LogResponseCounter {
     options: LogOptions,
     seconds: BTreeMap<Instant, ResponseCounts>,
-    offenders: BTreeMap<Instant, BTreeMap<RejectedClientKey, RejectedClient>>,
+    offenders: BTreeMap<Instant, RefusalTally>,
     lines: BTreeMap<Instant, LineStatistics>,
     /// The counts of log lines that have no timestamp of their own. They are given the time of the next logged
     /// response.
@@ -200,27 +196,18 @@ impl LogResponseCounter {
                 .as_deref()
                 .unwrap_or(MISSING_VALUE_PLACEHOLDER),
         );
-        let mut id = (scope, route, response.key.as_deref().map(Key::new));
         let of_minute = self
             .offenders
             .entry(start_of_minute(response.at))
             .or_default();
-        if of_minute.len() >= MAX_REJECTED_CLIENTS_PER_MINUTE && !of_minute.contains_key(&id) {
-            id = (
-                Scope::new("(others)"),
-                MISSING_VALUE_PLACEHOLDER.to_owned(),
-                None,
-            );
-        }
-        let offender = RejectedClient {
-            scope: id.0.clone(),
-            route: id.1.clone(),
-            key: id.2.clone(),
+        of_minute.add_bounded(RejectedClient {
+            scope,
+            route,
+            key: response.key.as_deref().map(Key::new),
             conflicts: counts.conflict,
             mismatches: counts.mismatch,
             last_at: response.at,
-        };
-        merge_rejected_client(of_minute, id, &offender);
+        });
     }
 
     /// Drops the response counts that are older than an hour, and the rejected clients that have left their time
@@ -260,13 +247,13 @@ impl LogResponseCounter {
             name: name.to_owned(),
             lines: Some(lines.counts),
         });
-        let mut offenders = BTreeMap::new();
-        for (id, offender) in self.offenders.values().flatten() {
-            merge_rejected_client(&mut offenders, id.clone(), offender);
+        let mut offenders = RefusalTally::default();
+        for row in self.offenders.values().flat_map(RefusalTally::rows) {
+            offenders.add(row.clone());
         }
         Ok(HttpResponseCounts {
             rates,
-            offenders: crate::most_often_rejected_clients(offenders.into_values()),
+            offenders: offenders.into_list(),
             commonest_fault: lines.most_common_parse_error(),
         })
     }
@@ -302,18 +289,4 @@ impl LogResponseCounter {
             _ => Ok(first),
         }
     }
-}
-
-fn merge_rejected_client(
-    all: &mut BTreeMap<RejectedClientKey, RejectedClient>,
-    id: RejectedClientKey,
-    more: &RejectedClient,
-) {
-    all.entry(id)
-        .and_modify(|known| {
-            known.conflicts += more.conflicts;
-            known.mismatches += more.mismatches;
-            known.last_at = known.last_at.max(more.last_at);
-        })
-        .or_insert_with(|| more.clone());
 }

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use super::connect::{DatabaseInspection, InspectionStatus, QueryTransaction};
+use super::options::StoreClientKind;
 use super::poll::rates::{
     abandon_request_rate_back_fill, back_fill_request_count_batch, needs_request_rate_back_fill,
 };
@@ -59,6 +60,23 @@ pub enum BackgroundWorkOutcome {
 }
 
 impl PgStore {
+    /// Whether a signal has no result until the next background step, which should therefore not wait for a pause.
+    pub fn has_urgent_background_task(&self) -> bool {
+        let Some((looked, bound)) = self.cached_database_inspection() else {
+            return false;
+        };
+        if bound.standing == InspectionStatus::CutShort
+            && monotonic_now() >= looked + self.options.look_again
+        {
+            return true;
+        }
+        let shared = lock_ignoring_poison(&self.shared_state);
+        needs_request_rate_back_fill(&shared)
+            || shared
+                .rules
+                .has_urgent_check(&bound.profile.rules, &self.options)
+    }
+
     /// Runs the next background step that is due. One task should call this in a loop.
     ///
     /// # Errors
@@ -139,6 +157,23 @@ impl PgStore {
     ) -> Result<Vec<T>, StoreError> {
         let work = async |asking: &mut QueryTransaction<'_>| asking.run_query(query, given).await;
         self.run_background_queries(query.as_str(), work).await
+    }
+
+    /// Runs a query on a connection that is open anyway: the background one of a console, or that of a command.
+    pub(super) async fn run_beside_polls<T: Field>(
+        &self,
+        query: NamedQuery,
+        given: &[SqlParameter],
+    ) -> Result<Vec<T>, StoreError> {
+        self.get_or_inspect_database()
+            .await?
+            .profile
+            .query_statement(query)?;
+        if self.options.lifetime == StoreClientKind::Console {
+            return Box::pin(self.run_background_query(query, given)).await;
+        }
+        let (found, _) = Box::pin(self.run_interactive_query(query, given)).await?;
+        Ok(found)
     }
 
     /// Runs several queries in one transaction of the background connection.

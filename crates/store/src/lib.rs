@@ -41,6 +41,7 @@ mod poll;
 pub mod postgres;
 pub mod readiness;
 pub mod reading;
+mod recent_payments;
 pub mod record_checks;
 mod record_history;
 mod rewinding;

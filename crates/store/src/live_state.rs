@@ -83,14 +83,19 @@ impl PgStore {
     /// Returns the shared items of a subject, or `None` if this user cannot read any in this database.
     pub async fn load_open_items(&self, subject: &str) -> Result<Option<StoredItems>, StoreError> {
         let given = [SqlParameter::Text(subject.to_owned())];
-        match self
+        let read = self
             .run_interactive_query(NamedQuery::OpenItems, &given)
-            .await
-        {
-            Ok((found, _)) => items_in(found).map(Some),
-            Err(StoreError::CannotAnswer { .. }) => Ok(None),
-            Err(error) => Err(error),
-        }
+            .await;
+        shared_items(read.map(|(found, _)| found))
+    }
+
+    /// Does the same as [`Self::load_open_items`] after a poll, without opening another connection.
+    pub async fn load_open_items_beside_polls(
+        &self,
+        subject: &str,
+    ) -> Result<Option<StoredItems>, StoreError> {
+        let given = [SqlParameter::Text(subject.to_owned())];
+        shared_items(self.run_beside_polls(NamedQuery::OpenItems, &given).await)
     }
 
     /// Merges items into the shared ones, and then stores the progress that has found them under its key.
@@ -123,6 +128,16 @@ impl PgStore {
         let saved = saving.await;
         line.close().await;
         saved
+    }
+}
+
+fn shared_items(
+    read: Result<Vec<Box<RawValue>>, StoreError>,
+) -> Result<Option<StoredItems>, StoreError> {
+    match read {
+        Ok(found) => items_in(found).map(Some),
+        Err(StoreError::CannotAnswer { .. }) => Ok(None),
+        Err(error) => Err(error),
     }
 }
 

@@ -7,18 +7,19 @@
 mod counts;
 pub(super) mod data_warning;
 mod lists;
+mod locks;
 pub(super) mod rates;
 pub(super) mod rules;
 mod settlement;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::connect::{DatabaseInspection, QueryTransaction};
-use super::options::StoreOptions;
+use super::options::{StoreClientKind, StoreOptions};
 use super::reading::{
     PrefetchRequests, SqlParameter, StatementRequest, TransactionAfterPrefetch, expect_single_row,
 };
@@ -26,10 +27,13 @@ use super::{lock_ignoring_poison, monotonic_now, rows};
 use guard::approval::MAX_DECISIONS_PER_POLL;
 use mapping::named_query::NamedQuery;
 use monitor::backlog::MAX_BACKLOG_ROWS;
-use monitor::snapshot::{OperatorAttentionLevel, PollCost, REJECTED_CLIENTS_WINDOW, Snapshot};
+use monitor::snapshot::{
+    OperatorAttentionLevel, PROVIDER_STATS_WINDOW, PollCost, REJECTED_CLIENTS_WINDOW, Snapshot,
+};
 
 use counts::{CachedHealthSignalCounts, HealthSignalCountQuery};
 use lists::{CachedRecordLists, RecordListQuery};
+use monitor::checking::FirstRead;
 use monitor::remark::Remark;
 use payments::ids::ProviderName;
 use payments::live::HarmlessOpenPaymentCriteria;
@@ -50,8 +54,7 @@ const OFF_SCREEN_REFRESH_DELAY: Duration = Duration::from_secs(50);
 /// audit log, so no request for approval waits for this.
 const UNCHANGED_REFRESH_DELAY: Duration = Duration::from_secs(25);
 
-/// How far back the provider statistics go. `SERVICE_CHANGES_WINDOW` is the same limit for the service's changes.
-const PROVIDER_STATS_WINDOW: Seconds = Seconds(600);
+/// How far back the service's changes are read.
 const SERVICE_CHANGES_WINDOW: Seconds = Seconds(7_200);
 
 /// The row limit of the short panel lists, such as provider statistics and service changes.
@@ -260,10 +263,13 @@ pub(super) async fn run_poll_queries(
         Some(lists) => lists,
         None => query.read_stuck_and_unknown(asking).await,
     };
-    let CachedRecordLists { stuck, unknown, .. } = state.lists.insert(lists).clone();
-    let rates = rates::read_newest_request_counts(asking, shared_state, options.rates_back).await;
-    let rates = asking.query_result_to_panel_value(rates);
-    let (due, slow) = match kept_slow {
+    state.lists = Some(lists.clone());
+    let late = options.policy.stuck_after.before(db_now);
+    let unresolved = lists.oldest_unresolved(late, locks::MAX_RECORDS);
+    let mut rates =
+        rates::read_newest_request_counts(asking, shared_state, options.rates_back).await;
+    let is_slow_due = kept_slow.is_none();
+    let (due, mut slow) = match kept_slow {
         Some(known) => known,
         None => (
             monotonic_now() + SLOW_PANEL_INTERVAL,
@@ -272,13 +278,33 @@ pub(super) async fn run_poll_queries(
                 .await,
         ),
     };
+    if is_slow_due && listed == PollRowLimit::FirstPage {
+        if !unresolved.is_empty() {
+            slow.locks = Box::pin(locks::read_locks(asking, &unresolved)).await;
+        }
+        // A command has no background work, but a cause and the rates of a quiet service need the whole hour.
+        if options.lifetime == StoreClientKind::Command
+            && let Ok(counted) = &mut rates
+            && (!unresolved.is_empty() || rates::is_too_short_to_judge(counted, db_now))
+        {
+            *counted = Box::pin(rates::back_fill_at_once(asking, shared_state)).await;
+        }
+    }
+    let rates = asking.query_result_to_panel_value(rates);
     state.slow = Some((due, slow.clone()));
     rules::check_rules_on_newest_rows(&options.policy.rules, asking, shared_state).await;
-    let rules = lock_ignoring_poison(shared_state).rules.rule_reports(
-        &profile.rules,
-        &profile.rules_off,
-        &options.policy.rules,
-    );
+    let shared = lock_ignoring_poison(shared_state);
+    let mut checking = BTreeSet::new();
+    if rates.value().is_some() && rates::is_still_reading(&shared, db_now) {
+        checking.insert(FirstRead::Responses);
+    }
+    if shared.rules.is_recalling() {
+        checking.insert(FirstRead::StoredViolations);
+    }
+    let rules =
+        shared
+            .rules
+            .rule_reports(&profile.rules, &profile.rules_off, &options.policy.rules);
     let spent = asking.reading.spent.saturating_sub(spent_before);
     let millis = u64::try_from(spent.as_millis()).unwrap_or(u64::MAX);
     let (cost, signals_off) = (
@@ -296,8 +322,9 @@ pub(super) async fn run_poll_queries(
         signals_off,
         at_risk,
         set_aside,
-        stuck,
-        unknown,
+        checking,
+        stuck: lists.stuck,
+        unknown: lists.unknown,
         rates,
         rules,
         cost,

@@ -27,6 +27,7 @@ use super::{monotonic_now, operator_role, trusted_statement_sql};
 use mapping::database::ResultColumnTypes;
 use mapping::statement::Checked;
 use mapping::{PlanCacheMode, built_in};
+use monitor::locks::TableLock;
 use monitor::store_error::StoreError;
 use payments::fault::step;
 use pgconnect::ConnectionPoolingMode;
@@ -62,9 +63,7 @@ const TRANSACTION_SETTINGS_SQL: &str = "SELECT pg_catalog.pg_backend_pid() AS pi
 const SET_STATEMENT_TIMEOUT_SQL: &str =
     "SELECT pg_catalog.set_config('statement_timeout', $1, true)";
 
-/// Finds the sessions that hold or wait for a lock that blocks readers. Tables that the statement
-/// `$1` names come first.
-const BLOCKING_SESSIONS_SQL: &str = include_str!("locker.sql");
+pub(super) const BLOCKING_SESSIONS_SQL: &str = include_str!("locker.sql");
 
 const CANCEL_BACKEND_SQL: &str = "SELECT pg_catalog.pg_cancel_backend($1)";
 
@@ -610,9 +609,10 @@ impl ReadOnlyConnection {
         if let Err(lost) = self.begin_unbatched_transaction(what).await {
             return lost;
         }
-        let locker = sqlx::query_scalar::<_, String>(BLOCKING_SESSIONS_SQL)
+        let locker = sqlx::query(BLOCKING_SESSIONS_SQL)
             .persistent(false)
-            .bind(checked.sql());
+            .bind(checked.sql())
+            .bind(Vec::<String>::new());
         match step(
             "ask",
             "the locks",
@@ -620,8 +620,17 @@ impl ReadOnlyConnection {
         )
         .await
         {
-            Ok(Some(who)) => StoreError::TimedOut {
-                what: format!("{what}: another session holds a lock on the table {who}"),
+            Ok(Some(row)) => match ResultRowReader::new(what, &row).get_by_position::<TableLock>(0)
+            {
+                Ok(lock) => StoreError::TimedOut {
+                    what: format!(
+                        "{what}: another session holds a lock on the table {}: {}{}",
+                        lock.table,
+                        lock.holder,
+                        lock.details(self.now)
+                    ),
+                },
+                Err(unreadable) => unreadable,
             },
             Ok(None) => convert_sqlx_error(error, what),
             Err(error) => self.mark_connection_lost(&error, what),

@@ -13,6 +13,7 @@ mod text;
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::chain::AuditChainRow;
 use guard::log::LogEntry;
+use monitor::locks::{RowLock, Session, TableLock};
 use monitor::snapshot::{
     ChangeEvent, EscalatedRecord, ProviderHealth, RecoveryWorkerStatus, RejectedClient,
 };
@@ -64,6 +65,9 @@ rows! {
     ProviderHealth { provider, calls, timeouts, errors, p95_ms, unknown }
     RecoveryWorkerStatus { last_at, last_what, next_at }
     RejectedClient { scope, route, key, conflicts, mismatches, last_at }
+    Session { pid, login, application, since }
+    TableLock { table: "table_name", holder, waiter }
+    RowLock { id: "key", holder }
     EscalatedRecord { id, owner, by, at, note }
     TimelineEntry { at, lane, what, detail, reference: "ref", money: "amount", event }
     RuleViolation {

@@ -4,6 +4,7 @@ use crate::connect::QueryTransaction;
 use crate::postgres::PgStore;
 use crate::reading::SqlParameter;
 use crate::rows;
+use crate::rows::{Field, ResultRowReader};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use monitor::traffic::{
@@ -15,8 +16,18 @@ use payments::query::TimeWindow;
 const MAX_COUNTED: u64 = 1_000_000;
 
 rows! {
-    MinuteCount { minute, payments }
     LatestPayment { id: "key", order_number, money: "amount", created_at, status, is_paid }
+}
+
+impl Field for MinuteCount {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
+        Ok(Self {
+            minute: reader.get("minute")?,
+            payments: reader.get("payments")?,
+            paid: reader.get_if_present("paid")?,
+            failed: reader.get_if_present("failed")?,
+        })
+    }
 }
 
 impl PgStore {

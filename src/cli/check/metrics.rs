@@ -12,7 +12,7 @@ use payments::rule::RuleState;
 use payments::time;
 
 /// The names, without the `unstuck_` prefix, and help texts of the main metrics.
-const METRICS: [(&str, &str); 13] = [
+const METRICS: [(&str, &str); 15] = [
     (
         "level",
         "The overall status: 0 OK, 1 warning, 2 critical, 3 not known.",
@@ -53,6 +53,14 @@ const METRICS: [(&str, &str); 13] = [
     (
         "data_age_seconds",
         "The replication lag, if the database is a standby.",
+    ),
+    (
+        "payments_failed_in_a_row",
+        "The number of failed payments since the newest paid one. Counting stops at 200.",
+    ),
+    (
+        "last_paid_timestamp_seconds",
+        "When the newest paid payment was created, if it is among the last 200 finished ones.",
     ),
     (
         "waiting_for_approval",
@@ -147,6 +155,18 @@ fn emit_metric_samples(
         Some(snapshot.behind.before(snapshot.db_now).timestamp().into()),
     );
     put("data_age_seconds", &[], Some(snapshot.behind.0.into()));
+    if let Some(outcomes) = snapshot.outcomes {
+        put(
+            "payments_failed_in_a_row",
+            &[],
+            Some(outcomes.failed_in_a_row.into()),
+        );
+        put(
+            "last_paid_timestamp_seconds",
+            &[],
+            outcomes.last_paid_at.map(|at| at.timestamp().into()),
+        );
+    }
     emit_alarm_metrics(verdict, &mut put);
     responses::emit_http_response_metrics(snapshot, &mut put);
     live::emit_reconciliation_metrics(snapshot, &mut put);

@@ -1,5 +1,8 @@
-//! The counts of 409 and 422 in the output of `check`. What is not known is never reported as 0.
+//! The counts of 409, 422 and 5xx in the output of `check`. What is not known is never reported as 0.
 
+use monitor::alarm::AlarmThresholds;
+use monitor::checking::FirstRead;
+use monitor::responses::{ErrorStatus, ResponseSample};
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::rates::{HttpResponseCountOrigin, RecentResponseCounts};
@@ -8,7 +11,7 @@ use serde_json::{Value, json};
 use engine::responses::describe_recent_counts;
 
 /// The names of the metrics without `unstuck_`, and their help texts.
-pub(super) const METRICS: [(&str, &str); 5] = [
+pub(super) const METRICS: [(&str, &str); 6] = [
     (
         "responses_not_known",
         "1 if the service's responses could not be counted. Their other samples are then \
@@ -18,6 +21,10 @@ pub(super) const METRICS: [(&str, &str); 5] = [
         "responses_refused",
         "Responses with status 409 or 422 in the last five minutes, not counting replays of \
          a stored response.",
+    ),
+    (
+        "responses_server_errors",
+        "Responses with a status of 500 or above in the last five minutes.",
     ),
     ("responses_all", "All responses in the last five minutes."),
     (
@@ -73,6 +80,11 @@ pub(super) fn emit_http_response_metrics(
     for (code, count) in [("409", counts.conflict), ("422", counts.mismatch)] {
         put("responses_refused", &[("code", code)], Some(count.into()));
     }
+    put(
+        "responses_server_errors",
+        &[],
+        Some(ErrorStatus::ServerError.count_in(counts).into()),
+    );
     put("responses_all", &[], Some(counts.requests.into()));
     put("responses_window_seconds", &[], Some(window.0.into()));
     let unparsed = unparsed_log_line_count(snapshot).map(i128::from);
@@ -108,6 +120,7 @@ pub(super) fn response_counts_json(snapshot: &Snapshot) -> Value {
         "all": recent.map(|recent| recent.counts.requests),
         "409": recent.map(|recent| recent.counts.conflict),
         "422": recent.map(|recent| recent.counts.mismatch),
+        "5xx": recent.map(|recent| ErrorStatus::ServerError.count_in(recent.counts)),
         "lines": response_counts_source(snapshot).and_then(|origin| origin.lines),
     })
 }
@@ -123,4 +136,19 @@ pub(super) fn describe_http_response_counts(snapshot: &Snapshot, line: &str) -> 
     response_counts_source(snapshot)?;
     let recent = recent_response_counts(snapshot)?.ok()?;
     Some(format!("Responses: {}", describe_recent_counts(recent)))
+}
+
+/// Says why the rates were not judged, although their source could be read.
+pub(super) fn describe_unjudged_rates(
+    snapshot: &Snapshot,
+    normals: &AlarmThresholds,
+) -> Option<String> {
+    let sample = ResponseSample::new(snapshot.rates.value()?, snapshot.db_now);
+    if snapshot.checking.contains(&FirstRead::Responses) {
+        return Some(
+            "The rates cover only a part of the responses, because the others are not read yet"
+                .to_owned(),
+        );
+    }
+    sample.describe_too_few(normals)
 }

@@ -222,7 +222,10 @@ pub async fn payload_reuse_is_a_wave_of_422_and_says_whose(demo: &DemoEnvironmen
         .as_ref()
         .unwrap()
         .to_string();
-    assert_eq!(means, "One key of partner-fit was refused repeatedly.");
+    assert!(
+        means.starts_with("One key of partner-fit was refused repeatedly."),
+        "{means}"
+    );
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
     assert_eq!(
         count(&snapshot, Signal::Stuck) + count(&snapshot, Signal::Unknown),

@@ -167,7 +167,7 @@ pub async fn without_the_events_no_cause_is_invented(demo: &DemoEnvironment) {
     let team = Team::for_demo(demo).await;
     let screen = shown(
         &mut team.console(&[]).start(),
-        &[money(&story.records), "no common cause found".into()],
+        &[money(&story.records), "all stopped".into()],
     );
     assert!(!screen.contains("killed"), "{screen}");
 }

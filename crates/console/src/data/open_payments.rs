@@ -27,9 +27,13 @@ pub enum OverviewPaymentGroup {
 }
 
 impl OverviewPaymentGroup {
-    pub fn label(&self) -> String {
+    pub fn label(&self, data: &ConsoleData) -> String {
         match self {
-            Self::Cause(cause) => cause.to_string(),
+            Self::Cause(cause) => data
+                .payments_grouped_by_cause()
+                .iter()
+                .find(|group| group.cause == *cause)
+                .map_or_else(|| cause.to_string(), |group| group.description.clone()),
             Self::State(state) => state.label().to_owned(),
             Self::Unasked => "not checked".to_owned(),
             Self::SetAside => "open and not at risk".to_owned(),

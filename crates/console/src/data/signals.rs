@@ -6,11 +6,13 @@
 use super::ConsoleData;
 use guard::payment_state::PaymentState;
 use monitor::alarm::{self, Level};
+use monitor::checking::FirstRead;
+use monitor::responses::{ErrorStatus, ResponseSample};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::money::{ExactOrCappedCount, Totals};
 use payments::payment::PaymentStatus;
-use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
+use payments::rates::ResponseCountsPerMinute;
 use payments::record::Record;
 use payments::rule::{RuleState, Severity};
 use payments::time::Instant;
@@ -18,6 +20,8 @@ use payments::time::Instant;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reading<T> {
     NotConfigured,
+    /// The first read has not ended.
+    Checking,
     NotKnown,
     Known(Level, T),
 }
@@ -27,7 +31,7 @@ impl<T> Reading<T> {
     pub fn level(&self) -> Level {
         match self {
             Self::NotConfigured => Level::Ok,
-            Self::NotKnown => Level::NotKnown,
+            Self::Checking | Self::NotKnown => Level::NotKnown,
             Self::Known(level, _) => *level,
         }
     }
@@ -63,44 +67,11 @@ impl PaymentCount {
     }
 }
 
-/// A response with which an idempotent service refuses a request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Refusal {
-    Conflict,
-    Mismatch,
-}
-
-impl Refusal {
-    pub const ALL: [Self; 2] = [Self::Conflict, Self::Mismatch];
-
-    /// Returns the HTTP status, which is also the key of the alarm and of its threshold.
-    pub fn code(self) -> &'static str {
-        match self {
-            Self::Conflict => "409",
-            Self::Mismatch => "422",
-        }
-    }
-
-    pub fn title(self) -> &'static str {
-        match self {
-            Self::Conflict => "409 key in use",
-            Self::Mismatch => "422 payload mismatch",
-        }
-    }
-
-    /// Returns the share of these responses in tenths of a percent, or `None` if there were no responses at all.
-    pub(crate) fn share_of(self, counts: ResponseCounts) -> Option<u64> {
-        counts.per_mille_of_requests(match self {
-            Self::Conflict => counts.conflict,
-            Self::Mismatch => counts.mismatch,
-        })
-    }
-}
-
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct InvariantCounts {
     pub violated: usize,
     pub not_known: usize,
+    pub checking: usize,
     pub passed: usize,
 }
 
@@ -176,7 +147,7 @@ impl ConsoleData {
 
     pub(crate) fn payment_signal(&self, which: RecordListKind) -> Reading<PaymentCount> {
         let Some((snapshot, assessment)) = self.snapshot_with_alarms() else {
-            return Reading::NotKnown;
+            return self.reading_without_snapshot();
         };
         let signal = self.signal_behind(which);
         if snapshot.signals_off.contains_key(&signal) {
@@ -245,37 +216,50 @@ impl ConsoleData {
         };
     }
 
-    /// Returns the responses of the last five minutes, with the level of the worse refusal.
-    pub(crate) fn response_signal(&self) -> Reading<ResponseCounts> {
+    /// Returns the responses that are judged, with the level of the worse status.
+    pub(crate) fn response_signal(&self) -> Reading<ResponseSample> {
         let Some(snapshot) = self.snapshot() else {
-            return Reading::NotKnown;
+            return self.reading_without_snapshot();
         };
+        let level = self
+            .rate_level(ErrorStatus::Conflict)
+            .max(self.rate_level(ErrorStatus::Mismatch));
         match &snapshot.rates {
             DatabaseQueryOutcome::Off { .. } => Reading::NotConfigured,
+            _ if level == Level::Ok && snapshot.checking.contains(&FirstRead::Responses) => {
+                Reading::Checking
+            }
             DatabaseQueryOutcome::NotKnown { .. } => Reading::NotKnown,
-            DatabaseQueryOutcome::Known { value, .. } => Reading::Known(
-                self.refusal_level(Refusal::Conflict)
-                    .max(self.refusal_level(Refusal::Mismatch)),
-                value.sum_within_window(ResponseCountsPerMinute::RECENT_WINDOW, snapshot.db_now),
-            ),
+            DatabaseQueryOutcome::Known { value, .. } => {
+                Reading::Known(level, ResponseSample::new(value, snapshot.db_now))
+            }
         }
     }
 
-    /// Returns the level of a refusal's alarm. While records are stuck, their alarm stands for that of 409.
-    pub(crate) fn refusal_level(&self, refusal: Refusal) -> Level {
+    pub(crate) fn awaits_first_poll(&self) -> bool {
+        self.snapshot().is_none() && self.latest_poll.errors.is_empty()
+    }
+
+    fn reading_without_snapshot<T>(&self) -> Reading<T> {
+        if self.awaits_first_poll() {
+            Reading::Checking
+        } else {
+            Reading::NotKnown
+        }
+    }
+
+    /// Returns the level of a rate's alarm. 409 is also a caution while clients retry a stuck record.
+    pub(crate) fn rate_level(&self, status: ErrorStatus) -> Level {
         let Some((snapshot, assessment)) = self.snapshot_with_alarms() else {
             return Level::NotKnown;
         };
-        if refusal == Refusal::Conflict
-            && (alarm::has_conflict_spike(snapshot, &self.setup.normals)
-                || is_stuck_record_retried(snapshot))
-        {
+        if status == ErrorStatus::Conflict && is_stuck_record_retried(snapshot) {
             return Level::Caution;
         }
         let alarm = assessment
             .alarms
             .iter()
-            .find(|alarm| alarm.key == refusal.code());
+            .find(|alarm| alarm.key == status.code());
         alarm.map_or(Level::Ok, |alarm| alarm.level)
     }
 
@@ -284,7 +268,7 @@ impl ConsoleData {
             .snapshot()
             .filter(|snapshot| !snapshot.rules.is_empty())
         else {
-            return Reading::NotKnown;
+            return self.reading_without_snapshot();
         };
         let mut counts = InvariantCounts::default();
         let mut worst = Level::Ok;
@@ -292,6 +276,7 @@ impl ConsoleData {
             let (count, level) = match (&report.state, report.rule.severity) {
                 (RuleState::Off { .. }, _) => continue,
                 (RuleState::Holds { .. }, _) => (&mut counts.passed, Level::Ok),
+                _ if snapshot.is_checking_rule(report) => (&mut counts.checking, Level::NotKnown),
                 (RuleState::NotKnown { .. }, _) => (&mut counts.not_known, Level::NotKnown),
                 (RuleState::Violated { .. }, Severity::Critical) => {
                     (&mut counts.violated, Level::Critical)

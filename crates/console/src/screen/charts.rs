@@ -1,4 +1,4 @@
-//! The charts over time: payments per minute, and the share of 409 or 422. Changes are marked at their time.
+//! The charts over time: payments per minute, and the share of 409, 422 or 5xx. Changes are marked at their time.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +7,17 @@ use ratatui::layout::Rect;
 use super::style_for_alarm_level;
 use super::time_axis::TimeAxis;
 use crate::data::ConsoleData;
-use crate::data::signals::{RecordListKind, Refusal};
+use crate::data::signals::RecordListKind;
 use crate::ui::layout::split_bottom;
-use crate::ui::widgets::chart::{Bar, Chart, Y_AXIS_WIDTH, alarm_glyph};
+use crate::ui::widgets::chart::{Bar, Chart, Y_AXIS_WIDTH, alarm_glyph, failure_glyph};
 use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::draw_unavailable_reason;
 use crate::ui::{Canvas, Line, StyleRole};
 use monitor::alarm::{Level, format_tenths_as_percent};
 use monitor::cause;
+use monitor::responses::ErrorStatus;
 use monitor::snapshot::{ChangeEvent, Snapshot};
+use monitor::traffic::MinuteCount;
 use payments::rates::start_of_minute;
 use payments::time::{Instant, Seconds, format_hh_mm_dated_unless_today};
 
@@ -26,7 +28,7 @@ pub const LEAST_TOP_SHARE: u64 = 20;
 const HOUR: Seconds = Seconds(3_600);
 const MINUTE: Seconds = Seconds(60);
 
-/// Draws the payments of the last hour, or since before an older incident, with the unresolved ones on top.
+/// Draws the paid and failed payments of the last hour, or since before an older incident, with the unresolved ones on top.
 pub fn draw_traffic(
     data: &ConsoleData,
     snapshot: &Snapshot,
@@ -78,8 +80,18 @@ fn legend(data: &ConsoleData, snapshot: &Snapshot) -> Line {
     } else {
         " stuck".to_owned()
     };
-    Line::new(StyleRole::Chart, "■")
-        .append_plain(" started  ")
+    let mut legend = Line::new(StyleRole::Chart, "■");
+    if data.traffic.has_outcomes() {
+        legend.push(StyleRole::Normal, " paid  ");
+        legend.push(
+            StyleRole::Caution,
+            failure_glyph(&data.setup.look).unwrap_or("■"),
+        );
+        legend.push(StyleRole::Normal, " failed  ");
+    } else {
+        legend.push(StyleRole::Normal, " started  ");
+    }
+    legend
         .append_styled(
             StyleRole::Critical,
             alarm_glyph(&data.setup.look).unwrap_or("■"),
@@ -100,29 +112,38 @@ fn traffic_bars(data: &ConsoleData, axis: TimeAxis, columns: usize) -> Vec<Optio
         let first = next.min(last);
         next = MINUTE.after(last);
         let minutes = (next - first).num_minutes().unsigned_abs().max(1);
-        let started: Option<u64> = (0..minutes)
+        let counts: Option<Vec<MinuteCount>> = (0..minutes)
             .map(|nth| data.traffic.in_minute(Seconds(nth * 60).after(first)))
-            .sum();
+            .collect();
         let alarming: u64 = stuck.range(first..=last).map(|(_, count)| count).sum();
-        // A stuck record may have no payment row.
-        bars.push(started.map(|started| Bar {
-            value: started.max(alarming).div_ceil(minutes),
-            alarming: alarming.div_ceil(minutes),
-        }));
+        bars.push(counts.map(|counts| mean_bar(&counts, alarming, minutes)));
     }
     bars
 }
 
-/// Draws the share of one refusal among all responses.
-pub fn draw_refusals(
+fn mean_bar(counts: &[MinuteCount], stuck: u64, minutes: u64) -> Bar {
+    let started: u64 = counts.iter().map(|count| count.payments).sum();
+    let paid: Option<u64> = counts.iter().map(|count| count.paid).sum();
+    let failed: u64 = counts.iter().filter_map(|count| count.failed).sum();
+    // A stuck record may have no payment row.
+    let all = paid.map_or(started.max(stuck), |paid| paid + failed + stuck);
+    Bar {
+        value: all.div_ceil(minutes),
+        failed: failed.div_ceil(minutes),
+        alarming: stuck.div_ceil(minutes),
+    }
+}
+
+/// Draws the share of one status among all responses.
+pub fn draw_rate(
     data: &ConsoleData,
     snapshot: &Snapshot,
-    refusal: Refusal,
+    status: ErrorStatus,
     canvas: &mut Canvas<'_>,
     area: Rect,
 ) {
     let note = Line::new(StyleRole::Dim, "share of responses");
-    let inside = Panel::new(refusal.title())
+    let inside = Panel::new(status.title())
         .with_note(note)
         .draw(canvas, area);
     let Some(rates) = snapshot.rates.value() else {
@@ -141,18 +162,19 @@ pub fn draw_refusals(
     axis.length = axis.length.min(Seconds(HOUR.0 - MINUTE.0));
     let columns = usize::from(inside.width).saturating_sub(Y_AXIS_WIDTH);
     let shares = axis.response_counts_by_bucket(rates, columns, |minute| {
-        refusal.share_of(minute).unwrap_or(0)
+        status.share_of(minute).unwrap_or(0)
     });
     let bars: Vec<_> = shares
         .into_iter()
         .map(|share| {
             Some(Bar {
                 value: share?,
+                failed: 0,
                 alarming: 0,
             })
         })
         .collect();
-    let level = data.refusal_level(refusal);
+    let level = data.rate_level(status);
     let chart = Chart {
         bars: &bars,
         least_top: LEAST_TOP_SHARE,

@@ -8,7 +8,6 @@
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
-use crate::data::signals::Refusal;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
 use crate::navigation::{ScreenId, TimeDisplayMode};
@@ -22,6 +21,7 @@ use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary,
 use crate::ui::widgets::table::Column;
 use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, Span, StyleRole};
+use monitor::responses::ErrorStatus;
 use monitor::snapshot::{REJECTED_CLIENTS_WINDOW, RejectedClient, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, RecordId, Scope};
@@ -173,8 +173,8 @@ impl Screen for ConflictsScreenState {
         if Panel::has_frame(canvas) && rest.height / 3 >= charts::MIN_HEIGHT {
             let (both, below) = split_top(rest, rest.height / 3);
             let (left, right) = split_columns(both, both.width / 2);
-            charts::draw_refusals(data, snapshot, Refusal::Conflict, canvas, left);
-            charts::draw_refusals(data, snapshot, Refusal::Mismatch, canvas, right);
+            charts::draw_rate(data, snapshot, ErrorStatus::Conflict, canvas, left);
+            charts::draw_rate(data, snapshot, ErrorStatus::Mismatch, canvas, right);
             rest = below;
         }
         let period = format!(
@@ -279,10 +279,19 @@ fn conflict_row_cells(data: &ConsoleData, offender: &RejectedClient, now: Now) -
     // Without a key, a retry cannot be matched to a stuck record, so it cannot be called normal.
     let lacks_key =
         offender.key.is_none() && data.snapshot().and_then(response_counts_source).is_some();
+    let is_rate_high = data.snapshot_with_alarms().is_some_and(|(_, assessment)| {
+        assessment
+            .alarms
+            .iter()
+            .any(|alarm| alarm.error_status() == Some(ErrorStatus::Conflict))
+    });
     let (sign, role, likely) = match (offender.mismatches, ours, stuck) {
         (1.., true, _) => (" !", StyleRole::Caution, "OUR bug (I15): identical retry"),
         (1.., false, _) => (" !", StyleRole::Caution, "client bug: key reused"),
         (0, _, true) => (" !", StyleRole::Caution, "retries of a stuck record"),
+        (0, _, false) if is_rate_high && !lacks_key => {
+            (" !", StyleRole::Caution, "more retries than normal")
+        }
         (0, _, false) if lacks_key => ("  ", StyleRole::Dim, "not known: no key in the data"),
         (0, _, false) => ("  ", StyleRole::Normal, "normal retries"),
     };

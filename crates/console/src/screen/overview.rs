@@ -40,6 +40,8 @@ const OVERVIEW_TAB_INFO: ScreenInfo = ScreenInfo {
         "get_rates",
         "get_traffic",
         "get_latest_payments",
+        "get_recent_outcomes",
+        "get_row_locks",
         "get_providers",
         "get_recoverer",
         "get_changes",

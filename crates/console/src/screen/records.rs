@@ -419,7 +419,7 @@ impl RecordsScreenState {
             .take(MAX_PAYMENT_GROUPS_SHOWN)
             .map(|(selection, count)| {
                 Line::new(StyleRole::Heading, format!(" {count:>5}  "))
-                    .append_styled(role, selection.label())
+                    .append_styled(role, selection.label(data))
             })
             .collect();
         if let Some(last) = lines.pop() {

@@ -442,7 +442,14 @@ fn rule_row_cells(data: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Span
         RuleState::NotKnown { .. } => (
             " ?",
             StyleRole::Unknown,
-            "NOT KNOWN",
+            if data
+                .snapshot()
+                .is_some_and(|snapshot| snapshot.is_checking_rule(report))
+            {
+                "checking"
+            } else {
+                "NOT KNOWN"
+            },
             "-".into(),
             "-".into(),
         ),

@@ -55,7 +55,9 @@ fn traffic_request(model: &Model, shown: &Regions) -> Option<TrafficRequest> {
     let lacks_latest = shown.shows_latest_payments && traffic.latest().is_none();
     if !lacks_latest
         && old.is_some_and(|old| old < Seconds(60))
-        && let Some(period) = traffic.older_period(since)
+        && let Some(period) = traffic
+            .older_period(since)
+            .or_else(|| traffic.outdated_period(since))
     {
         return Some(TrafficRequest {
             period,

@@ -1,7 +1,8 @@
 //! Why payments wait: only what the evidence proves is called a cause.
 
 use monitor::cause::{self, RecordsWithSameCause, change_events_before_incident};
-use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
+use monitor::locks::{RowLock, Session};
+use monitor::snapshot::{ChangeEvent, ProviderHealth, Signal, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Holder, ProviderName};
 use payments::live::{
@@ -88,13 +89,7 @@ fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
     let why = "pod-b was killed: out of memory, after calling acme-psp";
     assert_eq!(
         reported(&groups),
-        [
-            (2, why.to_owned()),
-            (
-                1,
-                "no response from acme-psp is stored; no common cause found".to_owned()
-            )
-        ]
+        [(2, why.to_owned()), (1, cause::Cause::Stopped.to_string())]
     );
     let before: Vec<_> = change_events_before_incident(groups[0].since, &snapshot)
         .iter()
@@ -116,13 +111,13 @@ fn without_the_events_no_cause_is_invented() {
     );
     assert_eq!(
         reported(&groups(&snapshot)),
-        [(2, "no common cause found".to_owned())],
+        [(2, cause::Cause::Stopped.to_string())],
         "it was killed before"
     );
 }
 
 #[test]
-fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_another() {
+fn open_payments_without_a_known_error_are_one_group_and_old_ones_another() {
     let open = |key: &str, old: u64, provider: &str| Record {
         provider: Some(ProviderName::new(provider)),
         payment_status: Some(PaymentStatus::Pending),
@@ -145,12 +140,8 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
         "open payments count as unknown outcomes".to_owned(),
     );
     let expected = [
-        (
-            5,
-            "no response from stripe is stored; no common cause found",
-        ),
+        (6, "stopped without a known error"),
         (1, "open for more than a day"),
-        (1, "no common cause found"),
     ]
     .map(|(count, cause)| (count, cause.to_owned()));
     assert_eq!(reported(&groups(&snapshot)), expected);
@@ -214,7 +205,7 @@ fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
     let mut console = Console::showing(before.clone());
     assert_eq!(
         console.model.data.payments_grouped_by_cause()[0].cause,
-        cause::Cause::NotFound
+        cause::Cause::Stopped
     );
     console.poll(Snapshot {
         changes: snapshot_with(Vec::new(), &[(90, "pod", "pod-b was killed")]).changes,
@@ -248,4 +239,68 @@ fn a_short_terminal_drops_the_oldest_changes_from_the_activity() {
     let activity = shortest.split_once("─ Activity").unwrap().1;
     assert!(activity.contains("release 5"), "{shortest}");
     assert!(!activity.contains("release 1"), "{shortest}");
+}
+
+#[test]
+fn errors_are_a_cause_only_for_the_records_that_stopped_at_their_time() {
+    let stopped = |key, old| Record {
+        changed_at: ago(old),
+        ..held_by("pod-a", key, old)
+    };
+    let mut snapshot = snapshot_with(
+        vec![stopped("a", 100), stopped("b", 1_800), stopped("c", 3_000)],
+        &[],
+    );
+    snapshot.rates = crate::signals::responding(1, |age| {
+        if (1_780..1_800).contains(&age) {
+            500
+        } else {
+            201
+        }
+    })
+    .rates;
+    let health = ProviderHealth {
+        provider: ProviderName::new("acme-psp"),
+        calls: 40,
+        timeouts: 0,
+        errors: 9,
+        p95_ms: None,
+        unknown: 0,
+    };
+    snapshot.providers = DatabaseQueryOutcome::known(vec![health], noon());
+    let causes: Vec<String> = groups(&snapshot)
+        .into_iter()
+        .map(|group| group.description)
+        .collect();
+    assert_eq!(
+        causes,
+        [
+            "calls to acme-psp failed at that time",
+            "the service responded with 5xx at that time; stopped at 13:33:27Z, at provider_called",
+            "stopped at 13:13:27Z, at provider_called",
+        ]
+    );
+}
+
+#[test]
+fn a_held_row_comes_first_and_is_forgotten_with_its_lock() {
+    let free = crate::support::samples::incident();
+    let mut held = free.clone();
+    held.locks.rows.push(RowLock {
+        id: free.stuck.value().unwrap()[0].id.clone(),
+        holder: Session {
+            pid: Some(4_711),
+            login: None,
+            application: Some("billing".to_owned()),
+            since: Some(ago(720)),
+        },
+    });
+    assert_eq!(
+        groups(&held)[0].description,
+        "row locked by process 4711 (billing), in a transaction for 12 min"
+    );
+    let mut console = Console::showing(held);
+    console.shows("process 4711");
+    console.poll(free);
+    console.shows_not("process 4711");
 }

@@ -10,7 +10,7 @@ use console::ui::regions::Target;
 use monitor::document::{Document, LoggedDocument};
 use monitor::snapshot::{RejectedClient, Snapshot};
 use monitor::store_error::StoreError;
-use monitor::traffic::{LatestPayment, MinuteCount, TrafficReading, TrafficRequest};
+use monitor::traffic::{LatestPayment, MinuteCount, Traffic, TrafficReading, TrafficRequest};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, LogId, OrderId, RecordId, Scope};
 use payments::money::Money;
@@ -30,6 +30,8 @@ fn answer_traffic(window: &mut Window) -> TrafficRequest {
     let minutes = (0..=age(request.period.from, request.period.to).0 / 60).map(|nth| MinuteCount {
         minute: Seconds(nth * 60).after(request.period.from),
         payments: 14 + nth * 5 % 7,
+        paid: Some(13 + nth * 5 % 7),
+        failed: Some(1),
     });
     let latest = LatestPayment {
         id: RecordId::new("payment", "7"),
@@ -240,4 +242,31 @@ fn the_mouse_does_not_advance_or_leave_a_dialog() {
             "{place}"
         );
     }
+}
+
+#[test]
+fn a_past_minute_is_counted_again_until_its_payments_have_ended() {
+    let minute = start_of_minute(ago(1_200));
+    let reading = |period, paid: &[u64]| TrafficReading {
+        period,
+        minutes: paid
+            .iter()
+            .map(|paid| MinuteCount {
+                minute,
+                payments: 5,
+                paid: Some(*paid),
+                failed: Some(1),
+            })
+            .collect(),
+        latest: None,
+    };
+    let mut traffic = Traffic::default();
+    traffic.add(reading(traffic.newest_period(ago(600)), &[1]));
+    assert_eq!(traffic.outdated_period(minute), None);
+
+    traffic.add(reading(traffic.newest_period(ago(300)), &[]));
+    traffic.add(reading(traffic.outdated_period(minute).unwrap(), &[4]));
+    traffic.add(reading(traffic.newest_period(noon()), &[]));
+    assert_eq!(traffic.in_minute(minute).unwrap().paid, Some(4));
+    assert_eq!(traffic.outdated_period(minute), None);
 }

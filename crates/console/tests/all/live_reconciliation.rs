@@ -63,9 +63,12 @@ fn a_comparison_that_has_not_ended_or_is_overdue_is_not_known() {
         expires_at: Some(ago(1)),
         ..compared()
     };
-    for summary in [not_started, overdue] {
+    for (summary, words) in [
+        (not_started, "? Checking"),
+        (overdue, "Live reconciliation NOT KNOWN"),
+    ] {
         showing(summary, WriteMode::Off)
-            .shows("Live reconciliation NOT KNOWN")
+            .shows(words)
             .shows_not("Nothing stuck");
     }
 }

@@ -61,6 +61,8 @@ mod service_retry;
 #[cfg(test)]
 mod settlement;
 #[cfg(test)]
+mod signals;
+#[cfg(test)]
 mod support;
 #[cfg(test)]
 mod support_role;

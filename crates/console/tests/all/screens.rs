@@ -625,9 +625,9 @@ fn the_main_scenes_look_as_they_did_in_the_other_looks() {
     }
 }
 
-/// Replaces the chart's red key with the sign that stands for it where there is no colour.
+/// Replaces the chart's amber and red keys with the signs that stand for them where there is no colour.
 fn without_colour_key(screen: &str) -> String {
-    screen.replace("started  ■", "started  !")
+    screen.replace("■ failed  ■", "x failed  !")
 }
 
 #[test]

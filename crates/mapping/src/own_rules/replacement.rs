@@ -98,7 +98,8 @@ async fn apply_query_file(
             let built_in = profile.query_statement(query).map_err(|why| {
                 format!("that query is off, so its columns are not known ({why})")
             })?;
-            let checked = check_replacement_query(&file.shown, text, built_in, reading).await;
+            let checked =
+                check_replacement_query(query, &file.shown, text, built_in, reading).await;
             let checked = checked.map_err(built_in_is_used)?;
             documents::check(query, &checked, schema, reading)
                 .await
@@ -173,6 +174,7 @@ async fn replace_rule(
 }
 
 async fn check_replacement_query(
+    query: NamedQuery,
     file: &str,
     text: &str,
     built_in: &Checked,
@@ -188,7 +190,7 @@ async fn check_replacement_query(
         ));
     }
     let checked = built_in.with_other_file_and_sql(file, passed.text.trim());
-    let wanted = reading
+    let mut wanted = reading
         .describe(built_in)
         .await
         .map_err(|why| why.to_string())?;
@@ -201,6 +203,9 @@ async fn check_replacement_query(
         .describe(&checked)
         .await
         .map_err(|why| why.to_string())?;
+    wanted.retain(|name, _| {
+        found.contains_key(name) || !query.optional_columns().contains(&name.as_str())
+    });
     match missing_or_mistyped_columns(&wanted, &found).as_slice() {
         [] => Ok(checked),
         [only] => Err(format!("it does not return the column {only}")),

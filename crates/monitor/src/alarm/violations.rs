@@ -14,7 +14,7 @@ const BUILT_IN_RULE_ALARM_TEXTS: &[(&str, &str, &str, &str)] = &[
     ("I2", "finished request has no stored response", "finished requests have no stored response", ""),
     ("I3", "payment and its record disagree", "payments and their records disagree", ""),
     ("I4", "charge is shared by two payments", "charges are each shared by two payments", ""),
-    ("I5", "payment has lost its record: a retry may charge again", "payments have lost their records: retries may charge again", ""),
+    ("I5", "payment has lost its record: a retry of the deleted key may charge again", "payments have lost their records: retries of deleted keys may charge again", ""),
     ("I6", "payment made a state change that is not allowed", "state changes of payments were not allowed", ""),
     ("I7", "lease was shorter than the provider's timeout: two workers may have charged", "leases were shorter than the provider's timeout: two workers may have charged", ""),
     ("I8", "request got another client's response", "requests got another client's response", ""),

@@ -41,7 +41,7 @@ impl Alarm {
                 || is_live_reconciliation_rule(rule)
                 || rule == LOOK_ALIKE_RULE_ID;
         }
-        !self.is_http_error_spike()
+        self.error_status().is_none()
             && !matches!(self.signal, Some(Signal::Outbox | Signal::Webhooks))
     }
 }

@@ -11,6 +11,7 @@ use payments::next_step::ResumeKind;
 use payments::time::{age, format_duration_for_prose, format_timestamp};
 
 use super::{AffectedPayment, AffectedPaymentOutcome, IncidentReport, is_resume_attempt};
+use crate::cause::Cause;
 
 /// The most causes that the summary names.
 const MAX_CAUSES: usize = 2;
@@ -189,28 +190,43 @@ fn customers_and_money(report: &IncidentReport) -> String {
 /// Names the causes that have evidence. Without one, an operator's reason and the last change are given as what they
 /// are, because neither proves a cause.
 fn cause(report: &IncidentReport) -> String {
-    let named = || report.causes.iter().take(MAX_CAUSES);
+    let mut explanations = report.causes.clone();
+    explanations.retain(|group| group.cause.is_explanation());
+    let stopped = report
+        .causes
+        .iter()
+        .find(|group| group.cause == Cause::Stopped);
+    let facts = stopped.map(|group| {
+        format!(
+            "{} {}.",
+            count(group.records.len(), "unfinished payment"),
+            group.description
+        )
+    });
+    let named = || explanations.iter().take(MAX_CAUSES);
     let mut sentences: Vec<String> = named()
         .map(|group| {
             format!(
                 "For {}: {}.",
                 count(group.records.len(), "payment"),
-                group.cause
+                group.description
             )
         })
         .collect();
     if !sentences.is_empty() {
         let explained: usize = named().map(|one| one.records.len()).sum();
-        let known: usize = report.causes.iter().map(|one| one.records.len()).sum();
+        let known: usize = explanations.iter().map(|group| group.records.len()).sum();
         if known > explained {
             sentences.push(format!("Other causes explain {} more.", known - explained));
         }
         if let rest @ 1.. = report.payments.len().saturating_sub(known) {
             sentences.push(format!("For the other {rest} it is NOT KNOWN."));
         }
+        sentences.extend(facts);
         return sentences.join(" ");
     }
     sentences.push("NOT KNOWN.".to_owned());
+    sentences.extend(facts);
     let resumes = report
         .work
         .iter()
@@ -489,9 +505,13 @@ mod tests {
             ..Snapshot::default()
         };
         report.find_causes(&snapshot);
-        assert_eq!(
-            report.summary().cause,
-            "For 2 payments: pod-a was killed, after calling acme. For the other 1 it is NOT KNOWN."
+        let cause = report.summary().cause;
+        assert!(
+            cause.starts_with(
+                "For 2 payments: pod-a was killed, after calling acme. For the other 1 it is NOT KNOWN. \
+                 1 unfinished payment stopped at "
+            ),
+            "{cause}"
         );
     }
 

@@ -12,6 +12,7 @@ use payments::time::{Instant, Seconds};
 use serde::Deserialize;
 
 use super::{MetricValueKind, PrometheusQuery, QueryError};
+use crate::clients::RefusalTally;
 use crate::line::{parse_http_status, truncate_field_value};
 use crate::{HttpResponseCounts, MISSING_VALUE_PLACEHOLDER};
 use monitor::snapshot::REJECTED_CLIENTS_WINDOW;
@@ -127,7 +128,7 @@ pub(super) fn count_responses_in_series(
     }
     let known_since = start_of_continuous_samples(&samples, query.values, now)?;
     let mut minutes = Vec::new();
-    let mut offenders: BTreeMap<(Scope, String), RejectedClient> = BTreeMap::new();
+    let mut offenders = RefusalTally::default();
     for (series, samples) in all.iter().zip(&samples) {
         let status = query
             .key_in_use
@@ -144,10 +145,7 @@ pub(super) fn count_responses_in_series(
             minutes.push((MINUTE_COUNT_TIMESTAMP_OFFSET.before(end), counts));
             if counts.conflict.max(counts.mismatch) > 0 && end > REJECTED_CLIENTS_WINDOW.before(now)
             {
-                add_rejected_client(
-                    &mut offenders,
-                    series.rejected_client_from_labels(counts, end),
-                );
+                offenders.add(series.rejected_client_from_labels(counts, end));
             }
         }
     }
@@ -159,19 +157,9 @@ pub(super) fn count_responses_in_series(
     });
     Ok(HttpResponseCounts {
         rates,
-        offenders: crate::most_often_rejected_clients(offenders.into_values()),
+        offenders: offenders.into_list(),
         commonest_fault: None,
     })
-}
-
-fn add_rejected_client(all: &mut BTreeMap<(Scope, String), RejectedClient>, more: RejectedClient) {
-    all.entry((more.scope.clone(), more.route.clone()))
-        .and_modify(|known| {
-            known.conflicts = known.conflicts.saturating_add(more.conflicts);
-            known.mismatches = known.mismatches.saturating_add(more.mismatches);
-            known.last_at = known.last_at.max(more.last_at);
-        })
-        .or_insert(more);
 }
 
 /// Returns the earliest time from which the Prometheus samples continue without a gap up to the present.

@@ -34,8 +34,9 @@ fn the_window_is_five_minutes_to_the_second() {
     assert_eq!(
         counts
             .rates
-            .sum_before_window(ResponseCountsPerMinute::RECENT_WINDOW, now())
-            .conflict,
+            .minutes_before_window(ResponseCountsPerMinute::RECENT_WINDOW, now())
+            .map(|(_, counts)| counts.conflict)
+            .sum::<u64>(),
         2
     );
     assert_eq!(
@@ -95,8 +96,16 @@ fn a_flood_of_keys_is_counted_in_full_and_listed_in_part() {
     let log: String = [7, 7].into_iter().chain(0..5_000).map(line).collect();
     let counts = count(&log).unwrap();
     assert_eq!(recent(&counts), (5_002, 5_002, 0));
-    assert_eq!(counts.offenders.len(), 50);
-    assert_eq!(counts.offenders[0].scope.as_str(), "(others)");
+    assert_eq!(
+        counts
+            .offenders
+            .iter()
+            .map(|row| row.conflicts)
+            .sum::<u64>(),
+        5_002
+    );
+    assert_eq!(counts.offenders.len(), 40);
+    assert_eq!(counts.offenders[0].scope.as_str(), "a");
     assert_eq!(counts.offenders[1].key.as_ref().unwrap().as_str(), "k7");
     assert_eq!(counts.offenders[1].conflicts, 3);
 }
@@ -137,4 +146,16 @@ fn only_the_named_statuses_mean_that_a_key_is_in_use() {
         );
     }
     assert_eq!(responses::KeyInUseStatuses::new(vec![200]), None);
+}
+
+#[test]
+fn a_reused_key_stays_listed_among_many_clients_that_get_more_409s() {
+    let conflicts = |client: u32| {
+        format!("time=1772442011 status=409 tenant=c{client} idempotency_key=k\n").repeat(6)
+    };
+    let mut log: String = (0..100).map(conflicts).collect();
+    log.push_str(&"time=1772442011 status=422 tenant=z idempotency_key=k\n".repeat(5));
+    let rows = count(&log).unwrap().offenders;
+    assert_eq!((rows[0].name(), rows[0].conflicts), (None, 61 * 6));
+    assert!(rows.last().unwrap().has_reused_key());
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use monitor::snapshot::{Signal, SignalCount};
 use payments::answer::DatabaseQueryOutcome;
 use payments::live::HarmlessOpenPaymentCriteria;
+use payments::payment::PaymentStatus;
 use payments::record::Record;
 use tokio::time::Instant;
 
@@ -53,6 +54,16 @@ pub(super) struct CachedRecordLists {
 }
 
 impl CachedRecordLists {
+    /// Returns the first `most` records of each list, without the payments that are in flight since `late`.
+    pub fn oldest_unresolved(&self, late: payments::time::Instant, most: usize) -> Vec<&Record> {
+        let stuck = self.stuck.value().into_iter().flatten().take(most);
+        let open = self.unknown.value().into_iter().flatten().take(most);
+        let unknown = open.filter(|record| {
+            record.created_at < late || record.payment_status == Some(PaymentStatus::Unknown)
+        });
+        stuck.chain(unknown).collect()
+    }
+
     /// Marks the cached lists of stuck and unknown records as expired, so that the next poll reads them again.
     pub fn force_reload_on_next_poll(&mut self) {
         self.due = None;

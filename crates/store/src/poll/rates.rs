@@ -14,6 +14,7 @@ use crate::lock_ignoring_poison;
 use crate::reading::{SqlParameter, StatementRequest, expect_single_row};
 use crate::rows::RequestsPerMinuteRow;
 use mapping::named_query::NamedQuery;
+use monitor::responses::QUIET_SAMPLE_SIZE;
 use monitor::store_error::StoreError;
 use payments::rates::ResponseCountsPerMinute;
 use payments::time::{Instant, Seconds};
@@ -196,6 +197,38 @@ pub(crate) async fn back_fill_request_count_batch(
         .rates
         .add_back_filled_counts(&lines, now);
     Ok(())
+}
+
+/// Counts as much of the last hour as one poll may read, and returns all counts.
+pub(super) async fn back_fill_at_once(
+    asking: &mut QueryTransaction<'_>,
+    shared_state: &Mutex<SharedPollingState>,
+) -> ResponseCountsPerMinute {
+    for _ in 0..MAX_RATE_QUERIES_PER_POLL {
+        let is_needed = needs_request_rate_back_fill(&lock_ignoring_poison(shared_state));
+        if !is_needed
+            || back_fill_request_count_batch(asking, shared_state)
+                .await
+                .is_err()
+        {
+            break;
+        }
+    }
+    lock_ignoring_poison(shared_state).rates.rates.clone()
+}
+
+/// Whether the last five minutes are incomplete, or have too few responses to be judged alone.
+pub(super) fn is_too_short_to_judge(rates: &ResponseCountsPerMinute, now: Instant) -> bool {
+    rates
+        .recent_counts(now)
+        .is_none_or(|recent| recent.counts.requests < QUIET_SAMPLE_SIZE)
+}
+
+/// Whether some of the requests over which the rates are judged have yet to be read.
+pub(super) fn is_still_reading(shared_state: &SharedPollingState, now: Instant) -> bool {
+    let rates = &shared_state.rates.rates;
+    rates.read_until.is_some()
+        || (needs_request_rate_back_fill(shared_state) && is_too_short_to_judge(rates, now))
 }
 
 /// Whether the HTTP requests of the hour before the polls began are still to be counted.

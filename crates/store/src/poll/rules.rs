@@ -130,13 +130,23 @@ impl RuleCheckTracker {
                     .get(&file.rule.id)
                     .filter(|entry| may_repeat || !entry.has_checked_all_rows())?;
                 Some((
-                    entry.queue_position(),
+                    (!entry.is_urgent(), entry.queue_position()),
                     file,
                     entry.next_older_rows_range(options.audit_every, self.now)?,
                 ))
             })
             .min_by_key(|(turns, _, _)| *turns)
             .map(|(_, file, slice)| (file, slice))
+    }
+
+    pub(super) fn is_recalling(&self) -> bool {
+        self.entries.values().any(RuleCheckState::is_recalling)
+    }
+
+    pub(crate) fn has_urgent_check(&self, rules: &[PreparedRule], options: &StoreOptions) -> bool {
+        self.next_rule_check_on_older_rows(rules, options)
+            .and_then(|(file, _)| self.entries.get(&file.rule.id))
+            .is_some_and(RuleCheckState::is_urgent)
     }
 
     /// Charges the duration of a rule check on older rows to the time budget for repeated checks.
@@ -194,13 +204,16 @@ impl RuleCheckTracker {
         attention: OperatorAttentionLevel,
         now: Instant,
     ) -> bool {
-        let Some((tried, took)) = self
-            .entries
-            .get(&file.rule.id)
-            .and_then(|entry| entry.tried)
-        else {
+        let Some(entry) = self.entries.get(&file.rule.id) else {
             return true;
         };
+        let Some((tried, took)) = entry.tried else {
+            return true;
+        };
+        // The reason of a failure, such as a lock, must not stay on the screen for a long cadence.
+        if entry.window_failed.is_some() && MAX_RULE_CHECK_PAUSE.after(tried) <= now {
+            return true;
+        }
         let cadence = match attention {
             OperatorAttentionLevel::Distant => MAX_RULE_CHECK_PAUSE.max(file.rule.cadence),
             OperatorAttentionLevel::Close | OperatorAttentionLevel::Unattended => {
@@ -375,7 +388,7 @@ pub(crate) async fn check_rules_on_newest_rows(
                 entry.record_full_check_result(stretch.until, found, now);
             }
         }
-        entry.index = index;
+        entry.set_index(index);
     }
 }
 

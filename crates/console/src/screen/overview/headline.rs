@@ -8,7 +8,10 @@ use crate::screen::style_for_alarm_level;
 use crate::ui::{Line, StyleRole};
 use guard::payment_state::PaymentState;
 use monitor::alarm::{Alarm, AlarmAssessment, Consequence, Level};
-use monitor::snapshot::Signal;
+use monitor::outcomes::RecentOutcomes;
+use monitor::remark::Remark;
+use monitor::responses::ResponseSample;
+use monitor::snapshot::{Signal, Snapshot};
 use monitor::trend::SignalCountHistory;
 use payments::next_step::NextStep;
 use payments::time::{self, Instant, Now, Seconds, age, format_duration_for_prose};
@@ -43,19 +46,34 @@ pub fn ranked_alarms<'a>(assessment: &'a AlarmAssessment, list: &Checklist) -> V
 
 impl<'d> Headline<'d> {
     pub fn new(data: &'d ConsoleData, list: &Checklist, now: Now) -> Self {
-        let Some((_, assessment)) = data.snapshot_with_alarms() else {
-            return Self::plain(
-                Level::NotKnown,
-                "NOT KNOWN",
-                "No data from the database yet.",
-            );
+        let Some((snapshot, assessment)) = data.snapshot_with_alarms() else {
+            let title = if data.awaits_first_poll() {
+                "Checking"
+            } else {
+                "NOT KNOWN"
+            };
+            return Self::plain(Level::NotKnown, title, "No data from the database yet.");
         };
-        match ranked_alarms(assessment, list).first() {
+        let is_outdated = data.data_freshness(now).is_outdated();
+        let alarms = ranked_alarms(assessment, list);
+        if !is_outdated
+            && alarms
+                .iter()
+                .all(|alarm| snapshot.is_about_first_read(alarm))
+        {
+            return Self {
+                since: snapshot
+                    .outcomes
+                    .and_then(|outcomes| outcomes.describe_last_paid(snapshot.db_now)),
+                ..Self::without_alarm(data, snapshot, assessment, list)
+            };
+        }
+        match alarms.first() {
             Some(alarm) if list.lines.is_empty() || !alarm.is_about_unchecked_rules() => {
                 Self::of_alarm(data, assessment, alarm, list, now)
             }
             // A stale snapshot without alarms says nothing about the present.
-            None if data.data_freshness(now).is_outdated() => {
+            None => {
                 let at = data.latest_poll.as_of_time_label();
                 Self::plain(
                     Level::NotKnown,
@@ -63,12 +81,49 @@ impl<'d> Headline<'d> {
                     format!("The data is not current. At {at}: {}", assessment.all_clear),
                 )
             }
-            None if list.lines.is_empty() => {
-                Self::plain(Level::Ok, "All clear", &assessment.all_clear)
-            }
-            None => Self::plain(Level::Ok, "No alarm", &assessment.all_clear),
             Some(_) => Self::plain(Level::Caution, "Payments are still open", ""),
         }
+    }
+
+    fn without_alarm(
+        data: &ConsoleData,
+        snapshot: &Snapshot,
+        assessment: &AlarmAssessment,
+        list: &Checklist,
+    ) -> Self {
+        if let Some(failures) = snapshot
+            .outcomes
+            .and_then(RecentOutcomes::describe_failures)
+        {
+            return Self::plain(
+                Level::Caution,
+                failures,
+                "Look for the reason in the service's log and at the provider.",
+            );
+        }
+        if let Some(reads) = snapshot.describe_first_reads() {
+            return Self::plain(Level::NotKnown, "Checking", reads);
+        }
+        if let Some(rates) = snapshot.rates.value()
+            && let Some(too_few) =
+                ResponseSample::new(rates, snapshot.db_now).describe_too_few(&data.setup.normals)
+        {
+            return Self::plain(
+                Level::Ok,
+                "No alarm",
+                format!("{too_few}. {}", assessment.all_clear),
+            );
+        }
+        let is_judged = !snapshot
+            .remarks
+            .iter()
+            .any(|remark| matches!(remark, Remark::Unjudged(_)));
+        let title = if is_judged && list.lines.is_empty() {
+            "All clear"
+        } else {
+            "No alarm"
+        };
+        Self::plain(Level::Ok, title, &assessment.all_clear)
     }
 
     fn plain(level: Level, title: impl Into<String>, sentence: impl Into<String>) -> Self {

@@ -3,7 +3,6 @@
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
-use crate::data::signals::Refusal;
 use crate::navigation::ScreenId;
 use crate::ui::regions::Target;
 use crate::ui::widgets::panel::Panel;
@@ -11,7 +10,8 @@ use crate::ui::widgets::rows::{draw_unavailable_reason, span_or_placeholder, sty
 use crate::ui::widgets::table::{Column, Table, draw_table};
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use guard::payment_state::PaymentState;
-use monitor::snapshot::{RejectedClient, Snapshot};
+use monitor::responses::ErrorStatus;
+use monitor::snapshot::Snapshot;
 use monitor::traffic::LatestPayment;
 use payments::ids::RecordId;
 use payments::money::Money;
@@ -179,13 +179,13 @@ fn latest_cells(payment: &LatestPayment, at: Instant) -> Vec<Span> {
     cells
 }
 
-/// Draws the clients that get one refusal, those with the most first.
-pub fn draw_clients(snapshot: &Snapshot, refusal: Refusal, canvas: &mut Canvas<'_>, area: Rect) {
+/// Draws the clients that get one status, those with the most first.
+pub fn draw_clients(snapshot: &Snapshot, status: ErrorStatus, canvas: &mut Canvas<'_>, area: Rect) {
     let mut clients: Vec<_> = snapshot.offenders.value().into_iter().flatten().collect();
-    clients.retain(|client| times_refused(client, refusal) > 0);
-    clients.sort_by_key(|client| std::cmp::Reverse(times_refused(client, refusal)));
+    clients.retain(|client| client.count(status) > 0);
+    clients.sort_by_key(|client| std::cmp::Reverse(client.count(status)));
     let inside = titled(
-        &format!("Clients that get {}", refusal.code()),
+        &format!("Clients that get {}", status.code()),
         clients.len(),
         area,
     )
@@ -195,7 +195,7 @@ pub fn draw_clients(snapshot: &Snapshot, refusal: Refusal, canvas: &mut Canvas<'
     }
     let columns = [
         Column::for_ids("SCOPE", 8, 0).with_max_width(18),
-        Column::for_numbers(refusal.code(), 4, 0).with_max_width(9),
+        Column::for_numbers(status.code(), 4, 0).with_max_width(9),
         Column::for_ids("KEY", 12, 1).with_max_width(24),
         Column::for_text("ROUTE", 14, 2).with_max_width(24),
     ];
@@ -209,7 +209,7 @@ pub fn draw_clients(snapshot: &Snapshot, refusal: Refusal, canvas: &mut Canvas<'
             vec![
                 plain(""),
                 plain(client.scope.as_str()),
-                plain(times_refused(client, refusal).to_string()),
+                plain(client.count(status).to_string()),
                 span_or_placeholder(client.key.as_ref(), "(several)"),
                 plain(&client.route),
             ]
@@ -218,11 +218,4 @@ pub fn draw_clients(snapshot: &Snapshot, refusal: Refusal, canvas: &mut Canvas<'
     canvas
         .regions
         .retarget_rows(inside, |_| Some(Target::Tab(ScreenId::KEY_CONFLICTS.0)));
-}
-
-fn times_refused(client: &RejectedClient, refusal: Refusal) -> u64 {
-    match refusal {
-        Refusal::Conflict => client.conflicts,
-        Refusal::Mismatch => client.mismatches,
-    }
 }

@@ -3,13 +3,14 @@
 use crate::data::ConsoleData;
 use crate::screen::level::signed;
 use crate::ui::{Line, StyleRole};
-use monitor::alarm::{Level, format_tenths_as_percent, signal_alarm_level};
+use monitor::alarm::{AlarmThresholds, Level, format_tenths_as_percent, signal_alarm_level};
+use monitor::checking::FirstRead;
+use monitor::responses::{ErrorStatus, RateVerdict, ResponseSample};
 use monitor::snapshot::{ProviderHealth, Signal, Snapshot};
 use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
-use payments::rates::ResponseCountsPerMinute;
 use payments::time::{Seconds, age, format_duration_for_prose};
 
-/// An open transaction is shown from this age on, because it slows down polls.
+/// An open transaction is shown from this age on, beside unresolved payments, which it may explain.
 const LONG_TRANSACTION: Seconds = Seconds(60);
 
 struct Source<'s> {
@@ -31,7 +32,9 @@ impl<'s> Source<'s> {
 /// Returns one line for each source, the worst first. None is better than `least`.
 pub fn lines(data: &ConsoleData, snapshot: &Snapshot, least: Level) -> Vec<Line> {
     let mut all = vec![database(snapshot)];
-    all.extend(long_transaction(snapshot));
+    if !data.unresolved_records().is_empty() {
+        all.extend(long_transaction(snapshot));
+    }
     all.extend(
         snapshot
             .live
@@ -76,7 +79,7 @@ fn long_transaction(snapshot: &Snapshot) -> Option<Source<'_>> {
         snapshot.db_now,
     );
     let state = format!("open transaction, {}", format_duration_for_prose(open_for));
-    (open_for >= LONG_TRANSACTION).then(|| Source::new(Level::Ok, "database", state))
+    (open_for >= LONG_TRANSACTION).then(|| Source::new(Level::Caution, "database", state))
 }
 
 fn comparison<'s>(summary: &'s LiveReconciliationSummary, snapshot: &Snapshot) -> Source<'s> {
@@ -89,7 +92,7 @@ fn comparison<'s>(summary: &'s LiveReconciliationSummary, snapshot: &Snapshot) -
             _,
         ) => (Level::NotKnown, why.clone()),
         (LiveReconciliationStatus::NotStarted, _) | (_, None) => {
-            (Level::NotKnown, "not compared yet".to_owned())
+            (Level::NotKnown, "checking".to_owned())
         }
         (_, Some(period)) if summary.expires_at.is_some_and(|at| at < snapshot.db_now) => {
             (Level::NotKnown, period)
@@ -118,6 +121,9 @@ fn calls(health: &ProviderHealth) -> Source<'_> {
 }
 
 fn responses(data: &ConsoleData, snapshot: &Snapshot) -> Vec<Source<'static>> {
+    if snapshot.checking.contains(&FirstRead::Responses) {
+        return vec![Source::new(Level::NotKnown, "responses", "checking")];
+    }
     let Some(rates) = snapshot.rates.value() else {
         return Vec::from_iter(
             snapshot
@@ -144,20 +150,33 @@ fn responses(data: &ConsoleData, snapshot: &Snapshot) -> Vec<Source<'static>> {
         }
         Some(_) | None => Source::new(Level::NotKnown, "responses", "no whole minute read yet"),
     }];
-    let recent = rates.sum_within_window(ResponseCountsPerMinute::RECENT_WINDOW, snapshot.db_now);
-    if let Some(share @ 1..) = recent.per_mille_of_requests(recent.unavailable) {
-        let level = if normals.get("503").is_some_and(|normal| share > *normal) {
-            Level::Caution
-        } else {
-            Level::Ok
-        };
-        all.push(Source::new(
-            level,
-            "responses",
-            format!("{} are 503", format_tenths_as_percent(share)),
-        ));
-    }
+    all.extend(server_errors(
+        ResponseSample::new(rates, snapshot.db_now),
+        normals,
+    ));
     all
+}
+
+fn server_errors(sample: ResponseSample, normals: &AlarmThresholds) -> Option<Source<'static>> {
+    let (status, counts) = (ErrorStatus::ServerError, sample.counts);
+    let share = status.share_of(counts).filter(|share| *share > 0)?;
+    let unavailable = counts.per_mille_of_requests(counts.unavailable)?;
+    let mut state = format!("{} are 5xx", format_tenths_as_percent(share));
+    let level = match sample.verdict(status, normals) {
+        _ if normals
+            .get("503")
+            .is_some_and(|normal| unavailable > *normal) =>
+        {
+            Level::Caution
+        }
+        RateVerdict::High => Level::Caution,
+        RateVerdict::Good => Level::Ok,
+        RateVerdict::TooFew => {
+            state.push_str(", too few to judge");
+            Level::NotKnown
+        }
+    };
+    Some(Source::new(level, "responses", state))
 }
 
 fn backlog(

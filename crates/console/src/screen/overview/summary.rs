@@ -15,6 +15,8 @@ use monitor::alarm::{self, Alarm, AlarmAssessment};
 use monitor::approvals::pending_approvals_sentence;
 use monitor::approvals::pending_resume_decisions;
 use monitor::cause::{self, RecordsWithSameCause};
+use monitor::outcomes::RecentOutcomes;
+use monitor::responses::ErrorStatus;
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
 use payments::rule::RuleReport;
@@ -37,7 +39,7 @@ const LEAD: usize = 7;
 /// The width of the label in front of a detail line of the Overview.
 const LABEL_WIDTH: usize = 14;
 /// The maximum length in characters of the text that describes an incident's cause, or a change such as a deploy.
-const MAX_DATABASE_TEXT_CHARS: usize = 110;
+const MAX_DATABASE_TEXT_CHARS: usize = 160;
 
 /// Returns everything that Enter can open from the Overview, in screen order.
 pub fn overview_link_targets(data: &ConsoleData, list: &Checklist) -> Vec<OverviewLinkTarget> {
@@ -68,8 +70,8 @@ pub(super) fn link_target_for_alarm(alarm: &Alarm) -> Option<OverviewLinkTarget>
         return Some(OverviewLinkTarget::Screen(ScreenId::SETTLEMENT));
     }
     let Some(signal) = alarm.signal else {
-        return alarm
-            .is_http_error_spike()
+        return ErrorStatus::REFUSALS
+            .contains(&alarm.error_status()?)
             .then_some(OverviewLinkTarget::Screen(ScreenId::KEY_CONFLICTS));
     };
     let screen = match signal {
@@ -100,6 +102,17 @@ pub fn rows(
     };
     let at = data.database_time_for_ages(now);
     let old = stale_data_advice(data, snapshot, now);
+    if let Some(failures) = snapshot
+        .outcomes
+        .and_then(RecentOutcomes::describe_failures)
+        && headline.alarm.is_some()
+    {
+        story.add_wrapped_line(
+            &Line::new(StyleRole::Caution, format!("! {failures}.")),
+            2,
+            None,
+        );
+    }
     story.add_checklist(data, list);
     let step = suggest_next_action(data, list).filter(|_| old.is_none());
     if let Some(old) = old {
@@ -279,13 +292,13 @@ impl SummaryBuilder {
             StyleRole::Heading,
             format!("{label:<LEAD$}{count:>digits$} {noun}  "),
         )
-        .append_plain(truncate_database_text(&group.cause.to_string()));
+        .append_plain(truncate_database_text(&group.description));
         let item = OverviewLinkTarget::Payments(OverviewPaymentGroup::Cause(group.cause.clone()));
         self.add_wrapped_line(&line, LEAD + digits + 11, Some(&item));
     }
 
-    /// Adds the changes, such as deploys, that preceded an alarm without stuck payments. The start of an HTTP error
-    /// spike is known to the minute, and a charge's time to the second.
+    /// Adds the changes, such as deploys, that preceded an alarm without stuck payments. The start of a high
+    /// rate is known to the minute, and a charge's time to the second.
     fn add_change_events_before_alarm(
         &mut self,
         first: &Alarm,
@@ -294,7 +307,12 @@ impl SummaryBuilder {
     ) {
         let Some(since) = first.since else { return };
         let changes = cause::change_events_before_incident(
-            Seconds(if first.is_http_error_spike() { 60 } else { 1 }).after(since),
+            Seconds(if first.error_status().is_some() {
+                60
+            } else {
+                1
+            })
+            .after(since),
             snapshot,
         );
         let broken = snapshot
@@ -318,7 +336,7 @@ impl SummaryBuilder {
         }
         self.add_recent_service_change_lines(
             &changes,
-            Some(since).filter(|_| !first.is_http_error_spike()),
+            first.error_status().is_none().then_some(since),
         );
     }
 

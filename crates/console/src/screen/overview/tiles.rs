@@ -3,7 +3,7 @@
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
-use crate::data::signals::{InvariantCounts, PaymentCount, Reading, RecordListKind, Refusal};
+use crate::data::signals::{InvariantCounts, PaymentCount, Reading, RecordListKind};
 use crate::navigation::ScreenId;
 use crate::screen::charts::LEAST_TOP_SHARE;
 use crate::screen::level::{signed, style_for_alarm_level};
@@ -13,9 +13,9 @@ use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::spark::sparkline_text;
 use crate::ui::{Canvas, Line, StyleRole};
 use monitor::alarm::{Level, format_tenths_as_percent};
+use monitor::responses::{ErrorStatus, RateVerdict, ResponseSample};
 use monitor::snapshot::Signal;
 use payments::money::Totals;
-use payments::rates::ResponseCounts;
 use payments::rule::RuleState;
 use payments::time::{Seconds, age, format_duration_for_prose};
 
@@ -87,7 +87,7 @@ impl Tiles<'_> {
                 "409 / 422",
                 ScreenId::KEY_CONFLICTS,
                 data.response_signal(),
-                |_, counts| self.response_lines(counts, width),
+                |_, sample| self.response_lines(sample, width),
             ),
             self.tile(
                 "Invariants",
@@ -112,6 +112,7 @@ impl Tiles<'_> {
                 Line::new(StyleRole::Dim, "not configured"),
                 key.append_styled(StyleRole::Dim, " shows how"),
             ],
+            Reading::Checking => vec![signed(level, "checking")],
             Reading::NotKnown => vec![signed(level, "NOT KNOWN")],
             Reading::Known(level, value) => lines_of(level, value),
         };
@@ -179,18 +180,18 @@ impl Tiles<'_> {
         }
     }
 
-    fn response_lines(&self, counts: ResponseCounts, width: usize) -> Vec<Line> {
-        if counts.requests == 0 {
-            return ["no responses", "in 5 min"]
+    fn response_lines(&self, sample: ResponseSample, width: usize) -> Vec<Line> {
+        if sample.counts.requests == 0 {
+            return ["no responses", "to judge"]
                 .map(|text| Line::new(StyleRole::Dim, text))
                 .into();
         }
         let mut lines =
-            Vec::from(Refusal::ALL.map(|refusal| self.share_line(refusal, counts, width)));
-        let shown = if self.data.refusal_level(Refusal::Mismatch) == Level::Ok {
-            Refusal::Conflict
+            Vec::from(ErrorStatus::REFUSALS.map(|status| self.share_line(status, sample, width)));
+        let shown = if self.data.rate_level(ErrorStatus::Mismatch) == Level::Ok {
+            ErrorStatus::Conflict
         } else {
-            Refusal::Mismatch
+            ErrorStatus::Mismatch
         };
         if let Some(rates) = self
             .data
@@ -204,18 +205,30 @@ impl Tiles<'_> {
             let shares = axis.response_counts_by_bucket(rates, width, |minute| {
                 shown.share_of(minute).unwrap_or(0)
             });
-            lines.push(self.trend(&shares, LEAST_TOP_SHARE, self.data.refusal_level(shown)));
+            lines.push(self.trend(&shares, LEAST_TOP_SHARE, self.data.rate_level(shown)));
         }
         lines
     }
 
-    fn share_line(&self, refusal: Refusal, counts: ResponseCounts, width: usize) -> Line {
-        let share = format_tenths_as_percent(refusal.share_of(counts).unwrap_or(0));
+    fn share_line(&self, status: ErrorStatus, sample: ResponseSample, width: usize) -> Line {
+        let counts = sample.counts;
+        if self.data.rate_level(status) == Level::Ok
+            && sample.verdict(status, &self.data.setup.normals) == RateVerdict::TooFew
+        {
+            let text = format!(
+                "   {}  {} of {}",
+                status.code(),
+                status.count_in(counts),
+                counts.requests
+            );
+            return Line::new(StyleRole::Dim, text);
+        }
+        let share = format_tenths_as_percent(status.share_of(counts).unwrap_or(0));
         let mut line = self.state(
-            self.data.refusal_level(refusal),
-            format!("{}  {share:>5}", refusal.code()),
+            self.data.rate_level(status),
+            format!("{}  {share:>5}", status.code()),
         );
-        if let Some(normal) = self.data.setup.normals.get(refusal.code()) {
+        if let Some(normal) = self.data.setup.normals.get(status.code()) {
             let normal = format!("  normal <{}", format_tenths_as_percent(*normal));
             if line.width(self.data.setup.look.charset()) + normal.len() <= width {
                 line.push(StyleRole::Dim, normal);
@@ -229,6 +242,7 @@ impl Tiles<'_> {
         for (count, word) in [
             (counts.violated, "violated"),
             (counts.not_known, "not known"),
+            (counts.checking, "checking"),
             (counts.passed, "pass"),
         ] {
             match count {

@@ -11,7 +11,6 @@ use crate::data::ConsoleData;
 use crate::data::checklist::Checklist;
 use crate::data::latest_poll::DataFreshness;
 use crate::data::open_payments::OverviewPaymentGroup;
-use crate::data::signals::Refusal;
 use crate::screen::time_axis::TimeAxis;
 use crate::screen::{charts, style_for_alarm_level};
 use crate::ui::layout::{split_columns, split_top};
@@ -20,6 +19,7 @@ use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::table::selection_marker;
 use crate::ui::{Canvas, Line, StyleRole};
 use monitor::alarm::Level;
+use monitor::responses::ErrorStatus;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -40,8 +40,8 @@ pub struct Dashboard<'d> {
     data: &'d ConsoleData,
     list: Checklist,
     axis: TimeAxis,
-    /// The refusal that the chart shows in place of the payments, because it is the incident.
-    refusal: Option<Refusal>,
+    /// The status that the chart shows in place of the payments, because it is the incident.
+    status: Option<ErrorStatus>,
     now: Now,
 }
 
@@ -56,20 +56,16 @@ impl<'d> Dashboard<'d> {
             alarms.first().and_then(|alarm| alarm.since),
             data.database_time_for_ages(now),
         );
-        let mut refusal = None;
+        let mut status = None;
         if data.unresolved_records().is_empty() {
-            refusal = alarms.iter().find_map(|alarm| {
-                Refusal::ALL
-                    .into_iter()
-                    .find(|refusal| refusal.code() == alarm.key)
-            });
+            status = alarms.iter().find_map(|alarm| alarm.error_status());
         }
         Self {
             screen,
             data,
             list,
             axis,
-            refusal,
+            status,
             now,
         }
     }
@@ -203,8 +199,8 @@ impl<'d> Dashboard<'d> {
         };
         let (left, right) = split_columns(area, side);
         let (chart, rows) = split_top(left, upper);
-        match self.refusal {
-            Some(refusal) => charts::draw_refusals(self.data, snapshot, refusal, canvas, chart),
+        match self.status {
+            Some(status) => charts::draw_rate(self.data, snapshot, status, canvas, chart),
             None => charts::draw_traffic(self.data, snapshot, self.axis, canvas, chart),
         }
         if !rows.is_empty() {
@@ -229,12 +225,14 @@ impl<'d> Dashboard<'d> {
     }
 
     fn draw_rows(&self, snapshot: &Snapshot, canvas: &mut Canvas<'_>, area: Rect) {
-        match (self.selected_payments(), self.refusal) {
+        match (self.selected_payments(), self.status) {
             (Some((title, ids)), _) if !ids.is_empty() => {
                 listing::draw_payments(self.data, &title, &ids, canvas, area, self.axis.to);
             }
-            (_, Some(refusal)) => listing::draw_clients(snapshot, refusal, canvas, area),
-            (_, None) => listing::draw_latest(self.data, canvas, area, self.axis.to),
+            (_, None | Some(ErrorStatus::ServerError)) => {
+                listing::draw_latest(self.data, canvas, area, self.axis.to);
+            }
+            (_, Some(status)) => listing::draw_clients(snapshot, status, canvas, area),
         }
     }
 

@@ -10,6 +10,8 @@ const STEPS_PER_ROW: u64 = 8;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bar {
     pub value: u64,
+    /// The part of the value that is drawn as failed, below the alarming part. It gets the rows that it mostly fills.
+    pub failed: u64,
     /// The part of the value that is drawn as an alarm, at the top. It takes at least one row.
     pub alarming: u64,
 }
@@ -26,6 +28,11 @@ pub struct Chart<'a> {
 /// Returns the character for the alarming part of a bar, where colour cannot be relied on to tell it apart.
 pub(crate) fn alarm_glyph(look: &Appearance) -> Option<&'static str> {
     (look.charset() == Charset::Ascii || !look.theme.has_colour(StyleRole::Critical)).then_some("!")
+}
+
+/// Returns the character for the failed part of a bar, where colour cannot be relied on.
+pub(crate) fn failure_glyph(look: &Appearance) -> Option<&'static str> {
+    alarm_glyph(look).and(Some("x"))
 }
 
 impl Chart<'_> {
@@ -79,15 +86,23 @@ impl Chart<'_> {
         if bar.alarming > 0 && (is_top || row >= ordinary_rows) {
             return (StyleRole::Critical, alarm_glyph(look).unwrap_or(glyph));
         }
+        let paid = bar.value.saturating_sub(bar.alarming + bar.failed);
+        if bar.failed > 0 && paid.saturating_sub(row * STEPS_PER_ROW) * 2 < filled {
+            return (StyleRole::Caution, failure_glyph(look).unwrap_or(glyph));
+        }
         (self.role, glyph)
     }
 }
 
 impl Bar {
     fn scaled(self, steps: u64, top: u64) -> Self {
-        let [value, alarming] =
-            [self.value, self.alarming].map(|part| part.saturating_mul(steps).div_ceil(top));
-        Self { value, alarming }
+        let [value, failed, alarming] = [self.value, self.failed, self.alarming]
+            .map(|part| part.saturating_mul(steps).div_ceil(top));
+        Self {
+            value,
+            failed,
+            alarming,
+        }
     }
 }
 
@@ -97,8 +112,14 @@ mod tests {
     use crate::ui::Theme;
 
     #[test]
-    fn unknown_empty_and_alarming_bars_differ_without_colour() {
-        let bar = |value, alarming| Some(Bar { value, alarming });
+    fn unknown_empty_failed_and_alarming_bars_differ_without_colour() {
+        let bar = |value, alarming| {
+            Some(Bar {
+                value,
+                failed: 0,
+                alarming,
+            })
+        };
         let chart = Chart {
             bars: &[
                 None,
@@ -107,6 +128,11 @@ mod tests {
                 bar(16, 0),
                 bar(16, 1),
                 bar(16, 16),
+                Some(Bar {
+                    value: 16,
+                    failed: 8,
+                    alarming: 0,
+                }),
             ],
             least_top: 4,
             role: StyleRole::Chart,
@@ -114,6 +140,6 @@ mod tests {
         };
         let lines = chart.render_lines(2, &Appearance::new(Theme::monochrome(), Charset::Unicode));
         let words: Vec<String> = lines.iter().map(Line::plain_text).collect();
-        assert_eq!(words, ["   16    █!!", "    0 ? ▁██!"]);
+        assert_eq!(words, ["   16    █!!x", "    0 ? ▁██!█"]);
     }
 }

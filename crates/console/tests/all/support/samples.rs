@@ -425,6 +425,9 @@ fn build_incident() -> Snapshot {
         .cloned()
         .collect();
     Snapshot {
+        checking: std::collections::BTreeSet::new(),
+        outcomes: None,
+        locks: monitor::locks::Locks::default(),
         readiness: None,
         storage: monitor::snapshot::StorageFaults::default(),
         survey: None,

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use chrono::DateTime;
 
+use monitor::checking::CHECKING_STORED_VIOLATIONS;
 use payments::live::{FoundViolation, RuleCheck};
 use payments::query::TimeWindow;
 use payments::rule::{MAX_VIOLATIONS_PER_RULE, RuleCheckCoverage, RuleState, RuleViolation};
@@ -31,6 +32,16 @@ const MAX_RULE_CHECK_TIME_RANGE: Seconds = Seconds(365 * 86_400);
 
 /// The delay before a rule is checked again on a time range that had a violation, or whose check failed.
 const RULE_RECHECK_DELAY: Seconds = Seconds(30);
+
+/// A check that fails sooner than this has cost the server little. It has usually met a lock.
+const QUICK_FAILURE: Duration = Duration::from_secs(1);
+
+/// A failed check of older rows.
+struct SliceFailure {
+    why: String,
+    took: Duration,
+    retry_at: Instant,
+}
 
 /// A time range that selects the rows changed after `since` and up to `until`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -89,7 +100,7 @@ pub(crate) struct RuleCheckState {
     /// took. A failed attempt counts as quick, so that it is repeated soon.
     pub(super) tried: Option<(Instant, Duration)>,
     /// The unique index that makes a violation of the rule impossible.
-    pub(super) index: Option<String>,
+    index: Option<String>,
     /// The time up to which the polls have checked changed rows against this consistency rule.
     pub(super) read_to: Option<Instant>,
     /// The oldest time that the current backward scan of all rows has reached for this rule. A new scan begins at the
@@ -103,9 +114,10 @@ pub(crate) struct RuleCheckState {
     turns: u64,
     seen: Vec<ObservedRuleViolation>,
     since: Option<Instant>,
-    window_failed: Option<String>,
-    /// After a check of older rows has failed, the time at which to try again and the reason for the failure.
-    slice_failed: Option<(Instant, String)>,
+    pub(super) window_failed: Option<String>,
+    slice_failed: Option<SliceFailure>,
+    /// The ranges in which an earlier run has found violations, and which have not been checked here yet.
+    pub(super) remembered: Vec<RowChangeTimeRange>,
 }
 
 impl RuleCheckState {
@@ -113,13 +125,41 @@ impl RuleCheckState {
         *self = Self {
             seen: std::mem::take(&mut self.seen),
             since: self.since,
+            remembered: std::mem::take(&mut self.remembered),
             ..Self::default()
         };
     }
 
     /// Whether all rows have been checked once, and no failed check of older rows leaves the result in doubt.
     pub(super) fn has_checked_all_rows(&self) -> bool {
-        self.passed_at.is_some() && self.slice_failed.is_none()
+        self.passed_at.is_some() && self.slice_failed.is_none() && self.remembered.is_empty()
+    }
+
+    /// With an index no older rows are checked, so nothing else would ever end an earlier failure.
+    pub(super) fn set_index(&mut self, index: Option<String>) {
+        if index.is_some() {
+            self.slice_failed = None;
+            self.remembered.clear();
+        }
+        self.index = index;
+    }
+
+    /// Whether remembered ranges wait for their check, and nothing has failed.
+    pub(super) fn is_recalling(&self) -> bool {
+        !self.remembered.is_empty()
+            && self.index.is_none()
+            && self.read_to.is_some()
+            && self.window_failed.is_none()
+            && self.slice_failed.is_none()
+    }
+
+    /// Whether the rule has no result until its next check of older rows, and that check is likely to give one.
+    pub(super) fn is_urgent(&self) -> bool {
+        self.is_recalling()
+            || self
+                .slice_failed
+                .as_ref()
+                .is_some_and(|failure| failure.took < QUICK_FAILURE)
     }
 
     /// Returns the rule's position in the queue for checks of older rows. A rule that has passed on all rows waits for
@@ -182,8 +222,15 @@ impl RuleCheckState {
         now: Instant,
     ) -> Option<OlderRowsRangeToCheck> {
         let read_to = self.read_to.filter(|_| self.index.is_none())?;
-        if self.slice_failed.as_ref().is_some_and(|(at, _)| now < *at) {
+        if self
+            .slice_failed
+            .as_ref()
+            .is_some_and(|failure| now < failure.retry_at)
+        {
             return None;
+        }
+        if let Some(range) = self.remembered.last() {
+            return Some(OlderRowsRangeToCheck::Again(*range));
         }
         let again = self
             .seen
@@ -192,6 +239,7 @@ impl RuleCheckState {
             .filter(|seen| RULE_RECHECK_DELAY.after(seen.at) <= now);
         let again = again.map(|seen| OlderRowsRangeToCheck::Again(seen.stretch));
         let rests = self.back_to.is_none()
+            && (self.slice_failed.is_none() || again.is_some())
             && self
                 .passed_at
                 .is_some_and(|at| now < Seconds(every.as_secs()).after(at));
@@ -233,15 +281,20 @@ impl RuleCheckState {
             Err(why) => {
                 self.length = Some(Seconds(length.as_secs() / 8).max(MIN_RULE_CHECK_TIME_RANGE));
                 // A rule that keeps timing out must leave time for the other rules.
-                let again = self
-                    .slice_failed
-                    .as_ref()
-                    .map_or(0, |_| took.saturating_mul(500).as_secs());
-                self.slice_failed = Some((RULE_RECHECK_DELAY.max(Seconds(again)).after(now), why));
+                let mut delay = RULE_RECHECK_DELAY;
+                if took >= QUICK_FAILURE && self.slice_failed.is_some() {
+                    delay = Seconds(took.saturating_mul(500).as_secs());
+                }
+                self.slice_failed = Some(SliceFailure {
+                    why,
+                    took,
+                    retry_at: delay.after(now),
+                });
                 return;
             }
         };
         self.slice_failed = None;
+        self.remembered.retain(|range| !stretch.contains(*range));
         self.update_violations_in_range(stretch, &found, now);
         if slice == OlderRowsRangeToCheck::Again(stretch) {
             return;
@@ -334,11 +387,14 @@ impl RuleCheckState {
         let failed = self
             .window_failed
             .as_ref()
-            .or(self.slice_failed.as_ref().map(|(_, why)| why));
+            .or(self.slice_failed.as_ref().map(|failure| &failure.why));
         match (failed, self.read_to) {
             (Some(why), _) => RuleState::NotKnown { why: why.clone() },
             (None, None) => RuleState::NotKnown {
                 why: "not checked yet".to_owned(),
+            },
+            (None, Some(_)) if self.is_recalling() => RuleState::NotKnown {
+                why: CHECKING_STORED_VIOLATIONS.to_owned(),
             },
             (None, Some(checked_at)) => {
                 let reach = match (&self.index, self.passed_at) {
@@ -433,6 +489,48 @@ mod tests {
             Some(time_at_second(0)),
             "asking again is no progress of the pass"
         );
+    }
+
+    #[test]
+    fn a_check_that_keeps_meeting_a_lock_is_repeated_soon_and_its_failure_ends() {
+        let mut entry = RuleCheckState::default();
+        entry.record_newest_rows_result(
+            sample_time_range(0, 10),
+            Ok(Vec::new()),
+            time_at_second(10),
+        );
+        for now in [10, 40, 70, 100].map(time_at_second) {
+            let slice = entry
+                .next_older_rows_range(FULL_CHECK_INTERVAL, now)
+                .unwrap();
+            entry.record_older_rows_result(
+                slice,
+                Err("locked".to_owned()),
+                now,
+                Duration::from_millis(900),
+            );
+            assert!(entry.is_urgent());
+        }
+        // The lock had also hidden the index that enforces the rule.
+        entry.set_index(Some("one_success".to_owned()));
+        assert!(matches!(entry.to_rule_state(), RuleState::Holds { .. }));
+    }
+
+    #[test]
+    fn a_rule_does_not_hold_before_its_remembered_range_is_checked() {
+        let mut entry = RuleCheckState::default();
+        let (old, now) = (sample_time_range(-9_000, -8_000), time_at_second(10));
+        entry.remembered.push(old);
+        entry.restart_checks();
+        entry.record_newest_rows_result(sample_time_range(0, 10), Ok(Vec::new()), now);
+        assert!(matches!(entry.to_rule_state(), RuleState::NotKnown { .. }));
+
+        let slice = entry
+            .next_older_rows_range(FULL_CHECK_INTERVAL, now)
+            .unwrap();
+        assert_eq!(slice.time_range(), old);
+        entry.record_older_rows_result(slice, Ok(Vec::new()), now, SHORT_RULE_CHECK_DURATION);
+        assert!(matches!(entry.to_rule_state(), RuleState::Holds { .. }));
     }
 
     #[test]

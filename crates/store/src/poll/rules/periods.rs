@@ -1,8 +1,9 @@
-//! Checks rules against the rows of given periods, for the violations that `check` remembers.
+//! Checks rules against the rows of given periods, for the violations that are remembered between runs.
 
 use mapping::profile::RowsCheckedPerRuleRun;
 use monitor::store_error::StoreError;
 use payments::live::{FoundViolation, RuleCheck};
+use payments::query::TimeWindow;
 use payments::rule::RuleViolation;
 
 use super::{RowChangeTimeRange, statement_for_rule_check, why_rule_cannot_run};
@@ -33,6 +34,27 @@ impl PgStore {
         entries
             .flat_map(|(rule, entry)| entry.found_violations(rule))
             .collect()
+    }
+
+    /// Has the background work check these periods first. Until then the rule does not hold.
+    pub fn queue_rule_checks(&self, rule: &str, periods: &[TimeWindow]) {
+        let mut shared = lock_ignoring_poison(&self.shared_state);
+        let entry = shared.rules.entries.entry(rule.to_owned()).or_default();
+        entry
+            .remembered
+            .extend(periods.iter().map(|period| RowChangeTimeRange {
+                since: period.from,
+                until: period.to,
+            }));
+    }
+
+    pub fn has_queued_checks(&self, rule: &str) -> bool {
+        let shared = lock_ignoring_poison(&self.shared_state);
+        shared
+            .rules
+            .entries
+            .get(rule)
+            .is_some_and(|entry| !entry.remembered.is_empty())
     }
 
     /// Runs the checks together, and returns one result for each. A rule that is off finds nothing.

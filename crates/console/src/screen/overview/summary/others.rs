@@ -94,12 +94,16 @@ impl SummaryBuilder {
     }
 }
 
-/// Returns the alarm without the violations that the checklist counts, or `None` if it counts all of them.
+/// Returns the alarm without the violations that the checklist counts, or `None` if it counts all of them or the
+/// alarm only awaits a first read.
 pub(in crate::screen::overview) fn beyond_checklist(
     alarm: &Alarm,
     snapshot: &Snapshot,
     list: &Checklist,
 ) -> Option<Alarm> {
+    if snapshot.is_about_first_read(alarm) {
+        return None;
+    }
     let mut reports = snapshot.rules.iter();
     let Some(report) = reports.find(|report| Some(&report.rule.id) == alarm.rule.as_ref()) else {
         return Some(alarm.clone());

@@ -1,0 +1,162 @@
+//! Rates warn for as long as they are high, and nothing is "ok" before it was judged.
+
+use monitor::alarm::{self, Alarm, AlarmThresholds, Level};
+use monitor::checking::FirstRead;
+use monitor::outcomes::RecentOutcomes;
+use monitor::snapshot::{RejectedClient, Snapshot};
+use payments::answer::DatabaseQueryOutcome;
+use payments::ids::{Key, Scope};
+use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
+
+use crate::support::alarms::assess;
+use crate::support::console::Console;
+use crate::support::samples::{ago, healthy, incident, noon};
+
+/// A healthy shop with a response in every `step` seconds of the last hour, whose status follows from its age.
+pub fn responding(step: usize, status: impl Fn(u64) -> u16) -> Snapshot {
+    let responses = (0..3_600).step_by(step).map(|age| {
+        (
+            ago(age),
+            ResponseCounts::from_status_and_count(status(age), 1),
+        )
+    });
+    let mut rates = ResponseCountsPerMinute::from_per_second_counts(responses, noon());
+    rates.known_since = Some(ago(3_600));
+    Snapshot {
+        rates: DatabaseQueryOutcome::known(rates, noon()),
+        ..healthy()
+    }
+}
+
+fn alarms_under(snapshot: &Snapshot, key: &str, normal: u64) -> Vec<Alarm> {
+    let normals = AlarmThresholds::from([(key.to_owned(), normal)]);
+    alarm::compute_alarms_for_snapshot(snapshot, &normals).alarms
+}
+
+fn with_422s(mut snapshot: Snapshot, key: Option<&str>, mismatches: u64) -> Snapshot {
+    let client = RejectedClient {
+        scope: Scope::new("acme"),
+        route: "/pay".to_owned(),
+        key: key.map(Key::new),
+        conflicts: 0,
+        mismatches,
+        last_at: noon(),
+    };
+    snapshot.offenders = DatabaseQueryOutcome::known(vec![client], noon());
+    snapshot
+}
+
+#[test]
+fn a_rate_that_never_falls_warns_until_the_named_line_accepts_it() {
+    for (status, code) in [(409, "409"), (422, "422"), (500, "5xx"), (503, "5xx")] {
+        let snapshot = responding(1, |age| if age % 4 == 0 { status } else { 201 });
+        let alarm = assess(&snapshot).alarms.remove(0);
+        assert_eq!((alarm.key.as_str(), alarm.level), (code, Level::Caution));
+        let text = alarm.summary_and_consequence();
+        assert!(
+            text.contains(&format!("set {code} = 310 in [normal]")),
+            "{text}"
+        );
+        assert!(text.contains("as far back as it was read"), "{text}");
+        assert_eq!(alarms_under(&snapshot, code, 310), []);
+        assert_eq!(alarms_under(&snapshot, code, 240).len(), 1);
+    }
+}
+
+#[test]
+fn a_low_rate_a_past_storm_and_usual_503s_do_not_warn() {
+    let low = responding(1, |age| if age % 25 == 0 { 409 } else { 201 });
+    assert_eq!(assess(&low).alarms, []);
+    assert_eq!(alarms_under(&low, "409", 20).len(), 1);
+    let past = responding(1, |age| if age > 300 { 500 } else { 201 });
+    assert_eq!(assess(&past).alarms, []);
+    let unavailable = responding(1, |age| if age % 10 == 0 { 503 } else { 201 });
+    assert_eq!(alarms_under(&unavailable, "503", 150), []);
+}
+
+#[test]
+fn a_quiet_shop_is_judged_over_its_last_twenty_responses() {
+    let refused = |since| responding(120, |age| if age < since { 409 } else { 201 });
+    let what = assess(&refused(1_200)).alarms.remove(0).what;
+    assert!(what.ends_with("(409, 50.0% of the last 20)"), "{what}");
+    assert_eq!(assess(&refused(1_080)).alarms, []);
+    Console::showing(refused(1_080))
+        .shows("409  9 of 20")
+        .shows_not("ok 409");
+    Console::showing(responding(600, |_| 500))
+        .shows("the rate of 5xx: 6 of 6")
+        .shows_not("All clear");
+    let recovered = responding(120, |age| if age >= 1_320 { 409 } else { 201 });
+    assert_eq!(assess(&recovered).alarms, []);
+}
+
+#[test]
+fn stuck_records_do_not_end_the_alarm_about_409() {
+    let snapshot = Snapshot {
+        rates: responding(1, |_| 409).rates,
+        ..incident()
+    };
+    assert!(
+        assess(&snapshot)
+            .alarms
+            .iter()
+            .any(|alarm| alarm.key == "409")
+    );
+}
+
+#[test]
+fn a_client_is_named_only_for_most_of_all_refusals() {
+    for (own, is_named) in [(50, false), (51, true)] {
+        let storm = responding(1, |age| if age < 100 { 422 } else { 201 });
+        let text = assess(&with_422s(storm, None, own)).alarms[0].summary_and_consequence();
+        assert_eq!(text.contains("acme"), is_named, "{text}");
+    }
+}
+
+#[test]
+fn five_422s_for_one_key_warn_whatever_the_rate_is() {
+    let few = responding(1, |age| if age < 5 { 422 } else { 201 });
+    assert_eq!(assess(&with_422s(few.clone(), Some("k"), 4)).alarms, []);
+    assert_eq!(
+        alarms_under(&with_422s(few, Some("k"), 5), "422", 500).len(),
+        1
+    );
+}
+
+#[test]
+fn all_clear_stands_beside_the_last_paid_payment_unless_twenty_have_failed() {
+    let after = |failed_in_a_row, snapshot| Snapshot {
+        outcomes: Some(RecentOutcomes {
+            last_paid_at: Some(ago(600)),
+            failed_in_a_row,
+        }),
+        ..snapshot
+    };
+    Console::showing(after(19, healthy()))
+        .shows("All clear")
+        .shows("last paid 13:53Z");
+    for snapshot in [healthy(), incident()] {
+        Console::showing(after(20, snapshot))
+            .shows("The last 20 finished payments all failed")
+            .shows_not("All clear");
+    }
+}
+
+#[test]
+fn what_is_still_being_read_is_neither_ok_nor_a_fault() {
+    let mut snapshot = Snapshot {
+        checking: [FirstRead::Responses].into(),
+        ..healthy()
+    };
+    Console::showing(snapshot.clone())
+        .shows("? checking")
+        .shows_not("ok 409")
+        .shows_not("All clear");
+    snapshot.rates = DatabaseQueryOutcome::not_known("the log is still being read");
+    snapshot.offenders = DatabaseQueryOutcome::not_known("the log is still being read");
+    Console::showing(snapshot.clone())
+        .shows("Still reading the responses")
+        .shows_not("NOT KNOWN");
+    snapshot.log = DatabaseQueryOutcome::not_known("it timed out");
+    Console::showing(snapshot).shows("NOT KNOWN");
+}

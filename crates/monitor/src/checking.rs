@@ -1,0 +1,82 @@
+//! Tells what is still being read from what could not be read. Neither is OK, but only the second needs a person.
+
+use serde::{Deserialize, Serialize};
+
+use crate::alarm::Alarm;
+use crate::snapshot::Snapshot;
+use payments::live::{LiveReconciliationStatus, is_live_reconciliation_rule};
+use payments::rule::{RuleReport, RuleState};
+
+/// Why a rule has no result during [`FirstRead::StoredViolations`].
+pub const CHECKING_STORED_VIOLATIONS: &str = "checking the violations that were found earlier";
+
+/// A part of a snapshot that takes longer than the first poll.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum FirstRead {
+    Responses,
+    StoredViolations,
+    Outcomes,
+}
+
+impl FirstRead {
+    fn subject(self) -> &'static str {
+        match self {
+            Self::Responses => "the responses",
+            Self::StoredViolations => "earlier violations",
+            Self::Outcomes => "the latest payments",
+        }
+    }
+}
+
+impl Snapshot {
+    /// Returns a sentence that names what is still being read, if anything is.
+    pub fn describe_first_reads(&self) -> Option<String> {
+        let mut subjects: Vec<&str> = self.checking.iter().map(|read| read.subject()).collect();
+        if self.awaits_first_comparison() {
+            subjects.push("the provider's charges");
+        }
+        (!subjects.is_empty())
+            .then(|| format!("Still reading {}.", crate::join_with_and(&subjects)))
+    }
+
+    pub fn is_checking_rule(&self, report: &RuleReport) -> bool {
+        if !matches!(report.state, RuleState::NotKnown { .. }) {
+            return false;
+        }
+        if is_live_reconciliation_rule(&report.rule.id) {
+            return self.awaits_first_comparison();
+        }
+        self.checking.contains(&FirstRead::StoredViolations)
+    }
+
+    /// Whether an alarm only says that a first read has not ended.
+    pub fn is_about_first_read(&self, alarm: &Alarm) -> bool {
+        /// The rates and their clients.
+        const RESPONSE_QUERIES: usize = 2;
+        if alarm.is_about_unchecked_rules() {
+            return self
+                .rules
+                .iter()
+                .filter(|report| matches!(report.state, RuleState::NotKnown { .. }))
+                .all(|report| self.is_checking_rule(report));
+        }
+        alarm.is_about_failed_queries()
+            && self.checking.contains(&FirstRead::Responses)
+            && self.rates.not_known_reason().is_some()
+            && self.failed_queries().len() == RESPONSE_QUERIES
+    }
+
+    fn awaits_first_comparison(&self) -> bool {
+        let mut is_awaited = false;
+        for summary in &self.live {
+            match summary.status {
+                LiveReconciliationStatus::NotKnown { .. } => return false,
+                LiveReconciliationStatus::NotStarted => is_awaited = true,
+                LiveReconciliationStatus::CatchingUp => is_awaited |= summary.compared.is_none(),
+                LiveReconciliationStatus::Compared | LiveReconciliationStatus::Partial { .. } => {}
+            }
+        }
+        is_awaited
+    }
+}
