@@ -4,6 +4,7 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use super::{Shop, by_key, json};
 use crate::support::store::Tables;
+use crate::support::webhook_shop::{HOUR, Row, WebhookShop};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn planning_writes_only_a_private_file() {
@@ -112,5 +113,21 @@ async fn all_leaves_out_a_payment_that_waits_for_a_bank_transfer() {
     shop.ground.run(transfer).await;
     let ran = shop.place.run(&["resume", "--all", "--json"]);
     assert_eq!(by_key(&ran, "steps", "step"), ["k-106 adopt"]);
+    assert_eq!(ran.code, 0, "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_charge_without_a_row_is_a_finding_only_while_there_is_no_plan() {
+    let shop = WebhookShop::open("event = 'payment_intent.succeeded'").await;
+    shop.sell("lost", HOUR, Row::Missing).await;
+    assert_eq!(shop.place.run(&["resume", "--all"]).code, 1);
+
+    shop.sell("open", HOUR, Row::Pending).await;
+    let ran = shop.place.run(&["resume", "--all", "--json"]);
+    assert_eq!(
+        json(&ran)["charges_without_row"].as_array().unwrap().len(),
+        1,
+        "{ran:?}"
+    );
     assert_eq!(ran.code, 0, "{ran:?}");
 }

@@ -141,7 +141,8 @@ pub async fn run(
         let rows = watched.get(&proposal.record.id);
         rows.map_or_else(|| is_covered(proposal), |rows| rows.is_recorded_as_paid())
     };
-    if planner.rowless.is_empty() && proposals.iter().all(is_settled) {
+    let has_plan = matches!(saved, PlanSaveOutcome::Plan { .. });
+    if (has_plan || planner.rowless.is_empty()) && proposals.iter().all(is_settled) {
         Ok(ExitCode::Ok)
     } else {
         Ok(ExitCode::Finding)
