@@ -34,6 +34,7 @@ mod deep {
     mod refunds;
     mod resend;
     mod resume;
+    mod retry_command;
     mod schemas;
     mod service_retry;
     mod shards;

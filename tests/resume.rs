@@ -4,6 +4,7 @@ mod apply;
 mod approval;
 mod list;
 mod plan;
+mod uncharged;
 
 use serde_json::Value;
 use sqlx::ConnectOptions as _;

@@ -12,7 +12,9 @@ pub mod demo;
 pub mod emulator;
 pub mod generic_provider;
 pub mod http;
+pub mod keyed_service;
 pub mod keys;
+pub mod kill;
 pub mod launch;
 #[path = "../crates/console/tests/all/support.rs"]
 pub mod model;
@@ -23,6 +25,7 @@ pub mod retry_approval;
 pub mod shop;
 pub mod simulator;
 pub mod source;
+pub mod staging;
 pub mod store;
 pub mod stripe;
 pub mod tape;

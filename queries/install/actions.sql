@@ -150,68 +150,6 @@ BEGIN
 END
 $body$;
 
--- Checks the proof that nothing was charged. It takes two lookups that could not have missed a
--- charge, far enough apart by the database's clock, and both made after the last possible attempt
--- has settled. No lookup may ever have found a charge.
-CREATE OR REPLACE FUNCTION unstuck.check_absence(t unstuck.target, o jsonb, OUT outcome text, OUT why text)
-LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
-AS $body$
-DECLARE
-  l       unstuck.limits;
-  e       unstuck.evidence;
-  f       unstuck.evidence;
-  settled timestamptz;
-  sent    timestamptz;
-  other   bigint;
-BEGIN
-  SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_look_up(o) c;
-  IF outcome IS NOT NULL THEN
-    RETURN;
-  END IF;
-  SELECT v.* INTO l FROM unstuck.limits v;
-  SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
-  SELECT v.* INTO f FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'proof_id');
-  SELECT n.id INTO other FROM unstuck.evidence n WHERE n.scope = e.scope AND n.key = e.key AND n.outcome = 'found' ORDER BY n.id DESC LIMIT 1;
-  -- Without a lease or an attempt, only the team can say how late a charge may be sent, and only
-  -- the provider key makes a late charge harmless.
-  sent := coalesce(t.last_attempt, CASE WHEN t.provider_key <> '' THEN t.first_use + interval '1 second' * l.last_send_after_s END);
-  settled := sent + interval '1 second' * greatest(l.settle_s, coalesce(unstuck.number(o ->> 'settle_s'), 0));
-  outcome := 'refused';
-  IF sent IS NULL THEN
-    why := 'It is not known how late the service may still send this charge, because the limit last_send_after_s is not set. Escalate it.';
-  ELSIF t.stored_ref IS NOT NULL THEN
-    why := pg_catalog.format('The record stores charge %s, so a lookup that finds nothing does not prove that nothing was charged. Escalate it.', t.stored_ref);
-  ELSIF e.outcome <> 'not_found' OR NOT e.definitive THEN
-    why := pg_catalog.format('Lookup %s (%s) does not prove that nothing was charged. Look the payment up again.', e.id, e.outcome);
-  ELSIF f.id IS NULL OR f.id = e.id THEN
-    why := 'One lookup that finds nothing is not proof. A second lookup must confirm it, so look the payment up again.';
-  ELSIF NOT unstuck.agrees(e, f) THEN
-    why := pg_catalog.format('Lookups %s and %s do not agree. Look the payment up again.', f.id, e.id);
-  ELSIF other IS NOT NULL THEN
-    why := pg_catalog.format('Lookup %s found a charge for this record. Escalate it.', other);
-  ELSIF unstuck.any_disputed(t.scope, t.key) IS NOT NULL THEN
-    why := pg_catalog.format('Lookup %s is disputed, so it cannot be proven that nothing was charged. Escalate it.', unstuck.any_disputed(t.scope, t.key));
-  ELSIF least(e.started_at, e.at) <= settled OR least(f.started_at, f.at) <= settled THEN
-    why := pg_catalog.format('A charge may have been sent as late as %s, and can still appear until %s. Look the payment up again after that.',
-      unstuck.shown_time(sent), unstuck.shown_time(settled));
-  ELSIF e.at - f.at < interval '1 second' * l.absence_gap_s THEN
-    why := pg_catalog.format('Lookups %s and %s are less than %s s apart. Look the payment up again later.', f.id, e.id, l.absence_gap_s);
-  ELSIF e.at - f.at > interval '1 second' * l.absence_gap_max_s THEN
-    why := pg_catalog.format('Lookups %s and %s are more than %s s apart. Make two new lookups.', f.id, e.id, l.absence_gap_max_s);
-  ELSE
-    outcome := NULL;
-  END IF;
-END
-$body$;
-
--- Returns when the provider may forget the key. The caller can only make this earlier for a retry,
--- and later for marking a payment as not charged.
-CREATE OR REPLACE FUNCTION unstuck.key_end(t unstuck.target, p_retention bigint) RETURNS timestamptz
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
-AS $body$
-  SELECT t.first_use + interval '1 second' * p_retention
-$body$;
-
 -- Checks a charge that was refunded in full. Unless the plan is a correction, another payment must
 -- have paid the order. `ref` is the charge's id.
 CREATE OR REPLACE FUNCTION unstuck.check_reversed(
@@ -492,11 +430,9 @@ DECLARE
   stored   unstuck.target := unstuck.target_of(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'payment_id');
   t        unstuck.target := unstuck.completed(o, stored);
   e        unstuck.evidence;
-  l        unstuck.limits;
   ref      text;
   approval bigint;
   glass    boolean := false;
-  closed   timestamptz;
   words    text;
   writing  text;
   moment   timestamptz;
@@ -520,7 +456,7 @@ BEGIN
     why := 'The provider''s reason for the failure is missing. Look the payment up again.';
   END IF;
   IF outcome IS NULL AND wanted = 'not charged' THEN
-    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_absence(t, o) c;
+    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_absence(t, o || '{"action": "not_charged"}') c;
   ELSIF outcome IS NULL THEN
     SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_evidence(o) c;
   END IF;
@@ -535,14 +471,8 @@ BEGIN
   ELSIF outcome IS NULL AND wanted = 'reversed' THEN
     SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_reversed(t, unstuck.counted_charges(o, e.observed), o) c;
   ELSIF outcome IS NULL THEN
-    SELECT v.* INTO l FROM unstuck.limits v;
-    closed := unstuck.key_end(t, greatest(l.max_key_retention_s, unstuck.number(o ->> 'key_retention_s')))
-      + interval '1 second' * greatest(l.settle_s, coalesce(unstuck.number(o ->> 'settle_s'), 0));
-    IF pg_catalog.clock_timestamp() <= closed THEN
-      outcome := 'refused';
-      why := pg_catalog.format('The provider may remember the key until %s, so a charge is still possible. Let the service retry, or wait.',
-        pg_catalog.to_char(closed AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI "UTC"'));
-    END IF;
+    why := unstuck.not_charged_obstacle(o, t);
+    outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
   END IF;
   IF outcome IS NULL THEN
     SELECT pg_catalog.min(unstuck.service_objection(t, x.id, wanted)) INTO why
@@ -569,7 +499,7 @@ BEGIN
     WHEN 'succeeded' THEN 'adopted charge ' || ref || ' on lookup ' || e.id::text
     WHEN 'failed' THEN o ->> 'failure_reason'
     WHEN 'reversed' THEN 'reversed: charge ' || ref || ' was given back' || coalesce(', payment ' || unstuck.service_paid_by(t) || ' paid the order', '')
-    ELSE 'not charged: lookups ' || (o ->> 'proof_id') || ' and ' || e.id::text || ' found no charge, and the key is over'
+    ELSE 'not charged: lookups ' || (o ->> 'proof_id') || ' and ' || e.id::text || ' found no charge'
   END;
   -- The service may know the charge by another of its ids, which is the one that its webhooks look
   -- for.
@@ -584,7 +514,7 @@ BEGIN
 END
 $body$;
 
--- Lets the service retry a payment. Its recoverer looks the payment up again, and may charge with
+-- Lets the service retry a payment. Its retry_command or its recoverer may then charge with
 -- the same provider key. No lease is taken.
 CREATE OR REPLACE FUNCTION unstuck.step_hand_back(o jsonb, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -609,7 +539,7 @@ BEGIN
     SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_payment(o, t, 'charged') c;
   END IF;
   IF outcome IS NULL THEN
-    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_absence(t, o) c;
+    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_absence(t, o || '{"action": "hand_back"}') c;
   END IF;
   IF outcome IS NULL THEN
     SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
@@ -619,7 +549,7 @@ BEGIN
         - interval '1 second' * greatest(l.key_margin_s, coalesce(unstuck.number(o ->> 'key_margin_s'), 0)));
     waits := unstuck.given_back(t);
     outcome := 'refused';
-    why := unstuck.service_objection(t, NULL, 'succeeded');
+    why := coalesce(unstuck.service_objection(t, NULL, 'succeeded'), CASE WHEN o ? 'command' THEN unstuck.retry_obstacle(o, t) END);
     IF e.provider IS DISTINCT FROM t.provider THEN
       why := pg_catalog.format('The lookup was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
     ELSIF t.record_state = 'done' THEN
@@ -704,7 +634,7 @@ BEGIN
         AND NOT EXISTS (SELECT 1 FROM unstuck.approval_decision d WHERE d.request = r.id)
         AND NOT EXISTS (SELECT 1 FROM unstuck.approval_use u WHERE u.request = r.id)
       ORDER BY r.id DESC LIMIT 1;
-    IF e.outcome IS DISTINCT FROM (CASE WHEN word IN ('hand_back', 'not_charged') THEN 'not_found' ELSE 'found' END) THEN
+    IF NOT (CASE WHEN word IN ('hand_back', 'not_charged') THEN unstuck.shows_no_charge(t, e, word) ELSE e.outcome = 'found' END) THEN
       outcome := 'refused';
       why := pg_catalog.format('Lookup %s (%s) does not support this plan. Look the payment up again and make a new plan.', e.id, e.outcome);
     ELSIF waits IS NOT NULL THEN
@@ -874,7 +804,7 @@ AS $body$
   SELECT r.outcome, r.why, r.log_id, r.version, r.read_back FROM unstuck.act(o, 'reverse') r
 $body$;
 
--- Marks a payment as not charged: nothing was charged, and the provider has forgotten the key. The
+-- Marks a payment as not charged: nothing was charged, and `not_charged_obstacle` has no objection. The
 -- payment becomes failed, and the proof is stored.
 CREATE OR REPLACE FUNCTION unstuck.do_not_charged(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)

@@ -19,7 +19,7 @@ BEGIN
 END
 $body$;
 
--- Closes decisions that are fulfilled, impossible or expired. An unclaimed decision is finished when the rows
+-- Closes decisions that are fulfilled, impossible or expired. One that no recoverer has claimed is finished when the rows
 -- agree with it, whoever changed them. That is checked for this operation and for the ten that have
 -- waited longest. A claimed retry that expires keeps its worker's name, because it may have
 -- charged. The caller must have locked the audit log.
@@ -32,9 +32,9 @@ DECLARE
   story text;
 BEGIN
   FOR d IN
-    SELECT x.* FROM unstuck.decision x WHERE x.scope = p_scope AND x.key = p_key AND x.state = 'open'
+    SELECT x.* FROM unstuck.decision x WHERE x.scope = p_scope AND x.key = p_key AND (x.state = 'open' OR (x.state = 'taken' AND x.worker = 'your command'))
     UNION
-    (SELECT x.* FROM unstuck.decision x WHERE x.state = 'open' ORDER BY x.id LIMIT 10)
+    (SELECT x.* FROM unstuck.decision x WHERE (x.state = 'open' OR (x.state = 'taken' AND x.worker = 'your command')) ORDER BY x.id LIMIT 10)
   LOOP
     ended := CASE WHEN unstuck.service_agrees(d) THEN 'finished' ELSE 'refused' END;
     story := CASE ended WHEN 'finished' THEN 'the rows agree with the decision' ELSE unstuck.decision_obstacle(d) END;
@@ -70,7 +70,7 @@ BEGIN
       nullif(o ->> 'ticket', ''), p_until, unstuck.number(o ->> 'intent'), CASE p_by WHEN 'service' THEN 'open' ELSE 'finished' END, p_at, t.attempt, p_by,
       unstuck.correction(o))
     RETURNING id INTO given;
-  IF p_by = 'service' AND unstuck.correction(o) IS NULL THEN
+  IF p_by = 'service' AND unstuck.correction(o) IS NULL AND NOT (p_action = 'hand_back' AND o ? 'command') THEN
     PERFORM pg_catalog.pg_notify('unstuck_resume', given::text);
   END IF;
   RETURN given;
@@ -125,7 +125,7 @@ END
 $body$;
 
 -- Finds an open retry of this operation, or of its order if orders are paid once. If attempts are
--- not counted, a retry that was claimed and never closed keeps blocking, because nothing else shows
+-- not counted, a retry that a recoverer claimed and never closed keeps blocking, because nothing else shows
 -- that it may have charged.
 CREATE OR REPLACE FUNCTION unstuck.given_back(t unstuck.target) RETURNS bigint
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -133,7 +133,7 @@ AS $body$
   SELECT d.id FROM unstuck.decision d
   WHERE d.action = 'hand_back' AND ((d.scope, d.key) = (t.scope, t.key) OR d.payment_id = t.payment_id OR (t.paid_once AND d.order_id = t.order_id))
     AND ((d.state IN ('open', 'taken') AND d.not_after > pg_catalog.clock_timestamp())
-      OR (d.state IN ('taken', 'expired') AND d.worker IS NOT NULL AND d.attempt < 0))
+      OR (d.state IN ('taken', 'expired') AND d.worker <> 'your command' AND d.attempt < 0))
   ORDER BY d.id DESC LIMIT 1
 $body$;
 

@@ -354,7 +354,8 @@ BEGIN
     outcome := 'refused';
     why := 'A number or a time is out of range, or a value does not fit its column. Nothing was changed. Escalate it.';
   ELSIF p_state = '55P03' THEN
-    why := pg_catalog.format('Another session has locked this record or the audit log%s. Nothing was changed. Reload the record in a moment.', unstuck.log_holder());
+    why := pg_catalog.format('Another session has locked this record or the audit log%s. Nothing was changed. That session has to end first, '
+      'and unstuck check names it while it holds a stuck row.', unstuck.log_holder());
   ELSE
     why := 'This change conflicted with another one, so nothing was changed. Reload the record and make a new plan.';
   END IF;
@@ -595,6 +596,9 @@ BEGIN
       outcome := 'done';
       why := v ->> 'why';
       read_back := pg_catalog.jsonb_build_object('evidence_id', given);
+      IF v ->> 'outcome' = 'found' AND unstuck.is_charged_unsent(o ->> 'scope', o ->> 'key', v -> 'observed') THEN
+        read_back := read_back || '{"charged_unsent": true}';
+      END IF;
       IF fits THEN
         SELECT l.* INTO i FROM unstuck.action_log l WHERE l.id = unstuck.number(o ->> 'intent');
         log_id := unstuck.append('outcome', pg_catalog.to_jsonb(i) || pg_catalog.jsonb_build_object('evidence_id', given), v ->> 'outcome', why, i.id, read_back);

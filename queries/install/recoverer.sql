@@ -161,7 +161,7 @@ BEGIN
       why := pg_catalog.format('Decision %s has already ended as %s.', d.id, d.state);
     ELSIF d.worker IS NULL AND p_outcome = 'finished' THEN
       why := pg_catalog.format('Decision %s has not been claimed. Call recoverer_take first.', d.id);
-    ELSIF d.worker IS NOT NULL AND (d.worker <> p_worker OR d.worker_role <> session_user) THEN
+    ELSIF d.worker IS NOT NULL AND (d.worker <> p_worker OR d.worker_role IS DISTINCT FROM session_user) THEN
       why := pg_catalog.format('Decision %s was claimed by %s.', d.id, d.worker);
     ELSIF p_outcome = 'finished' AND NOT coalesce(CASE
         WHEN d.action = 'hand_back' THEN d.attempt >= 0 OR t.status = 'done'

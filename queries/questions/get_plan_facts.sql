@@ -81,6 +81,15 @@ inbox AS MATERIALIZED (
 )
 SELECT i.scope, i.key, jsonb_strip_nulls(jsonb_build_object(
   'record_status', k.status,
+-- if current
+  'absence_gap', (SELECT v.absence_gap_s FROM unstuck.limits v),
+-- end
+-- if current, fenced
+  'fence_disproved_by', (
+    SELECT min(l.evidence_id) FROM unstuck.action_log l
+    WHERE l.action = 'lookup' AND l.result = 'found' AND l.data ? 'charged_unsent'
+      AND NOT EXISTS (SELECT 1 FROM unstuck.evidence_dispute d WHERE d.evidence_id = l.evidence_id)),
+-- end
   'payment_statuses', (SELECT jsonb_object_agg(c.id, c.status_word) FROM own c WHERE c.scope = i.scope AND c.key = i.key AND c.id IS NOT NULL),
   'repeated_by', (
     SELECT min(r.next_id) FROM own c JOIN repeated r ON r.id = c.id OR (r.order_id = c.order_id AND {has payments.once})

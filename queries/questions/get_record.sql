@@ -108,6 +108,10 @@ siblings AS MATERIALIZED (
 ,
 {correction_facts}
 ,
+-- if retried
+{other_attempts}
+,
+-- end
 carriers AS MATERIALIZED (
   SELECT CASE WHEN p.id = (SELECT i.own_payment FROM its i) THEN p.tenant || '/' || p.id ELSE p.id END AS id, p.created_at FROM payments p
   WHERE p.provider_ref_raw = {(SELECT i.provider_ref FROM its i) as payments.provider_ref}
@@ -151,6 +155,9 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
     'purchases', (SELECT k.document FROM purchases k),
 -- if orders.total
     'order_total', (SELECT {total of o in l.currency} FROM purchase_orders o WHERE o.id_raw = {i.order_id as orders.id} LIMIT 1),
+-- end
+-- if retried
+    'purchase_version', (SELECT v.version FROM purchase_version v),
 -- end
     'final_payment', (
       SELECT jsonb_build_object('failure_reason', f.failure_reason, 'obstacle', f.obstacle, 'has_record', l.has_record) FROM correction_facts f),

@@ -3,9 +3,10 @@
 -- state: waiting, unanswered (a retry that nobody claimed in time), taken, finished, refused,
 -- withdrawn or expired (still open after not_after). An unclaimed decision is finished as soon as
 -- the rows agree with it, and refused as soon as its row is gone or its charge is refunded, as in
--- unstuck.decision_obstacle.
+-- unstuck.decision_obstacle. The rows also finish a retry that retry_command has taken.
 WITH latest AS MATERIALIZED (
-  SELECT q.*, q.worker IS NULL AND q.state IN ('open', 'expired') AS is_asked
+  SELECT q.*, (q.worker IS NULL AND q.state IN ('open', 'expired'))
+    OR (q.action = 'hand_back' AND q.worker IS NOT DISTINCT FROM 'your command' AND q.state IN ('taken', 'expired')) AS is_asked
   FROM unstuck.decision q
   WHERE q.at > now() - interval '1 day' AND q.carried_out_by = 'service'
     AND ($2::text IS NULL OR (q.scope = $2::text AND q.key = $3::text))

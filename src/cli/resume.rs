@@ -6,6 +6,7 @@ mod candidates;
 mod plan;
 mod plan_files;
 mod progress;
+mod proof;
 mod report;
 mod rowless;
 mod watch;
@@ -21,6 +22,7 @@ use config::settings::Settings;
 use engine::session::OperatorSession;
 use guard::saved_plan::PlanId;
 use payments::ids::OrderId;
+use payments::next_step::{ResumeKind, UnchargedStep};
 use payments::time::Seconds;
 use pgconnect::EnvVarReader;
 
@@ -31,11 +33,12 @@ pub(super) use report::MARK_AS_PAID_EXPLANATION;
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
     override_usage = "unstuck resume ORDER | SCOPE KEY [--order ORDER] | payment ID | --all [--watch TIME] [--json]\n       \
+        unstuck resume --all --step hand_back|not_charged --act [--json]\n       \
         unstuck resume --apply PLAN --act --reason TEXT --ticket TICKET [--watch TIME] [--json]\n       \
         unstuck resume --approve PLAN [--act] [--json]",
     after_help = "Planning looks up payments at the provider and changes none of them. With --act it also \
      stores the lookups. Two stored lookups are needed to prove that nothing was \
-     charged.\n\nExit codes:\n  0  every step is planned, or was done and verified\n  1  a \
+     charged, and --step makes both.\n\nExit codes:\n  0  every step is planned, or was done and verified\n  1  a \
      step was refused, was skipped or is waiting\n  3  the result is not known",
     group = ArgGroup::new("what").required(true).args(["scope", "all", "apply", "approve"])
 )]
@@ -49,10 +52,14 @@ pub struct ResumeArgs {
     /// charge name an order
     #[arg(long, value_name = "ORDER", requires = "key", conflicts_with_all = ["all", "apply", "approve"], value_parser = parse_order_id)]
     pub order: Option<OrderId>,
-    /// Look up everything that is stuck or has an unknown outcome; the plan leaves out every step
-    /// that may lead to a charge
+    /// Look up everything that is stuck or has an unknown outcome; without --step, the plan leaves out
+    /// every step that may lead to a charge
     #[arg(long)]
     pub all: bool,
+    /// Plan only this step, for records without a charge: hand_back lets your service retry, which
+    /// charges customers, and not_charged marks them as failed; needs --act
+    #[arg(long, value_name = "STEP", conflicts_with_all = ["apply", "approve", "watch"], value_parser = parse_step)]
+    pub step: Option<UnchargedStep>,
     /// Carry out a plan that you made on this machine
     #[arg(long, value_name = "PLAN", requires_all = ["reason", "ticket"])]
     pub apply: Option<PlanId>,
@@ -72,6 +79,11 @@ pub struct ResumeArgs {
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,
+}
+
+fn parse_step(text: &str) -> Result<UnchargedStep, &'static str> {
+    let step = text.parse().ok().and_then(ResumeKind::uncharged);
+    step.ok_or("expected hand_back or not_charged. The other steps are planned without --step")
 }
 
 fn parse_order_id(text: &str) -> Result<OrderId, &'static str> {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use tokio::sync::mpsc;
 
@@ -9,7 +10,7 @@ use console::effect::{BulkPaymentTask, DialogRunNumber, ReviewSubject};
 use console::msg::{BulkTaskResponse, Msg, PaymentLookUpResult, PlanDialogResponse};
 use engine::clock;
 use engine::executor::LookupStorage;
-use engine::group::{ApplyPlanJob, BulkApprovalJob, PlanningJob};
+use engine::group::{ApplyPlanJob, BulkApprovalJob, PlanningJob, ProofPause};
 use engine::session::{OperatorSession, RecordLookupResult, is_provider_unreachable};
 use engine::worker::{Worker, as_action};
 use guard::approval::ApprovalRequest;
@@ -17,8 +18,10 @@ use guard::saved_plan::{
     ApprovalReview, ApprovalReviewDecision, BulkTaskProgress, ConfirmedPlan, DraftPlan,
     ProposedRecoveryStep,
 };
+use guard::uncharged::Chosen;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
+use payments::next_step::UnchargedStep;
 
 /// The number of payments that are planned between two updates of the progress bar.
 const PLANNING_BATCH_SIZE: usize = 100;
@@ -73,7 +76,10 @@ impl BulkPaymentTaskRunner {
         let session = worker.session().await?;
         match task {
             BulkPaymentTask::LookUp(ids) => Ok(self.look_up_payments(&session, &ids).await),
-            BulkPaymentTask::Plan(ids) => Ok(self.plan_resumes(&session, &ids).await),
+            BulkPaymentTask::Plan(ids) => Ok(self.plan_resumes(&session, &ids, None).await),
+            BulkPaymentTask::PlanUncharged(step, ids) => {
+                Ok(self.plan_resumes(&session, &ids, Some(step)).await)
+            }
             BulkPaymentTask::PlanOne(id) => Ok(self.plan_one_resume(&session, id).await),
             BulkPaymentTask::Review(subject) => load_approval_requests(&session, &subject).await,
             BulkPaymentTask::Apply(plan) => self.apply_plan(&session, &plan).await,
@@ -111,14 +117,25 @@ impl BulkPaymentTaskRunner {
         BulkTaskResponse::Ended
     }
 
-    async fn plan_resumes(&self, session: &OperatorSession, ids: &[RecordId]) -> BulkTaskResponse {
+    async fn plan_resumes(
+        &self,
+        session: &OperatorSession,
+        ids: &[RecordId],
+        step: Option<UnchargedStep>,
+    ) -> BulkTaskResponse {
         // The run reads each charge again, so the plan may rest on saved evidence.
         let mut planning = PlanningJob::new(session, ids, LookupStorage::Memory)
+            .asking_for(step, Chosen::InGroup)
             .with_batch_size(PLANNING_BATCH_SIZE);
         let mut progress = BulkTaskProgress::with_total(ids.len());
         while !self.stop.is_stop_requested() {
             let elapsed = clock::stopwatch();
             let Some(batch) = Box::pin(planning.next_batch()).await else {
+                if let Some(pause) = planning.next_round() {
+                    progress = BulkTaskProgress::with_total(pause.records);
+                    self.count_down(pause).await;
+                    continue;
+                }
                 let bulk = planning.into_proposals(None).await;
                 let mut draft = draw_plan(session, &bulk.steps, bulk.gaps);
                 draft.plan = draft.plan.leaving_out(bulk.charged_left_out);
@@ -129,6 +146,21 @@ impl BulkPaymentTaskRunner {
                 .await;
         }
         BulkTaskResponse::Ended
+    }
+
+    async fn count_down(&self, pause: ProofPause) {
+        let until = pause.length.after(clock::now().0);
+        self.send_to_console(BulkTaskResponse::Pausing {
+            records: pause.records,
+            until,
+        })
+        .await;
+        for _ in 0..pause.length.0 {
+            if self.stop.is_stop_requested() {
+                return;
+            }
+            clock::sleep_for(Duration::from_secs(1)).await;
+        }
     }
 
     /// Plans a payment that the operator has named. Its lookup is stored, because it takes two to prove that nothing

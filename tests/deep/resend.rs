@@ -1,17 +1,15 @@
 //! Resends with Stripe's real CLI, with an endpoint that fails, and with a run that is killed.
 
 use std::collections::BTreeSet;
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::process::Stdio;
 use std::time::Duration;
 
 use engine::clock;
-use engine::group::MAX_RESENDS_WITHOUT_EFFECT;
+use engine::group::MAX_WITHOUT_EFFECT;
 use payments::application::CONCURRENT_RESENDS;
 
+use crate::support::kill::kill_at_pause;
 use crate::support::webhook_shop::{DAY, IDEMPOTENT, RESEND, Row, WebhookShop};
 
 /// Opens a shop whose `stripe` is the program in `UNSTUCK_TEST_STRIPE_CLI`, which `.ci/deep` installs.
@@ -83,7 +81,7 @@ async fn resend_at_once_lets_no_delivery_begin_before_the_last_one_is_read_back(
     let stopped = shop.apply(&plan);
     assert_eq!(
         (stopped.code, shop.sent().len()),
-        (1, 2 + MAX_RESENDS_WITHOUT_EFFECT),
+        (1, 2 + MAX_WITHOUT_EFFECT),
         "{stopped:?}"
     );
 }
@@ -127,37 +125,6 @@ async fn an_event_without_effect_is_not_sent_again_to_a_handler_that_is_not_idem
     );
 }
 
-/// Applies a plan, kills the process at the pause with the number `kill_at`, and returns the pauses until then.
-fn apply_until(shop: &WebhookShop, plan: &str, kill_at: usize) -> Vec<String> {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let mut command = shop.apply_command(plan);
-    command.env(
-        "UNSTUCK_FAULT_LINE",
-        listener.local_addr().unwrap().to_string(),
-    );
-    let mut child = command.stdout(Stdio::null()).spawn().unwrap();
-    let (mut line, _) = listener.accept().unwrap();
-    let mut pauses = Vec::new();
-    for pause in BufReader::new(line.try_clone().unwrap())
-        .lines()
-        .map_while(Result::ok)
-    {
-        // Only these awaits change anything outside the process. A kill at any other leaves the same state as a kill
-        // before the next of them, so it is played only on request.
-        let writes = ["call ", "resend"].iter().any(|name| pause.contains(name));
-        if writes || std::env::var_os("UNSTUCK_FAULTS_DEEP").is_some() {
-            pauses.push(pause);
-        }
-        if pauses.len() > kill_at {
-            child.kill().unwrap();
-            break;
-        }
-        line.write_all(b"go\n").unwrap();
-    }
-    child.wait().unwrap();
-    pauses
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_that_is_killed_at_any_await_sends_no_event_twice() {
     let mut kills = BTreeSet::new();
@@ -169,7 +136,10 @@ async fn a_run_that_is_killed_at_any_await_sends_no_event_twice() {
         }
         shop.sell_many(&format!("r{kill_at}n"), 3).await;
         let plan = shop.plan();
-        let Some(pause) = apply_until(&shop, &plan, kill_at).get(kill_at).cloned() else {
+        let Some(pause) = kill_at_pause(shop.apply_command(&plan), kill_at)
+            .get(kill_at)
+            .cloned()
+        else {
             break;
         };
         let continued = shop.apply(&plan);

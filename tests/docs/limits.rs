@@ -136,7 +136,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Resends in a row without effect after which a run stops.",
-                    count(engine::group::MAX_RESENDS_WITHOUT_EFFECT),
+                    count(engine::group::MAX_WITHOUT_EFFECT),
                 ),
                 (
                     "Pages of one list of events. With more, the events are NOT KNOWN.",

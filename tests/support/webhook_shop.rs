@@ -160,8 +160,6 @@ impl WebhookShop {
     /// Opens a shop with three paid orders, and installs it with these lines of `[finish]`.
     pub async fn open(finish: &str) -> Self {
         let mut database = fresh_database("webhooks").await;
-        let operator = database.create_login("operator", &[]).await.unwrap();
-        let approver = database.create_login("approver", &[]).await.unwrap();
         let backend = Backend {
             stripe: Stripe::start().await.with_page_size(100),
             deliveries: Arc::default(),
@@ -169,13 +167,14 @@ impl WebhookShop {
         };
         let served = backend.clone();
         let api = MockServer::start_async(move |request| served.clone().respond(request)).await;
+        let config = format!("{MAPPING}{finish}\n");
+        backend.sql(TABLES).await;
+        let provider = format!("[providers.stripe]\nbase_url = '{}'", api.url());
+        let staff = super::staging::install(&mut database, &format!("{provider}{config}")).await;
         let place = Place::new();
         let path = place.path().display().to_string();
         let place = place
-            .with(
-                "UNSTUCK_DATABASE_URL",
-                database.login_options(&operator).to_url_lossy().as_str(),
-            )
+            .with("UNSTUCK_DATABASE_URL", &staff.operator_url)
             .with("UNSTUCK_OPERATOR", "kim")
             .with("STRIPE_API_KEY", "rk_test_readOnly")
             .with("PATH", &path)
@@ -185,45 +184,16 @@ impl WebhookShop {
             std::fs::Permissions::from_mode(0o755),
         )
         .unwrap();
-        let owner = store::options::StoreOptions::new(database.admin_options());
         let shop = Self {
             stripe: backend.stripe.clone(),
             deliveries: Arc::clone(&backend.deliveries),
-            approver_url: database.login_options(&approver).to_url_lossy().to_string(),
+            approver_url: staff.approver_url,
             place,
             api,
             backend,
             _database: database,
         };
-        shop.sql(TABLES).await;
-        let mut mapping =
-            super::acting::described(&shop.configure(&format!("{MAPPING}{finish}\n")));
-        mapping.set_default_provider("stripe");
-        let script = Box::pin(store::install::generate_install_script(
-            Some(&mapping),
-            &owner,
-            store::install::CitusWrites::AsInstalled,
-        ))
-        .await
-        .unwrap();
-        let environment = payments::environment::Environment {
-            name: "staging".to_owned(),
-            kind: payments::environment::EnvironmentKind::Staging,
-        };
-        Box::pin(store::install::execute_install_script(
-            &owner,
-            &script,
-            &environment,
-        ))
-        .await
-        .unwrap();
-        let [operator, approver] =
-            [operator, approver].map(|login| sql::quote_identifier(&login.name));
-        shop.sql(&format!(
-            "GRANT unstuck_operator TO {operator}; GRANT unstuck_approver TO {approver};
-             GRANT SELECT ON ALL TABLES IN SCHEMA public TO {operator}, {approver}"
-        ))
-        .await;
+        shop.configure(&config);
         shop.add_endpoint("we_shop", &[SUCCEEDED]);
         for (name, age) in [("old1", 6 * DAY), ("old2", DAY), ("old3", 5 * HOUR)] {
             shop.sell(name, age, Row::Pending).await;

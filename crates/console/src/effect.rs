@@ -18,6 +18,7 @@ use monitor::alarm::AlarmThresholds;
 use monitor::snapshot::Snapshot;
 use monitor::traffic::TrafficRequest;
 use payments::ids::{ApprovalId, LogId, ProviderRef, RecordId};
+use payments::next_step::UnchargedStep;
 use payments::time::Instant;
 use triage::search_term::SearchTerm;
 use triage::verdict::DoubleChargeCause;
@@ -81,6 +82,8 @@ pub enum BulkPaymentTask {
     LookUp(Vec<RecordId>),
     /// Look up these records at the provider and make one plan for them.
     Plan(Vec<RecordId>),
+    /// Prove that these records have no charge, and plan this step for them.
+    PlanUncharged(UnchargedStep, Vec<RecordId>),
     /// Look up one record and plan its resume, which may be a step that a plan for many leaves out.
     PlanOne(RecordId),
     /// Read approval requests.
@@ -193,6 +196,7 @@ impl Effect {
                 _,
                 BulkPaymentTask::LookUp(_)
                 | BulkPaymentTask::Plan(_)
+                | BulkPaymentTask::PlanUncharged(..)
                 | BulkPaymentTask::PlanOne(_)
                 | BulkPaymentTask::Review(_)
                 | BulkPaymentTask::Stop,

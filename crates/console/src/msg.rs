@@ -95,6 +95,11 @@ pub enum BulkTaskResponse {
     Sent(usize),
     /// A batch of provider lookups has ended. The console keeps their results for its pages.
     LookedUp(BulkTaskProgress, Vec<PaymentLookUpResult>),
+    /// These records show no charge, and the lookups that confirm it are made at `until`.
+    Pausing {
+        records: usize,
+        until: Instant,
+    },
     Planned(Box<DraftPlan>),
     Requests(ApprovalReview),
     /// The bulk run has ended, because every plan step has a result or because the run was stopped.

@@ -7,6 +7,7 @@ use crate::notice::{Notice, NoticeTopic};
 use crate::texts::EXPORT_IN_PROGRESS_NOTICE;
 use guard::action::RequestedAction;
 use payments::ids::{ApprovalId, RecordId};
+use payments::next_step::UnchargedStep;
 use payments::time::Now;
 
 #[derive(Debug, Default)]
@@ -46,6 +47,8 @@ pub enum DialogToOpen {
     LookUp(Vec<RecordId>),
     /// Open the bulk plan dialog, which makes one plan for all of these records that can be resumed.
     Group(Vec<RecordId>),
+    /// The same dialog for a step that ends records without a charge.
+    Uncharged(UnchargedStep, Vec<RecordId>),
     /// The form that escalates these records.
     Escalate(Vec<RecordId>),
     Review(ReviewSubject),

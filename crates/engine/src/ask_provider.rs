@@ -14,7 +14,9 @@
 
 use monitor::store_error::StoreError;
 use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
-use payments::evidence::{Evidence, LookupOutcome, OrderChargeSearchCoverage, OrderTimeSpan};
+use payments::evidence::{
+    AbsenceCertainty, Evidence, LookupOutcome, OrderChargeSearchCoverage, OrderTimeSpan,
+};
 use payments::ids::ProviderRef;
 use payments::links::ChargeFieldLinks;
 use payments::live::{
@@ -135,8 +137,22 @@ pub async fn ask_provider_about_payments(
         account.add_evidence(&lookup.learned).await;
     }
     let finish = |mut found: PartialLookup<'_>| {
+        // A search shows the order's money, but not every attempt. So a sibling's charge must not turn it into a
+        // proof that this payment was never sent.
+        let stays_unproven = freshness != EvidenceFreshness::Saved
+            && found.has_only_charges_of_siblings()
+            && matches!(
+                found.evidence.outcome,
+                LookupOutcome::Found {
+                    others: AbsenceCertainty::MayHaveMissed,
+                    ..
+                }
+            );
         if let Some(search) = found.order_search {
             found.evidence = found.evidence.with_order_search(search);
+        }
+        if stays_unproven && let LookupOutcome::Found { others, .. } = &mut found.evidence.outcome {
+            *others = AbsenceCertainty::MayHaveMissed;
         }
         found
             .evidence
@@ -165,6 +181,16 @@ impl<'q> PaymentBeingLookedUp<'q> {
 }
 
 impl PartialLookup<'_> {
+    /// Whether the order is paid by another payment, and no charge carries an id of this one.
+    fn has_only_charges_of_siblings(&self) -> bool {
+        let subject = &self.subject;
+        subject.own.has_paid_sibling
+            && !self.evidence.charges().iter().any(|charge| {
+                charge.has_any_id_from_query(subject.own)
+                    || charge.has_any_id_from_query(&subject.sent)
+            })
+    }
+
     fn provider_responded(&self) -> bool {
         !matches!(self.evidence.outcome, LookupOutcome::Unreachable { .. })
     }

@@ -321,6 +321,7 @@ fn has_failed(lookup: &Evidence) -> bool {
 fn summary_with_unknown_state(target: &Target, at: Instant) -> Option<PaymentLookupSummary> {
     Some(PaymentLookupSummary {
         too_much: None,
+        in_group: None,
         id: target.id.clone(),
         version: target.version.clone()?,
         at,

@@ -242,8 +242,9 @@ impl OperatorSession {
                     name: &self.context.environment.name,
                     hidden: Vec::new(),
                 };
-                match run_command_with_timeout(line, &environment, self.wait_for_interrupt()).await
-                {
+                let running =
+                    run_command_with_timeout(line, &environment, self.wait_for_interrupt());
+                match payments::fault::step("command", "", running).await {
                     Ok(exit) => exit.into(),
                     Err(outcome) => outcome,
                 }

@@ -12,22 +12,22 @@ mod planning;
 mod watcher;
 
 use crate::ask_provider::EvidenceFreshness;
+use payments::next_step::ResumeKind;
 
 pub use applying::{
-    ApplyPlanJob, MAX_RESENDS_WITHOUT_EFFECT, SMALL_PLAN_MAX_STEPS, WAIT_AFTER_COMMAND,
-    WAIT_FOR_HANDLER,
+    ApplyPlanJob, MAX_WITHOUT_EFFECT, SMALL_PLAN_MAX_STEPS, WAIT_AFTER_COMMAND, WAIT_FOR_HANDLER,
 };
 pub use approving::BulkApprovalJob;
-pub use planning::{BulkProposals, PlanningJob};
+pub use planning::{BulkProposals, PlanningJob, ProofPause};
 
 /// The number of payments of a bulk plan that are resumed or approved in one batch.
 pub const BATCH_SIZE: usize = 100;
 
-/// Returns how fresh the provider lookups must be when a resume plan for this many payments is approved or run.
-fn freshness_for_plan_size(steps: usize) -> EvidenceFreshness {
-    if steps <= applying::SMALL_PLAN_MAX_STEPS {
-        EvidenceFreshness::Fresh
-    } else {
+/// Returns how fresh the provider lookups must be when a plan with these steps is approved or run.
+fn freshness_for_steps(mut steps: impl ExactSizeIterator<Item = ResumeKind>) -> EvidenceFreshness {
+    if steps.len() > applying::SMALL_PLAN_MAX_STEPS && steps.all(ResumeKind::records_a_charge) {
         EvidenceFreshness::FreshInBulk
+    } else {
+        EvidenceFreshness::Fresh
     }
 }

@@ -317,7 +317,7 @@ impl OperatorSession {
 
     /// Looks up one payment at its provider. The audit log gets an intent entry and an outcome entry for it, whereas
     /// each lookup of a bulk operation gets only one entry.
-    async fn look_up_single_record(
+    pub(crate) async fn look_up_single_record(
         &self,
         record: &RecordWithHistory,
         storage: LookupStorage,

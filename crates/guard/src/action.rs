@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use payments::ids::{EvidenceId, PaymentId, ProviderRef, ResumeId};
 use payments::money::Money;
+pub use payments::recovery::NoChargeProof;
 use payments::recovery::{Correction, RecoveryStep};
 use payments::time::Seconds;
 
@@ -98,13 +99,6 @@ impl RequestedAction {
     }
 }
 
-/// The ids of two stored provider lookups that together prove that a payment has no charge.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NoChargeProof {
-    pub first: EvidenceId,
-    pub latest: EvidenceId,
-}
-
 /// The time limits for reusing an idempotency key at the provider, as they are passed to the database function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderKeyLimits {
@@ -153,14 +147,14 @@ pub enum GuardedChange {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         correction: Option<Correction>,
     },
-    /// Mark the payment as failed, because nothing was charged and the provider key has expired.
+    /// Mark the payment as failed, because nothing was charged.
     NotCharged {
         proof: NoChargeProof,
         payment: Option<PaymentId>,
         money: Option<Money>,
         terms: ProviderKeyLimits,
     },
-    /// Let the service's recoverer retry, which may charge with the same provider key.
+    /// Let the service retry, which may charge with the same provider key.
     #[serde(rename = "hand_back")]
     #[strum(serialize = "hand_back")]
     LetRetry {
@@ -212,12 +206,11 @@ pub enum ApprovalRule {
 }
 
 impl GuardedChange {
-    /// Returns true if a plan for many payments may make this change. Such a change records a charge that the provider
-    /// has reported, and cannot lead to a new charge.
+    /// Returns true if this change may be sent together with others. It then cannot lead to a new charge.
     pub fn can_be_batched(&self) -> bool {
         matches!(
             self,
-            Self::Adopt { .. } | Self::Fail { .. } | Self::Reverse { .. }
+            Self::Adopt { .. } | Self::Fail { .. } | Self::Reverse { .. } | Self::NotCharged { .. }
         )
     }
 

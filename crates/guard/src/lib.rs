@@ -21,3 +21,4 @@ pub mod record_history;
 pub mod samples;
 pub mod saved_plan;
 pub mod server;
+pub mod uncharged;

@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::approval::request::ApprovalState;
 use payments::application::ResumeCommand;
-use payments::ids::{ApprovalId, Attempt, EvidenceId, Holder, OrderId, ProviderRef, ResumeId};
+use payments::ids::{
+    ApprovalId, Attempt, EvidenceId, Holder, OrderId, ProviderRef, ResumeId, Version,
+};
 use payments::payment::PaymentStatus;
 use payments::terms::{ResumeEffectOnOrder, ServiceRowWriteSupport};
 use payments::time::{self, Instant, Seconds};
@@ -110,6 +112,12 @@ pub enum PlanLine {
         /// The id of the newest retry request or resume decision before this request.
         newest: Option<ResumeId>,
     },
+    /// A retry request is stored for the command that follows, which charges the customer.
+    RetryByCommand {
+        newest: Option<ResumeId>,
+        /// The version that the order and its other payments must still have.
+        purchase: Option<Version>,
+    },
     /// The retry request is withdrawn, so no recovery worker can claim it any more.
     Withdrawn { resume: ResumeId },
     /// A resume decision that would finish the payment is withdrawn, so the payment service can no longer claim it.
@@ -138,6 +146,11 @@ pub(crate) fn planned_correction(lines: &[PlanLine]) -> Option<&CorrectionNotice
         };
         Some(notice)
     })
+}
+
+/// Whether a plan runs `[finish] retry_command`.
+pub fn retries_by_command(lines: &[PlanLine]) -> bool {
+    matches!(lines, [PlanLine::RetryByCommand { .. }, ..])
 }
 
 impl PlanLine {
@@ -237,6 +250,10 @@ impl PlanLine {
             Self::EndsUncharged => "payment becomes FAILED: nothing was charged".to_owned(),
             Self::RetryRequested { .. } => {
                 "the service's recoverer looks up again and may CHARGE with the SAME provider key"
+                    .to_owned()
+            }
+            Self::RetryByCommand { .. } => {
+                "the customer will be CHARGED: your service goes on with the SAME provider key"
                     .to_owned()
             }
             Self::Withdrawn { resume } => {

@@ -7,7 +7,7 @@ use payments::answer::DatabaseQueryOutcome;
 use payments::balance::Balance;
 use payments::evidence::Evidence;
 use payments::evidence::reported::{ReportedChargeChange, apply_webhook_and_settlement_changes};
-use payments::ids::EvidenceId;
+use payments::ids::{EvidenceId, PaymentId};
 use payments::record::RecordDetail;
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
@@ -69,6 +69,11 @@ impl RecordWithHistory {
             && self
                 .balance()
                 .is_some_and(|balance| balance.is_acknowledged)
+    }
+
+    /// Returns a payment of the same amount that the customer began for another order soon after this one.
+    pub(crate) fn repeated_by(&self) -> Option<&PaymentId> {
+        self.detail.terms.plan_facts.as_ref()?.repeated_by.as_ref()
     }
 
     /// Returns the newest open retry request or resume decision of the idempotency record.

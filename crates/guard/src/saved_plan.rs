@@ -11,6 +11,7 @@ mod left_out;
 mod progress;
 mod proposal;
 mod result;
+mod retried;
 mod review;
 mod summary;
 mod webhooks;
@@ -38,6 +39,7 @@ pub use proposal::{
     BulkSelection, ProposedRecoveryStep, exclude_unbatchable_steps, select_bulk_steps,
 };
 pub use result::{PlanStepReport, PlanStepResult, PlanStepStatus};
+pub use retried::RetryEffect;
 pub use review::{ApprovalReview, ApprovalReviewDecision, ApprovalVerdict};
 pub use summary::{PlanEffects, PlanSummary, Subtotal};
 pub use webhooks::{UnwantedRetry, WebhookNotes};
@@ -192,6 +194,10 @@ impl SavedPlanStep {
             why,
             "Wait for the approver, or escalate the record.",
         ))
+    }
+
+    pub fn retries_by_command(&self) -> bool {
+        crate::plan_line::retries_by_command(&self.promises)
     }
 
     pub fn resends_webhook(&self) -> bool {

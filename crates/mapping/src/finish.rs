@@ -21,8 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::schema::column_sql;
 use super::sql::quote_literal;
 use super::{ColumnRoleSource, ColumnSourceWithConfigLine, Mapping, Relation};
-use payments::application::FinishViaApplicationConfig;
-use payments::terms::NonProductionChargeModes;
+use payments::application::{FinishViaApplicationConfig, Template};
+use payments::terms::{NonProductionChargeModes, UnchargedTerms};
 use payments::time::Seconds;
 
 pub(super) use check::validate_resume_writes_config;
@@ -54,6 +54,7 @@ pub struct ResumeWritesConfig {
     pub staging_charges: NonProductionChargeModes,
     /// Whether the steps of [`payments::recovery::Correction`] are turned on.
     pub corrections: bool,
+    pub uncharged: UnchargedTerms,
     pub steps: BTreeMap<DirectWriteAction, FinishStepWrites>,
     /// The settings for a team whose application marks payments as paid itself. They are used instead of
     /// `[finish.adopt]`.
@@ -139,9 +140,12 @@ pub(super) fn application_mark_paid_config(
 /// Adds the column role [`APP_INSTRUCTION_COLUMNS_ROLE`] to the table mapping. The columns that the application's
 /// instruction or command refers to are then checked and read like any other mapped column.
 pub(super) fn map_columns_of_finish_instruction(mapping: &mut Mapping) {
+    let retry = mapping.uncharged_terms().retry_command;
+    let retry_arguments = retry.iter().flat_map(|command| &command.arguments);
     let columns: BTreeSet<&str> = application_mark_paid_config(mapping)
         .into_iter()
         .flat_map(FinishViaApplicationConfig::referenced_payment_columns)
+        .chain(retry_arguments.flat_map(Template::referenced_columns))
         .collect();
     let pairs: Vec<String> = columns
         .into_iter()
@@ -188,6 +192,13 @@ pub(super) fn declares_payment_insert(mapping: &Mapping) -> bool {
 }
 
 impl Mapping {
+    pub(crate) fn uncharged_terms(&self) -> UnchargedTerms {
+        let finish = self.finish.as_ref();
+        finish
+            .map(|finish| finish.uncharged.clone())
+            .unwrap_or_default()
+    }
+
     /// Returns the endpoint of `[finish] resend`.
     pub fn resend_endpoint(&self) -> Option<&str> {
         application_mark_paid_config(self)?.resend.as_deref()

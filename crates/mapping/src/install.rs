@@ -33,6 +33,7 @@ const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
     ("service_objection", "unstuck.target, text, text", "text"),
     ("service_owner", "unstuck.target, jsonb", "text"),
     ("service_standing", "unstuck.target", "jsonb"),
+    (UNCHARGED_FUNCTION, "unstuck.target", "jsonb"),
     ("service_agrees", "unstuck.decision", "boolean"),
     ("service_obstacle", "unstuck.decision", "text"),
     (
@@ -43,6 +44,7 @@ const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
 ];
 
 const CORRECTION_FUNCTION: &str = "service_correction";
+const UNCHARGED_FUNCTION: &str = "service_uncharged";
 
 /// The session settings under which the installed database functions run. The console reads with the same settings,
 /// because a record's version is a hash of its rows as text, and the settings affect that text.
@@ -163,10 +165,14 @@ impl<'s> GeneratedInstallSql<'s> {
             body: row_security_check_function_body(schema, &functions),
             query_result: Some("text"),
         });
-        // Plans hold this hash, so a function that is not in use is left out of it.
+        // Plans hold this hash, so a function that a later release has added counts only where a setting changes it.
         let bodies: Vec<&str> = functions
             .iter()
-            .filter(|function| function.name != CORRECTION_FUNCTION || schema.allows_corrections())
+            .filter(|function| match function.name {
+                CORRECTION_FUNCTION => schema.allows_corrections(),
+                UNCHARGED_FUNCTION => schema.require_mapped("fenced").is_ok(),
+                _ => true,
+            })
             .map(|function| function.body.as_str())
             .collect();
         let mark = guard::plan::hash_plan_parts(&bodies).to_string();

@@ -18,7 +18,7 @@ use payments::rule::RuleMetadata;
 use payments::terms::{
     BookedIn, ColumnWriteOnResume, Corrections, FinishValues, IdempotencyRecordWriteOnResume,
     NonProductionChargeModes, OrderPaymentModel, PaymentRowInsertTiming, ServiceRowWriteSupport,
-    TableMappingVersion,
+    TableMappingVersion, UnchargedTerms,
 };
 use payments::time::Seconds;
 use triage::case::PaymentsAllowedPerOrder;
@@ -150,6 +150,7 @@ pub struct QueryProfile {
     pub direct_writes: ServiceRowWriteSupport,
     pub application: Option<FinishViaApplicationConfig>,
     pub corrections: Corrections,
+    pub uncharged: UnchargedTerms,
     pub finish_values: FinishValues,
     /// The version of the table mapping, to which every plan is bound. It is set only if the current version of schema
     /// `unstuck` is installed.
@@ -211,6 +212,7 @@ impl QueryProfile {
             direct_writes: ServiceRowWriteSupport::default(),
             application: None,
             corrections: Corrections::Off,
+            uncharged: UnchargedTerms::default(),
             finish_values: FinishValues::default(),
             version: None,
             signals_off: BTreeMap::new(),

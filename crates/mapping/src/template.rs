@@ -13,6 +13,7 @@ use super::{ColumnRoleSource, Relation, RelationMapping, Schema, UNFINISHED_PAYM
 use crate::library;
 use crate::profile::SchemaInstallLevel;
 use crate::statement::Checked;
+use payments::terms::SendFence;
 use triage::case::PaymentsAllowedPerOrder;
 
 /// Renders the SQL templates below `queries/` for one database's mapped tables.
@@ -286,6 +287,10 @@ impl Schema {
             "payments.corrected" => return Err("corrections are off".to_owned()),
             "payments.resent" if self.mapping.resend_endpoint().is_some() => return Ok(()),
             "payments.resent" => return Err("[finish] has no `resend`".to_owned()),
+            "retried" if self.mapping.uncharged_terms().retry_command.is_some() => return Ok(()),
+            "retried" => return Err("[finish] has no `retry_command`".to_owned()),
+            "fenced" if self.mapping.uncharged_terms().send == SendFence::Declared => return Ok(()),
+            "fenced" => return Err("[finish] has no `fenced_send`".to_owned()),
             "distributed" if self.is_citus_coordinator() => return Ok(()),
             "distributed" => return Err("this server is not Citus".to_owned()),
             "payments.last" if self.writes_payment_row_last() => return Ok(()),

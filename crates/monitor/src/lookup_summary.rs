@@ -8,7 +8,7 @@ use payments::balance::FindingKind;
 use payments::ids::{RecordId, Version};
 use payments::live::ReconciliationFinding;
 use payments::money::{Money, Totals};
-use payments::next_step::{NextStep, ResumeKind};
+use payments::next_step::{NextStep, ResumeKind, UnchargedStep};
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::time::Instant;
@@ -21,6 +21,9 @@ pub struct PaymentLookupSummary {
     pub at: Instant,
     pub state: PaymentState,
     pub next: NextStep,
+    /// The step by which a group can end this record, if it has no charge. Its plan makes the lookups of the proof.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_group: Option<UnchargedStep>,
     /// What the extra charge holds, if the purchase was charged twice. It may differ from the payment's amount.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub too_much: Option<Money>,
@@ -43,13 +46,26 @@ impl PaymentLookupSummary {
         let twice =
             (balance.discrepancies.iter()).filter(|one| one.kind == FindingKind::ChargedTwice);
         let extra = twice.filter_map(|one| one.money.clone());
+        let (mut state, mut next) = (
+            PaymentState::from_balance(&balance),
+            history.next_step(context, at),
+        );
+        let in_group = if state.is_charged() {
+            None
+        } else {
+            history.step_in_group(context, at)
+        };
+        if let Some(step) = in_group {
+            (state, next) = (PaymentState::NoCharge, NextStep::Resume(step.kind()));
+        }
         Some(Self {
             id: record.id.clone(),
             version: record.version.clone(),
             at: history.newest_provider_look_up()?.started_at,
-            state: PaymentState::from_balance(&balance),
+            state,
             too_much: extra.reduce(|sum, one| sum.checked_add(&one).unwrap_or(sum)),
-            next: history.next_step(context, at),
+            next,
+            in_group,
         })
     }
 
@@ -73,6 +89,7 @@ impl PaymentLookupSummary {
             at: finding.at,
             state,
             next,
+            in_group: None,
             too_much: finding
                 .money
                 .clone()

@@ -147,6 +147,15 @@ impl FinishViaApplicationConfig {
 }
 
 impl RecordDetail {
+    /// Returns `[finish] retry_command` with this record's values, if it is set.
+    pub fn retry_command(&self) -> Option<Result<ExternalResumeCommand, CommandNotRunnable>> {
+        let template = self.terms.uncharged.retry_command.as_ref()?;
+        Some(template.fill_placeholders(PlaceholderValues {
+            detail: self,
+            charge: None,
+        }))
+    }
+
     /// Returns the endpoint to which a resume sends this payment's events. An application with `step_without_ref`
     /// ignores the events of a payment that stores no provider id.
     pub fn resends_to(&self) -> Option<&str> {
@@ -193,7 +202,10 @@ impl FinishViaAppInstruction {
         let Some(application) = &detail.terms.application else {
             return Self::suggest_resending_webhook(charge);
         };
-        let values = PlaceholderValues { detail, charge };
+        let values = PlaceholderValues {
+            detail,
+            charge: Some(charge),
+        };
         if let Some(endpoint) = detail.resends_to() {
             return Some(Self {
                 sentences: application
@@ -208,7 +220,7 @@ impl FinishViaAppInstruction {
                 not_runnable: None,
             });
         }
-        let mut instruction = Self::from_configured_templates(application, values);
+        let mut instruction = Self::from_configured_templates(application, detail, charge);
         let command = application.command.as_ref();
         match command
             .map(|command| command.fill_placeholders(values))
@@ -274,9 +286,13 @@ impl FinishViaAppInstruction {
 
     fn from_configured_templates(
         application: &FinishViaApplicationConfig,
-        values: PlaceholderValues<'_>,
+        detail: &RecordDetail,
+        charge: &ObservedCharge,
     ) -> Self {
-        let PlaceholderValues { detail, charge } = values;
+        let values = PlaceholderValues {
+            detail,
+            charge: Some(charge),
+        };
         let stores_no_ref = detail.record.provider_ref.is_none();
         let (kind, text) = match &application.step_without_ref {
             Some(text) if stores_no_ref => (None, Some(text)),

@@ -65,6 +65,31 @@ pub enum ResumeKind {
     LetRetry,
 }
 
+/// The two ways to end a record that has no charge. A plan for many payments has one only if it was asked for by name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum UnchargedStep {
+    NotCharged,
+    LetRetry,
+}
+
+impl UnchargedStep {
+    pub fn kind(self) -> ResumeKind {
+        match self {
+            Self::NotCharged => ResumeKind::NotCharged,
+            Self::LetRetry => ResumeKind::LetRetry,
+        }
+    }
+
+    #[must_use]
+    pub fn other(self) -> Self {
+        match self {
+            Self::NotCharged => Self::LetRetry,
+            Self::LetRetry => Self::NotCharged,
+        }
+    }
+}
+
 /// What an operator has already begun for a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Underway {
@@ -90,10 +115,17 @@ impl Underway {
 }
 
 impl ResumeKind {
-    /// Whether the resume only records a charge that the provider has reported. The other kinds rest on finding no
-    /// charge, and are planned, approved and started for one payment at a time.
+    /// Whether the resume only records a charge that the provider has reported.
     pub fn records_a_charge(self) -> bool {
-        matches!(self, Self::Adopt | Self::Fail | Self::Reverse)
+        self.uncharged().is_none()
+    }
+
+    pub fn uncharged(self) -> Option<UnchargedStep> {
+        match self {
+            Self::NotCharged => Some(UnchargedStep::NotCharged),
+            Self::LetRetry => Some(UnchargedStep::LetRetry),
+            Self::Adopt | Self::Fail | Self::Reverse => None,
+        }
     }
 }
 
@@ -170,7 +202,11 @@ impl NextStep {
         self.resume_kind() == Some(ResumeKind::Adopt)
     }
 
-    /// Whether a plan for many payments may have this step.
+    pub fn uncharged(self) -> Option<UnchargedStep> {
+        self.resume_kind()?.uncharged()
+    }
+
+    /// Whether a plan for many payments has this step without being asked for it.
     pub fn fits_bulk_plan(self) -> bool {
         self.resume_kind().is_some_and(ResumeKind::records_a_charge)
     }

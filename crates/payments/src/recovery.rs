@@ -17,6 +17,7 @@ mod environment;
 mod found;
 mod hits;
 mod not_found;
+mod other_attempts;
 mod overdue;
 mod paid_order;
 mod resending;
@@ -25,10 +26,13 @@ mod served;
 use super::calibration::LookUpCalibrationResult;
 use super::evidence::reported::{self, ReportedChargeChange};
 use super::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
-use super::ids::Holder;
+use super::ids::{EvidenceId, Holder};
+use super::next_step::UnchargedStep;
 use super::policy::{Policy, ProviderGuarantees};
-use super::record::{RecordDetail, RecordStatus};
+use super::record::{RecordDetail, RecordStatus, RecoveryPoint};
 use super::time::{self, Instant, Seconds};
+
+use other_attempts::OrderCover;
 
 pub use charge_match::ChargeMismatch;
 pub use correction::Correction;
@@ -71,7 +75,7 @@ pub enum RecoveryStep {
     #[serde(rename = "HandBack")]
     LetRetry,
     /// Mark the payment as not charged and keep the proof: there is no charge, and the provider key
-    /// has expired.
+    /// has expired, the record was never sent, or another payment has paid its order.
     FinishAsNotCharged,
     /// Correct the payment or its order with this charge. No new charge is made.
     Correct {
@@ -197,44 +201,84 @@ pub fn next_step(
     let evidence = reported::apply_webhook_and_settlement_changes(evidence, reported);
     let case = RecoveryInputs {
         detail,
-        evidence: &evidence,
+        evidence: &other_attempts::set_aside(detail, &evidence),
+        cover: OrderCover::of(detail, &evidence),
+        proof: Proof::Required,
         policy,
         guarantees,
         now,
     };
-    if let Some(refusal) = case.refuse_if_leased_to_another(caller) {
-        return Decision::new(1, RecoveryStep::Refuse(refusal));
-    }
-    let decision = match &detail.record.status {
-        RecordStatus::Done => case.decide_when_done(),
-        RecordStatus::Processing => case.decide_by_latest_lookup(),
-        RecordStatus::Unrecognised(word) => {
-            let why = format!("The record has a status that unstuck does not recognise: {word}.");
-            return Decision::refuse(1, why, ESCALATION_ADVICE);
-        }
-    };
-    let served = case.refuse_if_database_rows_conflict(case.refuse_change_without_row(decision));
-    let allowed = case.check_resend(case.withhold_correction(served));
-    case.wait_if_worker_may_write(allowed)
+    case.decide(caller)
 }
 
-/// Returns the two provider lookups that together prove that nothing was charged, the earlier first, or `None` while
-/// nothing is proven.
-pub fn lookups_proving_no_charge<'a>(
+/// Returns what [`next_step`] will decide if further lookups confirm an empty one, so that nobody waits for a proof
+/// that leads nowhere. No change can rest on this, because a plan needs [`lookups_proving_no_charge`].
+pub fn step_once_proven(
     detail: &RecordDetail,
-    evidence: &'a [Evidence],
+    evidence: &[Evidence],
+    caller: &Holder,
     policy: &Policy,
     guarantees: &ProviderGuarantees,
     now: Instant,
-) -> Option<(&'a Evidence, &'a Evidence)> {
-    match evaluate_no_charge_proof(
-        evidence,
-        detail.latest_possible_charge_request_time(policy)?,
+) -> Decision {
+    let case = RecoveryInputs {
+        detail,
+        evidence: &other_attempts::set_aside(detail, evidence),
+        cover: OrderCover::of(detail, evidence),
+        proof: Proof::Assumed,
         policy,
         guarantees,
         now,
-    ) {
-        NoChargeVerdict::Proven { first, latest } => Some((first, latest)),
+    };
+    case.decide(caller)
+}
+
+/// Whether other payments have paid the order, and a lookup after this record's last possible attempt shows no charge
+/// of its own.
+pub fn is_dead_beside_paid_order(
+    detail: &RecordDetail,
+    lookup: &Evidence,
+    policy: &Policy,
+    guarantees: &ProviderGuarantees,
+) -> bool {
+    let lookups = std::slice::from_ref(lookup);
+    let Some(last_attempt) = detail.latest_possible_charge_request_time(policy) else {
+        return false;
+    };
+    let mut detail = detail.clone();
+    detail.terms.uncharged.requested = Some(UnchargedStep::NotCharged);
+    OrderCover::of(&detail, lookups) == OrderCover::Full
+        && detail.record.provider_ref.is_none()
+        && lookup.disputed.is_none()
+        && detail.record.recovery_point != Some(RecoveryPoint::Charged)
+        && lookup.started_at > policy.skew.after(guarantees.settle.after(last_attempt))
+        && other_attempts::set_aside(&detail, lookups)
+            .iter()
+            .all(not_found::is_strongly_consistent_not_found)
+}
+
+/// The ids of two stored provider lookups that together prove that a payment has no charge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NoChargeProof {
+    pub first: EvidenceId,
+    pub latest: EvidenceId,
+}
+
+/// Returns the proof that nothing was charged, or `None` while nothing is proven or its lookups are not stored.
+pub fn lookups_proving_no_charge(
+    detail: &RecordDetail,
+    evidence: &[Evidence],
+    policy: &Policy,
+    guarantees: &ProviderGuarantees,
+    now: Instant,
+) -> Option<NoChargeProof> {
+    let lookups = other_attempts::set_aside(detail, evidence);
+    let last_attempt = detail.latest_possible_charge_request_time(policy)?;
+    match evaluate_no_charge_proof(&lookups, last_attempt, policy, guarantees, now) {
+        NoChargeVerdict::Proven { first, latest } => Some(NoChargeProof {
+            first: first.id?,
+            latest: latest.id?,
+        }),
         NoChargeVerdict::NotYet { .. } => None,
     }
 }
@@ -258,12 +302,40 @@ fn refuse_if_calibration_failed(row: u8, latest: &Evidence, seen: &str) -> Optio
 struct RecoveryInputs<'a> {
     detail: &'a RecordDetail,
     evidence: &'a [Evidence],
+    cover: OrderCover,
+    proof: Proof,
     policy: &'a Policy,
     guarantees: &'a ProviderGuarantees,
     now: Instant,
 }
 
+/// Whether a step that rests on finding no charge has to wait for its two lookups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Proof {
+    Required,
+    Assumed,
+}
+
 impl<'a> RecoveryInputs<'a> {
+    fn decide(&self, caller: &Holder) -> Decision {
+        if let Some(refusal) = self.refuse_if_leased_to_another(caller) {
+            return Decision::new(1, RecoveryStep::Refuse(refusal));
+        }
+        let decision = match &self.detail.record.status {
+            RecordStatus::Done => self.decide_when_done(),
+            RecordStatus::Processing => self.decide_by_latest_lookup(),
+            RecordStatus::Unrecognised(word) => {
+                let why =
+                    format!("The record has a status that unstuck does not recognise: {word}.");
+                return Decision::refuse(1, why, ESCALATION_ADVICE);
+            }
+        };
+        let served =
+            self.refuse_if_database_rows_conflict(self.refuse_change_without_row(decision));
+        let allowed = self.check_resend(self.withhold_correction(served));
+        self.wait_if_worker_may_write(allowed)
+    }
+
     /// Decides rows 4 to 18, which all rest on the latest lookup.
     fn decide_by_latest_lookup(&self) -> Decision {
         let latest = match self.latest_usable_lookup() {

@@ -9,6 +9,7 @@ mod corrections;
 mod order_effect;
 mod plan_facts;
 mod rows;
+mod uncharged;
 
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +27,7 @@ pub use rows::{
     DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentWithSameIdempotencyKey,
     RowDataForResumeChecks,
 };
+pub use uncharged::{SendFence, UnchargedTerms};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentMappingDetails {
@@ -49,6 +51,8 @@ pub struct PaymentMappingDetails {
     pub staging_charges: NonProductionChargeModes,
     #[serde(default, skip_serializing_if = "Corrections::is_off")]
     pub corrections: Corrections,
+    #[serde(default, skip_serializing_if = "UnchargedTerms::is_empty")]
+    pub uncharged: UnchargedTerms,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan_facts: Option<Box<PlanFacts>>,
     /// The other payment operations whose provider idempotency key was found on a charge that seemed to belong to this
@@ -272,6 +276,7 @@ impl Default for PaymentMappingDetails {
             worker_life: None,
             staging_charges: NonProductionChargeModes::Test,
             corrections: Corrections::Off,
+            uncharged: UnchargedTerms::default(),
             plan_facts: None,
             key_owners: Vec::new(),
             application: None,

@@ -125,6 +125,7 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "writing",
             "corrections",
             "holds",
+            "uncharged",
             "decisions",
             "command",
             "recoverer",

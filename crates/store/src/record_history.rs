@@ -209,6 +209,7 @@ impl IdempotencyRecordRow {
             worker_life: terms.worker_life,
             staging_charges: terms.staging_charges,
             corrections: profile.corrections.clone(),
+            uncharged: profile.uncharged.clone(),
             plan_facts: None,
             key_owners: Vec::new(),
             application: profile.application.clone().map(Box::new),
@@ -373,7 +374,7 @@ impl IdempotencyRecordQuery<'_> {
         asking: &mut QueryTransaction<'_>,
         environment: Option<String>,
     ) -> Result<Option<RecordWithHistory>, StoreError> {
-        let Some(detail) = read_record_detail(asking, self.id, &self.known).await? else {
+        let Some(mut detail) = read_record_detail(asking, self.id, &self.known).await? else {
             return Ok(None);
         };
         // Evidence that cannot be read is not "no evidence": that would let a plan go on without it.
@@ -396,6 +397,14 @@ impl IdempotencyRecordQuery<'_> {
                 .run_optional_query(NamedQuery::Requests, &self.approval_query_parameters())
                 .await,
         )?;
+        // The command may have charged without leaving a trace in the service's rows.
+        let retries = resumes
+            .iter()
+            .filter(|request| request.is_retry_by_command());
+        detail.last_attempt_at = retries
+            .map(|retry| retry.state_at)
+            .chain(detail.last_attempt_at)
+            .max();
         let at = asking.reading.now;
         let timeline = asking
             .run_panel_query(

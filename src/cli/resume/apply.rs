@@ -106,7 +106,10 @@ async fn apply_confirmed_plan(
         .filter(|(_, status)| **status == PlanStepStatus::WaitingForService)
         .map(|(step, _)| step)
         .collect();
-    if waiting.iter().any(|step| step.resends_webhook()) {
+    if waiting
+        .iter()
+        .any(|step| step.resends_webhook() || step.retries_by_command())
+    {
         results.count_waiting_as_failure();
     }
     if let Some(limit) = args.watch.filter(|_| !waiting.is_empty()) {

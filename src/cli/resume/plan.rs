@@ -6,7 +6,7 @@ use super::ResumeArgs;
 use super::candidates::Candidates;
 use super::plan_files::PlanFiles;
 use super::report::{self, PaidStateByRecord, PlanSaveOutcome};
-use super::{progress, rowless, watch};
+use super::{progress, proof, rowless, watch};
 use crate::cli::list::fail_if_truncated;
 use crate::cli::order_number::{self, IfSeveral};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
@@ -21,11 +21,12 @@ use engine::session::{OperatorSession, RecordProcessingError};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{ChargedLeftOut, ProposedRecoveryStep, SavedPlan};
 use guard::server::unmapped_key_table_warning;
+use guard::uncharged::Chosen;
 use monitor::readiness::comparison::Occasion;
 use payments::answer::DatabaseQueryOutcome;
 use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
-use payments::next_step::NextStep;
+use payments::next_step::{NextStep, UnchargedStep};
 use payments::terms::Corrections;
 use payments::time::Seconds;
 use pgconnect::EnvVarReader;
@@ -43,6 +44,9 @@ pub async fn run(
     out: &mut Out<'_>,
 ) -> CommandResult {
     let session = super::open_session(settings, variable, out).await?;
+    if args.step.is_some() {
+        proof::check_can_store(settings, &session)?;
+    }
     let keeping = if settings.acting == WriteMode::On && session.server.read_only.is_none() {
         LookupStorage::Database
     } else {
@@ -51,6 +55,7 @@ pub async fn run(
     let mut planner = ResumePlanner {
         session: &session,
         keeping,
+        step: args.step,
         gaps: Vec::new(),
         left_out: 0,
         charged_left_out: Vec::new(),
@@ -59,7 +64,12 @@ pub async fn run(
         caveat: None,
     };
     let proposals = match named_payment(args, &session).await? {
-        Some(id) => vec![planner.plan_single_record(id, args.order.as_ref()).await?],
+        Some(id) => vec![
+            planner
+                .plan_single_record(id, args.order.as_ref(), out)
+                .await?,
+        ],
+        None if args.step.is_some() => planner.plan_requested_step(out).await?,
         None => planner.plan_whole_backlog(settings, variable, out).await?,
     };
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
@@ -163,6 +173,18 @@ async fn look_up_all(
     }
 }
 
+/// Makes the further lookups that the proof of a requested step needs.
+async fn complete_proofs(
+    session: &OperatorSession,
+    planning: &mut PlanningJob<'_>,
+    out: &mut Out<'_>,
+) {
+    while let Some(pause) = planning.next_round() {
+        proof::count_down(pause, planning, out).await;
+        look_up_all(session, planning, pause.records, out).await;
+    }
+}
+
 /// Returns the ids of the idempotency records whose charge the application has yet to record.
 fn ids_with_unrecorded_charge(proposals: &[ProposedRecoveryStep]) -> Vec<&RecordId> {
     let awaited = proposals.iter().filter(|proposal| proposal.awaits_payment);
@@ -219,6 +241,7 @@ fn apply_order_id_option(
 struct ResumePlanner<'a> {
     session: &'a OperatorSession,
     keeping: LookupStorage,
+    step: Option<UnchargedStep>,
     /// A message for each thing that could not be determined during planning. If there is any, the recovery steps are
     /// still printed, but the command exits with code 3.
     gaps: Vec<String>,
@@ -235,7 +258,8 @@ struct ResumePlanner<'a> {
 impl ResumePlanner<'_> {
     fn print_left_out(&self, is_empty: bool, out: &mut Out<'_>) {
         if is_empty && self.gaps.is_empty() {
-            let is_all_clear = self.charged_left_out.is_empty() && self.caveat.is_none();
+            let is_all_clear =
+                self.step.is_none() && self.charged_left_out.is_empty() && self.caveat.is_none();
             out.print_line(if is_all_clear {
                 "There is nothing to resume."
             } else if !self.rowless.is_empty() {
@@ -266,12 +290,13 @@ impl ResumePlanner<'_> {
         &mut self,
         typed: RecordId,
         order: Option<&OrderId>,
+        out: &mut Out<'_>,
     ) -> Result<ProposedRecoveryStep, Failure> {
         let id = self.resolve_record_id(typed).await?;
         if let Some(order) = order {
             self.session.store.remember_order_id(&id, order.clone());
         }
-        match self.propose_recovery_step(&id).await {
+        match self.propose_recovery_step(&id, out).await {
             Ok(proposal) => apply_order_id_option(proposal, order),
             Err(missing @ RecordProcessingError::NoRecord(_)) => {
                 let warning = self.session.store.ensure_all_rows_visible().await;
@@ -328,6 +353,24 @@ impl ResumePlanner<'_> {
             .into_iter()
             .find(|candidate| candidate.payment == payment && candidate.id != typed);
         Ok(record.map_or(typed, |candidate| candidate.id))
+    }
+
+    async fn plan_requested_step(
+        &mut self,
+        out: &mut Out<'_>,
+    ) -> Result<Vec<ProposedRecoveryStep>, Failure> {
+        let ids = self.backlog_record_ids().await?;
+        if let Some(why) = &self.why_no_backlog {
+            return Err(Failure::for_undetermined_result(why));
+        }
+        let mut planning = PlanningJob::new(self.session, &ids, self.keeping)
+            .asking_for(self.step, Chosen::InGroup);
+        look_up_all(self.session, &mut planning, ids.len(), out).await;
+        complete_proofs(self.session, &mut planning, out).await;
+        let bulk = planning.into_proposals(None).await;
+        self.gaps.extend(bulk.gaps);
+        self.charged_left_out = bulk.charged_left_out;
+        Ok(bulk.steps)
     }
 
     async fn plan_whole_backlog(
@@ -426,9 +469,12 @@ impl ResumePlanner<'_> {
     async fn propose_recovery_step(
         &mut self,
         id: &RecordId,
+        out: &mut Out<'_>,
     ) -> Result<ProposedRecoveryStep, RecordProcessingError> {
-        let mut planning = PlanningJob::new(self.session, std::slice::from_ref(id), self.keeping);
+        let mut planning = PlanningJob::new(self.session, std::slice::from_ref(id), self.keeping)
+            .asking_for(self.step, Chosen::ByName);
         let results = Box::pin(planning.next_batch()).await.unwrap_or_default();
+        complete_proofs(self.session, &mut planning, out).await;
         let (proposal, gaps) = planning.into_proposed_step_for_one_payment();
         self.gaps.extend(gaps);
         proposal.ok_or_else(|| {

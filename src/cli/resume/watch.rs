@@ -36,5 +36,6 @@ pub async fn poll_records_until_done(
 }
 
 pub fn has_no_pending_resume_decision(record: &RecordWithHistory) -> bool {
-    record.resume_request_awaiting_service().is_none()
+    let open = record.open_resume_request();
+    !open.is_some_and(|request| request.waits_for_service() || request.is_retry_by_command())
 }

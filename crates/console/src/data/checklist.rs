@@ -256,7 +256,7 @@ impl ConsoleData {
         known: Option<&PaymentLookupSummary>,
     ) {
         let subject = known.map_or(Subject::Unasked, |one| Subject::Payment(one.state));
-        let key = self.line_of_open_payment(record, known.map(|known| known.next), subject);
+        let key = self.line_of_open_payment(record, known, subject);
         let is_twice = subject == Subject::Payment(PaymentState::ChargedTwice);
         let too_much = known.and_then(|one| one.too_much.as_ref());
         let money = too_much.filter(|_| is_twice).or(record.money.as_ref());
@@ -268,13 +268,14 @@ impl ConsoleData {
     fn line_of_open_payment(
         &self,
         record: &Record,
-        next: Option<NextStep>,
+        known: Option<&PaymentLookupSummary>,
         subject: Subject,
     ) -> LineKey {
-        let step = match next {
+        let step = match known.map(|known| known.next) {
             _ if self.is_left_to_service(&record.id) => NextStep::Wait,
             Some(step) if step.fits_bulk_plan() => step,
             _ if self.is_escalated(&record.id) => return LineKey::escalated(subject),
+            Some(step) if known.is_some_and(|known| known.in_group.is_some()) => step,
             None => NextStep::LookUp,
             Some(NextStep::Refund) => NextStep::Refund,
             // Only the finding is known so far, and the lookup that names the step is on its way.

@@ -20,9 +20,12 @@ use guard::action::RequestedAction;
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::plan::{ConfirmationPhrase, PLAN_EXPIRED_MESSAGE, StepRefusal, plan_requested_action};
 use guard::plan_line::PlanLine;
-use guard::saved_plan::{DraftPlan, PlanStepReport, PlanStepStatus, SavedPlanStep};
+use guard::saved_plan::{
+    BulkTaskProgress, DraftPlan, PlanStepReport, PlanStepStatus, SavedPlanStep,
+};
 use payments::ids::{RecordId, ResumeId};
-use payments::time::Now;
+use payments::next_step::UnchargedStep;
+use payments::time::{Instant, Now};
 
 mod awaiting;
 mod running;
@@ -37,9 +40,11 @@ const MAX_UNATTENDED_REDRAWS: u8 = 5;
 /// The payments that the operator wants to resume.
 #[derive(Debug, Clone)]
 pub enum Selection {
-    /// A payment that she has named. Only this allows break-glass, and the steps that rest on finding no charge.
+    /// A payment that she has named. Only this allows break-glass.
     One(RecordId),
     Many(Vec<RecordId>),
+    /// Records without a charge, and the step that she has chosen for them.
+    Uncharged(UnchargedStep, Vec<RecordId>),
 }
 
 /// What confirming the plan does.
@@ -78,6 +83,8 @@ pub struct ResumeDialog {
     /// The reason why the plan on screen replaces an earlier one.
     redrawn: Option<&'static str>,
     unattended_redraws: u8,
+    /// The time of the next lookups of a proof.
+    next_lookup: Option<Instant>,
 }
 
 impl ResumeDialog {
@@ -91,6 +98,7 @@ impl ResumeDialog {
             awaiting: None,
             redrawn: None,
             unattended_redraws: 0,
+            next_lookup: None,
         }
     }
 
@@ -99,6 +107,10 @@ impl ResumeDialog {
         let (task, count) = match &self.selection {
             Selection::One(id) => (BulkPaymentTask::PlanOne(id.clone()), 1),
             Selection::Many(ids) => (BulkPaymentTask::Plan(ids.clone()), ids.len()),
+            Selection::Uncharged(step, ids) => (
+                BulkPaymentTask::PlanUncharged(*step, ids.clone()),
+                ids.len(),
+            ),
         };
         *self = Self {
             unattended_redraws: self.unattended_redraws,
@@ -145,7 +157,7 @@ impl ResumeDialog {
     pub(super) fn named(&self) -> Option<&RecordId> {
         match &self.selection {
             Selection::One(id) => Some(id),
-            Selection::Many(_) => None,
+            Selection::Many(_) | Selection::Uncharged(..) => None,
         }
     }
 
@@ -224,9 +236,11 @@ impl ResumeDialog {
                 self.withdraw(steps, data, now)
             }
             (Command::App(AppCommand::Quit), DialogPhase::Awaiting) => {
-                let again = self
-                    .named()
-                    .map_or("press F on tab 1", |_| "resume the payment again");
+                let again = match self.selection {
+                    Selection::One(_) => "resume the payment again",
+                    Selection::Many(_) => "press F on tab 1",
+                    Selection::Uncharged(..) => "open its line on tab 1",
+                };
                 let notice = format!(
                     "The request stays open. Once it is approved, {again} to run the plan."
                 );
@@ -244,6 +258,17 @@ impl ResumeDialog {
             }
             (Command::App(AppCommand::Actions), _) => {
                 DialogToOpen::Menu(self.named()?.clone()).into()
+            }
+            (Command::Guard(PlanDialogCommand::OtherStep), DialogPhase::Plan) => {
+                let Selection::Uncharged(step, _) = &mut self.selection else {
+                    return None;
+                };
+                if let Some(why) = data.action_planning_blocked_reason(RequestedAction::Resume, now)
+                {
+                    return Some(UiRequests::show_caution_notice(why, now));
+                }
+                *step = step.other();
+                self.draw_plan(steps)
             }
             (Command::Guard(PlanDialogCommand::Again), _) => self.plan_the_rest(steps, data, now),
             (Command::Guard(PlanDialogCommand::TakeBack), _) => match self.waiting_request() {
@@ -277,7 +302,7 @@ impl ResumeDialog {
         data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
-        if let Selection::Many(ids) = &mut self.selection {
+        if let Selection::Many(ids) | Selection::Uncharged(_, ids) = &mut self.selection {
             let unlisted = [data.correction_candidates(), data.rowless_operations()].concat();
             ids.retain(|id| {
                 data.latest_poll.find_listed_record(id).is_some() || unlisted.contains(id)
@@ -430,6 +455,10 @@ impl ResumeDialog {
         match (msg, &steps.phase, &mut self.awaiting) {
             (BulkTaskResponse::Batch(progress, _), DialogPhase::Preparing, _) => {
                 self.batches.progress = progress;
+            }
+            (BulkTaskResponse::Pausing { records, until }, DialogPhase::Preparing, _) => {
+                self.batches.progress = BulkTaskProgress::with_total(records);
+                self.next_lookup = Some(until);
             }
             (BulkTaskResponse::Planned(draft), DialogPhase::Preparing, _) => {
                 self.show_plan(draft, steps, data, now);

@@ -92,7 +92,10 @@ pub(super) fn mask_plan_dialog_response(response: &mut PlanDialogResponse) {
             }
         }
         PlanDialogResponse::Group(
-            BulkTaskResponse::Sent(_) | BulkTaskResponse::Ended | BulkTaskResponse::Failed(_),
+            BulkTaskResponse::Sent(_)
+            | BulkTaskResponse::Pausing { .. }
+            | BulkTaskResponse::Ended
+            | BulkTaskResponse::Failed(_),
         )
         | PlanDialogResponse::Prepared(Ok(None) | Err(_))
         | PlanDialogResponse::Checked(Ok(None) | Err(_))

@@ -152,7 +152,7 @@ impl Screen for OverviewScreenState {
     }
 }
 
-/// Opens the purchases of a line of the checklist: their refund list, the page of the only one, or the tab that lists them.
+/// Opens the purchases of a line of the checklist: their plan or refund list, the page of the only one, or the tab that lists them.
 fn open_line(data: &ConsoleData, key: LineKey) -> UiRequests {
     let all = data.checklist().lines.remove(&key).unwrap_or_default();
     match (all.ids.as_slice(), all.rule, key.subject) {
@@ -161,6 +161,7 @@ fn open_line(data: &ConsoleData, key: LineKey) -> UiRequests {
             cause: None,
         })
         .into(),
+        _ if let Some(step) = key.step.uncharged() => DialogToOpen::Uncharged(step, all.ids).into(),
         ([only], ..) if all.count == 1 => {
             UiRequests::navigate_to(ConsolePage::Purchase(only.clone(), ScreenId::OVERVIEW))
         }

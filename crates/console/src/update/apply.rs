@@ -241,6 +241,9 @@ impl Model {
                 return overview::request_incident_report(&self.data, now)
                     .with_close_dialog_request();
             }
+            DialogToOpen::Uncharged(step, ids) => {
+                return self.open_resume(Selection::Uncharged(step, ids), now);
+            }
             DialogToOpen::Group(ids) => return self.open_resume(Selection::Many(ids), now),
             DialogToOpen::Review(subject) => {
                 let review = PlanSubject::Review(Box::new(ReviewDialog::new(subject)));

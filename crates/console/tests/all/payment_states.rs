@@ -17,7 +17,7 @@ use payments::live::{
 };
 use payments::money::{ExactOrCappedCount, MoneyAtRisk, Totals};
 use payments::names::PaymentDisplayInfo;
-use payments::next_step::{NextStep, ResumeKind};
+use payments::next_step::{NextStep, ResumeKind, UnchargedStep};
 use payments::query::TimeWindow;
 use payments::record::{Lease, Record, RecoveryPoint};
 use payments::rule::RuleState;
@@ -64,6 +64,7 @@ fn looked_up(number: u64, state: PaymentState, next: NextStep) -> PaymentLookupS
     let record = payment(number);
     PaymentLookupSummary {
         too_much: None,
+        in_group: None,
         id: record.id,
         version: record.version,
         at: ago(5),
@@ -394,4 +395,30 @@ fn a_rule_that_timed_out_does_not_take_the_headline_from_open_payments() {
     Console::showing(snapshot)
         .shows("─ ! Payments are still open ─")
         .shows("NOT KNOWN: it timed out");
+}
+
+#[test]
+fn records_without_a_charge_are_planned_from_their_own_line() {
+    let uncharged = (1..=4).map(|number| PaymentLookupSummary {
+        in_group: Some(UnchargedStep::LetRetry),
+        ..looked_up(
+            number,
+            PaymentState::NoCharge,
+            NextStep::Resume(ResumeKind::LetRetry),
+        )
+    });
+    let snapshot = Snapshot {
+        live: Vec::new(),
+        survey: Some(Arc::new(BackgroundProviderLookups::new(
+            uncharged.collect(),
+        ))),
+        ..bad_night()
+    };
+    let mut console = Console::with(snapshot, "dark", WriteMode::On);
+    console.shows("resume 4: let the service retry");
+    console
+        .keys("<Enter>")
+        .shows("Resume · let the service retry");
+    console.shows("The confirming lookup follows in");
+    assert_eq!(console.acts, 0);
 }

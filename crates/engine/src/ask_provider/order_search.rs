@@ -57,7 +57,8 @@ impl BatchLookup<'_> {
         // A paid charge that was just read authorises its own adoption. Any other change rests on
         // the proof.
         let accepts = if self.freshness != EvidenceFreshness::Saved
-            && !found.evidence.has_charge_that_moved_money()
+            && (!found.evidence.has_charge_that_moved_money()
+                || found.has_only_charges_of_siblings())
         {
             ChargeListingOrigin::ThisProcess
         } else {

@@ -6,6 +6,8 @@
 //! an earlier run has done, so nothing is done twice, and a contradiction is not forgotten.
 
 mod resending;
+mod retrying;
+mod trial;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -27,7 +29,7 @@ use store::contradictions::ContradictedChange;
 
 use super::canary::{CanaryCheck, RulesSatisfiedBeforeChange, blocking_reason_from_earlier_runs};
 use super::watcher::BatchProgressReporter;
-use super::{BATCH_SIZE, freshness_for_plan_size};
+use super::{BATCH_SIZE, freshness_for_steps};
 use crate::ask_provider::{ChargeReadings, EvidenceFreshness, read_charges_ahead};
 use crate::clock;
 use crate::executor::{FinalProviderCheck, LookupStorage};
@@ -35,9 +37,11 @@ use crate::session::{
     OperatorSession, RecordLookupResult, RecordProcessingError, is_provider_unreachable,
 };
 use payments::application::STRIPE_CLI_MISSING;
-use resending::{RESEND_BATCH_SIZE, ResendProgress};
+use resending::RESEND_BATCH_SIZE;
+use trial::Trial;
 
-pub use resending::{MAX_RESENDS_WITHOUT_EFFECT, WAIT_FOR_HANDLER};
+pub use resending::WAIT_FOR_HANDLER;
+pub use trial::MAX_WITHOUT_EFFECT;
 
 /// The size of a resume plan's first batch, which contains the canary: the payment that is changed and verified before
 /// the others.
@@ -86,7 +90,7 @@ pub struct ApplyPlanJob<'a> {
     /// are looked up. Each payment is read again after its lookup, and that reading decides the change.
     rows_ahead: Vec<Result<RecordWithHistory, RecordProcessingError>>,
     write_session: Option<WriteSessionKeeper>,
-    resends: ResendProgress,
+    trial: Trial,
 }
 
 /// A resume step of the current batch, and its result once it has one.
@@ -98,6 +102,14 @@ struct PlanStepWithResult<'a> {
 impl PlanStepWithResult<'_> {
     fn status(&self) -> Option<PlanStepStatus> {
         Some(self.result.as_ref()?.status)
+    }
+
+    fn stops_run(&self) -> bool {
+        match self.status() {
+            // The run's `Trial` counts such a retry.
+            Some(PlanStepStatus::CommandFailed) if self.step.retries_by_command() => false,
+            status => status.is_some_and(PlanStepStatus::stops_plan_execution),
+        }
     }
 }
 
@@ -132,7 +144,7 @@ impl<'a> ApplyPlanJob<'a> {
             reading_ahead: None,
             rows_ahead: Vec::new(),
             write_session: None,
-            resends: ResendProgress::Untried,
+            trial: Trial::Untried,
         })
     }
 
@@ -170,6 +182,9 @@ impl<'a> ApplyPlanJob<'a> {
             .collect();
         if self.halted.is_none() {
             Box::pin(self.run_batch(&mut slots)).await;
+            for slot in &mut slots {
+                Box::pin(self.count_earlier_retry(slot)).await;
+            }
         }
         if rest.is_empty()
             && let Some(keeper) = self.write_session.take()
@@ -177,13 +192,10 @@ impl<'a> ApplyPlanJob<'a> {
             keeper.close().await;
         }
         // What became of an earlier run's step does not stop this one, which has a canary of its own.
-        let new = slots
+        let mut new = slots
             .iter()
             .filter(|slot| !self.applied.contains(&slot.step.hash));
-        if new
-            .flat_map(|slot| &slot.result)
-            .any(|result| result.status.stops_plan_execution())
-        {
+        if new.any(PlanStepWithResult::stops_run) {
             self.halt(UNEXPECTED_RESULT_STOP_MESSAGE);
         }
         let why = self
@@ -207,11 +219,18 @@ impl<'a> ApplyPlanJob<'a> {
         if self.rest.iter().any(SavedPlanStep::resends_webhook) {
             return RESEND_BATCH_SIZE;
         }
+        if first.retries_by_command()
+            && self.trial == Trial::Untried
+            && !self.applied.contains(&first.hash)
+            && self.has_no_approval(BATCH_SIZE).await
+        {
+            return BATCH_SIZE;
+        }
         // A command can take long, and the lookups of a batch would grow old meanwhile.
         if planned_external_command(&first.promises).is_some() {
             return 1;
         }
-        if self.will_request_approval(first).await {
+        if self.rest.len() > BATCH_SIZE && self.has_no_approval(1).await {
             return APPROVAL_REQUEST_BATCH_SIZE;
         }
         if self.rest.len() == self.plan.steps().len() {
@@ -233,14 +252,14 @@ impl<'a> ApplyPlanJob<'a> {
         steps.iter().zip(read).map(report).collect()
     }
 
-    /// Whether `next` and the remaining steps of the resume plan are expected only to request approval, without
-    /// changing any payment.
-    async fn will_request_approval(&self, next: &SavedPlanStep) -> bool {
-        if self.rest.len() <= BATCH_SIZE || !self.plan.only_requests_approval(&[]) {
+    /// Whether the next `count` steps can only request approval, without changing any payment.
+    async fn has_no_approval(&self, count: usize) -> bool {
+        if !self.plan.only_requests_approval(&[]) {
             return false;
         }
-        let read = self.session.read_record(&next.id).await;
-        read.is_ok_and(|record| self.plan.only_requests_approval(&[record]))
+        let next: Vec<&SavedPlanStep> = self.rest.iter().take(count).collect();
+        let read: Result<Vec<_>, _> = self.read_rows_of(&next).await.into_iter().collect();
+        read.is_ok_and(|records| self.plan.only_requests_approval(&records))
     }
 
     /// Returns the charges of the next batch's steps that only mark a payment as paid.
@@ -256,7 +275,7 @@ impl<'a> ApplyPlanJob<'a> {
     }
 
     fn required_freshness(&self) -> EvidenceFreshness {
-        freshness_for_plan_size(self.plan.steps().len())
+        freshness_for_steps(self.plan.steps().iter().map(|step| step.step))
     }
 
     fn first_or_continued_run(&self) -> FirstOrContinuedRun {
@@ -461,12 +480,17 @@ impl<'a> ApplyPlanJob<'a> {
             .into_iter()
             .partition(|(slot, _)| slot.step.resends_webhook());
         Box::pin(self.resend_webhooks(resends)).await;
+        // The lookup of the batch was made just before its first retry, which is usually its only one.
+        let mut before_retry = FinalProviderCheck::StoredLookup;
         for (slot, armed) in changes {
             if self.halted.is_some() {
                 break;
             }
             let has_command = planned_external_command(&slot.step.promises).is_some();
-            if has_command || !self.verified.contains(&slot.step.kind()) {
+            if slot.step.retries_by_command() {
+                Box::pin(self.retry(slot, armed, before_retry)).await;
+                before_retry = FinalProviderCheck::Separate(EvidenceFreshness::Fresh);
+            } else if has_command || !self.verified.contains(&slot.step.kind()) {
                 Box::pin(self.apply_canary_change(slot, armed)).await;
             } else {
                 slots.push(slot);

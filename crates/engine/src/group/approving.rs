@@ -9,7 +9,7 @@ use guard::saved_plan::{
 use payments::ids::RecordId;
 
 use super::watcher::BatchProgressReporter;
-use super::{BATCH_SIZE, freshness_for_plan_size};
+use super::{BATCH_SIZE, freshness_for_steps};
 use crate::executor::LookupStorage;
 use crate::session::{OperatorSession, RecordProcessingError};
 
@@ -96,7 +96,10 @@ impl<'a> BulkApprovalJob<'a> {
         let read = self.read_records_awaiting_approval(&slots).await;
         let (mut slots, mut records) = record_errors_and_keep_successes(slots, read);
         if self.ruling.verdict() == ApprovalVerdict::Approve {
-            let freshness = freshness_for_plan_size(self.ruling.requests().len());
+            let requests = self.ruling.requests().iter();
+            let freshness = freshness_for_steps(
+                requests.map(|request| request.action.parse().unwrap_or_default()),
+            );
             let answers = session
                 .look_up_at_providers(records, LookupStorage::Database, freshness)
                 .await;

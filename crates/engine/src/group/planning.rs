@@ -1,8 +1,14 @@
 //! Looks up a group of payments and proposes a step for each. No payment is changed.
+//!
+//! For a step that rests on finding no charge, the job also makes the further lookups of the proof.
 
+use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{ChargedLeftOut, KnownFinding, ProposedRecoveryStep, select_bulk_steps};
-use payments::evidence::LookupOutcome;
+use guard::uncharged::Chosen;
+use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderName, RecordId};
+use payments::next_step::UnchargedStep;
+use payments::time::Seconds;
 
 use crate::clock;
 use crate::executor::LookupStorage;
@@ -11,6 +17,26 @@ use payments::live::ReconciliationFinding;
 
 /// The number of payments that are looked up together, and share the provider's lists.
 const LOOK_UP_BATCH_SIZE: usize = 500;
+
+/// A first lookup may come too soon after the last attempt to count, so a proof can take two pauses.
+const MAX_PAUSES: usize = 2;
+
+/// The wait before the next lookups of a proof.
+#[derive(Debug, Clone, Copy)]
+pub struct ProofPause {
+    pub length: Seconds,
+    pub records: usize,
+}
+
+/// The state of a job that was asked for a step by name.
+struct Proving {
+    step: UnchargedStep,
+    chosen: Chosen,
+    /// The records whose proof needs another lookup.
+    unproven: Vec<RecordId>,
+    pause: Seconds,
+    pauses_made: usize,
+}
 
 pub struct BulkProposals {
     pub steps: Vec<ProposedRecoveryStep>,
@@ -25,7 +51,8 @@ pub struct PlanningJob<'a> {
     session: &'a OperatorSession,
     storage: LookupStorage,
     /// The payments that are still to be looked up, oldest first.
-    ids: &'a [RecordId],
+    ids: Vec<RecordId>,
+    proving: Option<Proving>,
     at_once: usize,
     proposals: Vec<ProposedRecoveryStep>,
     /// A sentence for each payment that could not be read or looked up.
@@ -33,11 +60,12 @@ pub struct PlanningJob<'a> {
 }
 
 impl<'a> PlanningJob<'a> {
-    pub fn new(session: &'a OperatorSession, ids: &'a [RecordId], storage: LookupStorage) -> Self {
+    pub fn new(session: &'a OperatorSession, ids: &[RecordId], storage: LookupStorage) -> Self {
         Self {
             session,
             storage,
-            ids,
+            ids: ids.to_vec(),
+            proving: None,
             at_once: LOOK_UP_BATCH_SIZE,
             proposals: Vec::new(),
             gaps: Vec::new(),
@@ -53,14 +81,83 @@ impl<'a> PlanningJob<'a> {
 
     /// Whether the payments that were looked up so far give a plan that leaves corrections out.
     pub fn has_ordinary_steps(&self) -> bool {
-        let mut selected = select_bulk_steps(self.proposals.clone()).steps.into_iter();
+        let mut selected = select_bulk_steps(self.proposals.clone(), None)
+            .steps
+            .into_iter();
         selected.any(|step| step.goes_before_corrections())
     }
 
     /// Goes on with more payments, after all earlier ones were looked up.
     #[must_use]
-    pub fn followed_by(self, ids: &'a [RecordId]) -> Self {
-        Self { ids, ..self }
+    pub fn followed_by(self, ids: &[RecordId]) -> Self {
+        Self {
+            ids: ids.to_vec(),
+            ..self
+        }
+    }
+
+    /// Plans only this step, if one is given. Its lookups are stored, because they are its proof.
+    #[must_use]
+    pub fn asking_for(self, step: Option<UnchargedStep>, chosen: Chosen) -> Self {
+        let Some(step) = step else {
+            return self;
+        };
+        let proving = Proving {
+            step,
+            chosen,
+            unproven: Vec::new(),
+            pause: Seconds(0),
+            pauses_made: 0,
+        };
+        Self {
+            proving: Some(proving),
+            storage: LookupStorage::Database,
+            ..self
+        }
+    }
+
+    /// Queues the records whose proof needs another lookup, once all batches are done. The caller has to wait for the
+    /// returned pause before the next batch.
+    pub fn next_round(&mut self) -> Option<ProofPause> {
+        let proving = self.proving.as_mut()?;
+        if proving.unproven.is_empty() || proving.pauses_made == MAX_PAUSES {
+            return None;
+        }
+        proving.pauses_made += 1;
+        self.ids = std::mem::take(&mut proving.unproven);
+        self.proposals
+            .retain(|proposal| !self.ids.contains(&proposal.record.id));
+        Some(ProofPause {
+            length: proving.pause,
+            records: self.ids.len(),
+        })
+    }
+
+    /// Returns the payments that were looked up and will not be part of the plan.
+    pub fn left_out(&self) -> impl Iterator<Item = &ProposedRecoveryStep> {
+        self.proposals
+            .iter()
+            .filter(|proposal| proposal.planned.is_none())
+    }
+
+    fn propose(&mut self, record: RecordWithHistory, lookup: Evidence) -> ProposedRecoveryStep {
+        let context = &self.session.context;
+        let Some(proving) = &mut self.proving else {
+            return ProposedRecoveryStep::new(record, lookup, context, clock::now());
+        };
+        let record = record.asking_for(Some(proving.step)).into_owned();
+        let checked = record.check_uncharged_step(proving.step, proving.chosen, context, record.at);
+        if checked.is_ok()
+            && let Some(pause) = record.pause_for_proof(context)
+        {
+            proving.unproven.push(record.detail.record.id.clone());
+            proving.pause = pause;
+        }
+        let mut proposal = ProposedRecoveryStep::new(record, lookup, context, clock::now());
+        if let Err(obstacle) = checked {
+            proposal.leave_out(obstacle);
+        }
+        proposal
     }
 
     /// Looks up the next batch of payments at the provider. Returns the result for each, or `None` if none were left.
@@ -68,13 +165,12 @@ impl<'a> PlanningJob<'a> {
         if self.ids.is_empty() {
             return None;
         }
-        let (ids, rest) = self.ids.split_at(self.at_once.min(self.ids.len()));
-        self.ids = rest;
-        self.session.expect_more_lookups(ids.len(), rest.len());
+        let ids: Vec<RecordId> = self.ids.drain(..self.at_once.min(self.ids.len())).collect();
+        self.session.expect_more_lookups(ids.len(), self.ids.len());
         let context = &self.session.context;
         let mut records = Vec::new();
         let mut results = Vec::with_capacity(ids.len());
-        for (id, read) in ids.iter().zip(self.session.read_records(ids).await) {
+        for (id, read) in ids.iter().zip(self.session.read_records(&ids).await) {
             match read {
                 Ok(record) => records.push(record),
                 Err(why) => {
@@ -98,7 +194,7 @@ impl<'a> PlanningJob<'a> {
                     if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }) {
                         self.note_unanswered(id, &evidence.provider);
                     }
-                    ProposedRecoveryStep::new(record, evidence, context, clock::now())
+                    self.propose(record, evidence)
                 }
                 Err(why) => {
                     self.gaps
@@ -146,10 +242,10 @@ impl<'a> PlanningJob<'a> {
         )
     }
 
-    /// Returns the proposed steps, of which only those that cannot cause a charge are planned. `compared` has the findings
+    /// Returns the proposed steps. A retry is planned only if it was asked for. `compared` has the findings
     /// of a comparison that was made for this plan.
     pub async fn into_proposals(mut self, compared: Option<Vec<KnownFinding>>) -> BulkProposals {
-        let selection = select_bulk_steps(self.proposals);
+        let selection = select_bulk_steps(self.proposals, self.proving.map(|proving| proving.step));
         let mut rowless = Vec::new();
         let counting = async {
             let findings = match compared {

@@ -12,6 +12,7 @@ use crate::record_history::RecordWithHistory;
 use crate::saved_plan::PlanSummary;
 use payments::environment::Environment;
 use payments::ids::{EvidenceId, Holder, RecordId};
+use payments::next_step::ResumeKind;
 use payments::policy::OperatorContext;
 use payments::time::{self, Instant};
 
@@ -122,8 +123,9 @@ fn check_approval_conditions(
             "Refuse the request, or look the payment up again.",
         ));
     }
+    let asking = history.asking_for(request.action.parse().ok().and_then(ResumeKind::uncharged));
     let asker = Holder::for_operator(&request.operator);
-    let (own, evidence) = plan_resume_as_lease_holder(history, context, &asker)?;
+    let (own, evidence) = plan_resume_as_lease_holder(&asking, context, &asker)?;
     if discriminant(&own) != discriminant(&plan.change)
         || own.plan_hash_inputs() != plan.change.plan_hash_inputs()
     {

@@ -18,7 +18,15 @@ pub const WAITING_FOR_SERVICE: &str = "waiting for your service";
 /// The maximum number of resume decisions and retry requests that one poll reads, open ones first.
 pub const MAX_DECISIONS_PER_POLL: usize = 1_000;
 
+/// The name under which `unstuck.do_command` takes a decision.
+const COMMAND_WORKER: &str = "your command";
+
 impl ResumeRequest {
+    /// Whether `[finish] retry_command` was started for this request.
+    pub fn is_retry_by_command(&self) -> bool {
+        self.is_retry() && self.worker.as_deref() == Some(COMMAND_WORKER)
+    }
+
     /// Whether this request lets the service call the provider again, which may charge.
     pub fn is_retry(&self) -> bool {
         self.action == ResumeKind::LetRetry

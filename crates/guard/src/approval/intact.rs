@@ -138,7 +138,11 @@ impl StoredPlan {
                 self.promises == plan_lines_for_uncharged_payment(&self.record, terms, newest)
             }
             GuardedChange::LetRetry { .. } => {
-                matches!(self.promises.as_slice(), [PlanLine::RetryRequested { .. }])
+                matches!(
+                    self.promises.as_slice(),
+                    [PlanLine::RetryRequested { .. }]
+                        | [PlanLine::RetryByCommand { .. }, PlanLine::RunCommand { .. }]
+                )
             }
             _ => false,
         }

@@ -200,13 +200,7 @@ fn repeating_payment<'r>(
     if !matches!(change, GuardedChange::Adopt { .. }) {
         return None;
     }
-    record
-        .detail
-        .terms
-        .plan_facts
-        .as_ref()?
-        .repeated_by
-        .as_ref()
+    record.repeated_by()
 }
 
 fn uses_charge_matched_by_order(change: &GuardedChange, record: &RecordWithHistory) -> bool {

@@ -2,7 +2,7 @@
 
 use super::{StepRefusal, expected_order_version};
 use crate::action::{ConfirmationLevel, GuardedChange};
-use crate::plan_line::PlanLine;
+use crate::plan_line::{PlanLine, retries_by_command};
 use payments::terms::{PaymentMappingDetails, TableMappingVersion};
 
 /// Returns the version of the table mapping that a change is bound to. Notes, provider lookups and withdrawals write
@@ -46,6 +46,12 @@ pub(crate) fn check_mapping_and_order_unchanged(
         (None, Some(_)) => "The plan was made by an earlier release, and does not say which [finish] it was made for.".to_owned(),
         (Some(planned), Some(mapping)) if planned != mapping.installed => {
             "The mapping or its [finish] changed after the plan was made.".to_owned()
+        }
+        _ if retries_by_command(promises) => {
+            if expected_order_version(promises) == now.rows.purchase_version.as_ref() {
+                return Ok(());
+            }
+            "The order or one of its payments changed after the plan was made.".to_owned()
         }
         _ => match expected_order_version(promises).zip(order) {
             Some((planned, order)) if Some(planned) != order.version.as_ref() => {

@@ -2,7 +2,7 @@
 
 use super::super::action::{GuardedChange, NoChargeProof, ProviderKeyLimits, RequestedAction};
 use super::super::approval::request::approval_needed;
-use super::super::plan_line::{CorrectionNotice, PlanLine};
+use super::super::plan_line::{CorrectionNotice, PlanLine, retries_by_command};
 use super::super::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use super::binding::{mapping_version_for_change, plan_hash_inputs_for_mapping_and_order};
 use super::{
@@ -11,7 +11,7 @@ use super::{
     planned_resend, planned_writes,
 };
 use crate::plan::expect::PlanAssumptions;
-use payments::application::{FinishViaAppInstruction, SecondDelivery};
+use payments::application::{FinishViaAppInstruction, ResumeCommand, SecondDelivery};
 use payments::balance::PaymentRowState;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{EvidenceId, Holder};
@@ -160,6 +160,14 @@ pub fn plan_requested_action(
     let mapping = mapping_version_for_change(&change, &record_facts.detail.terms);
     hashed.extend(plan_hash_inputs_for_mapping_and_order(mapping, &promises));
     hashed.extend(plan_hash_part_for_external_command(&promises));
+    if retries_by_command(&promises) {
+        // A customer who buys the same again while the plan waits must not be charged by it.
+        hashed.extend(
+            record_facts
+                .repeated_by()
+                .map(|payment| format!("repeated by {payment}")),
+        );
+    }
     hashed.extend(change.plan_hash_inputs());
     let hash = hash_plan_parts(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
     let need = approval_needed(&change, record_facts, &context.environment, &context.policy);
@@ -412,9 +420,7 @@ fn plan_resume(
         RecoveryStep::LetRetry => {
             check_no_open_retry_or_operator_hold(record_facts)?;
             let (proof, terms) = require_no_charge_proof(record_facts, context)?;
-            let promises = vec![PlanLine::RetryRequested {
-                newest: record_facts.newest_resume_request_id(),
-            }];
+            let promises = plan_lines_for_retry(record_facts);
             Ok((
                 GuardedChange::LetRetry {
                     proof,
@@ -426,6 +432,7 @@ fn plan_resume(
             ))
         }
         RecoveryStep::FinishAsNotCharged => {
+            check_no_open_retry(record_facts)?;
             let (proof, terms) = require_no_charge_proof(record_facts, context)?;
             let change = GuardedChange::NotCharged {
                 proof,
@@ -461,6 +468,19 @@ fn plan_resume(
         )),
         RecoveryStep::Refuse(refused) => Err(refused),
     }
+}
+
+fn plan_lines_for_retry(record: &RecordWithHistory) -> Vec<PlanLine> {
+    let newest = record.newest_resume_request_id();
+    let Some(Ok(command)) = record.detail.retry_command() else {
+        return vec![PlanLine::RetryRequested { newest }];
+    };
+    let purchase = record.detail.terms.rows.purchase_version.clone();
+    let command = ResumeCommand::Team(command);
+    vec![
+        PlanLine::RetryByCommand { newest, purchase },
+        PlanLine::RunCommand { command, newest },
+    ]
 }
 
 /// A finished record without a payment of its own may have made one that is still open.
@@ -499,11 +519,7 @@ fn require_look_up_by_this_operator(
         })
 }
 
-/// Refuses a new retry request while the service's recovery worker has claimed an earlier one, or while an operator has
-/// a hold on the idempotency record.
-fn check_no_open_retry_or_operator_hold(
-    record_facts: &RecordWithHistory,
-) -> Result<(), StepRefusal> {
+fn check_no_open_retry(record_facts: &RecordWithHistory) -> Result<(), StepRefusal> {
     if let Some(resume) = record_facts.open_resume_request() {
         let worker = resume.worker.as_deref().unwrap_or("a recoverer");
         let (state, end) = (
@@ -519,6 +535,15 @@ fn check_no_open_retry_or_operator_hold(
             format!("Look the payment up again. Another retry is possible after {end}."),
         ));
     }
+    Ok(())
+}
+
+/// Refuses a new retry request while the service's recovery worker has claimed an earlier one, or while an operator has
+/// a hold on the idempotency record.
+fn check_no_open_retry_or_operator_hold(
+    record_facts: &RecordWithHistory,
+) -> Result<(), StepRefusal> {
+    check_no_open_retry(record_facts)?;
     if record_facts.detail.record.lease.is_live(record_facts.at) {
         return Err(StepRefusal::new(
             "You have a hold on this record, so the recoverer could not claim it.",
@@ -543,24 +568,14 @@ fn require_no_charge_proof(
         &terms,
         record_facts.at,
     )
-    .and_then(|(first, latest)| {
-        Some(NoChargeProof {
-            first: first.id?,
-            latest: latest.id?,
-        })
-    })
     .ok_or_else(|| {
         StepRefusal::new(
             "The two lookups that this step relies on are not both stored.",
             "Restart with --act and look the payment up again.",
         )
     })?;
-    let retention = terms.key_retention.ok_or_else(|| {
-        StepRefusal::new(
-            "It is not known how long the provider remembers the idempotency key.",
-            "Escalate the record.",
-        )
-    })?;
+    // Only a record that ends before its key is forgotten gets here without a retention.
+    let retention = terms.key_retention.unwrap_or_default();
     let settle = time::Seconds(terms.settle.0.saturating_add(context.policy.skew.0));
     Ok((
         proof,
@@ -736,7 +751,21 @@ fn describe_assumptions(
         cannot_undo,
         if_it_fails,
         writes: planned_writes(change, promises, record, &record_facts.detail.terms),
-        warning: webhook_warning(change, record_facts),
+        warning: if retries_by_command(promises) {
+            Some(retry_warning(record_facts))
+        } else {
+            webhook_warning(change, record_facts)
+        },
+    }
+}
+
+fn retry_warning(record: &RecordWithHistory) -> String {
+    match record.repeated_by() {
+        Some(payment) => format!(
+            "The customer will be CHARGED, and may have bought the same again with payment {payment}."
+        ),
+        None if record.detail.record.payment.is_none() => "The customer will be CHARGED. Without a payment row, it is NOT KNOWN whether they have bought the same again.".to_owned(),
+        None => "The customer will be CHARGED, and only a refund undoes that.".to_owned(),
     }
 }
 
@@ -785,6 +814,13 @@ pub(crate) fn describe_guarantees(
             "unstuck itself writes none of your rows; Stripe's CLI asks for the resend with its own login",
             "whatever your handler does with the event, including a refund",
             "the log has Stripe's response; no event is sent again without a new plan",
+        ];
+    }
+    if retries_by_command(promises) {
+        return [
+            "no new key, no record removed; your own command charges, and unstuck itself does not",
+            "the charge, except by a refund",
+            "it counts as an attempt, and a further one needs a new proof and a new plan",
         ];
     }
     if planned_external_command(promises).is_some() {

@@ -92,8 +92,11 @@ pub(crate) fn plan_lines_for_uncharged_payment(
     .collect()
 }
 
-/// Returns the row version that the order must have for these plan lines to write it.
+/// Returns the row version that the order must have for these plan lines to write it, or to charge for it.
 pub(crate) fn expected_order_version(lines: &[PlanLine]) -> Option<&Version> {
+    if let [PlanLine::RetryByCommand { purchase, .. }, ..] = lines {
+        return purchase.as_ref();
+    }
     lines.iter().find_map(|line| {
         let PlanLine::Order { effect, .. } = line else {
             return None;

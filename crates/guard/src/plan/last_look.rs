@@ -12,6 +12,11 @@ impl Armed {
     /// charges, the same owners, and the same completeness.
     pub fn matches_final_provider_look_up(&self, last_look: &Evidence) -> bool {
         self.rests_on.as_ref().is_some_and(|before| {
+            // Beside another payment's charge, one without ids would be overlooked. It ends a proof of absence.
+            let mut counted = last_look.charges_for_recovery_decision();
+            if self.change.charge_id().is_none() {
+                counted = last_look.charges().iter().collect();
+            }
             let is_known = |now| {
                 before
                     .charges()
@@ -19,10 +24,7 @@ impl Armed {
                     .any(|then| has_same_charge_references(then, now))
             };
             provider_look_up_hash_input(before) == provider_look_up_hash_input(last_look)
-                && last_look
-                    .charges_for_recovery_decision()
-                    .into_iter()
-                    .all(is_known)
+                && counted.into_iter().all(is_known)
                 && incomplete_look_up_reasons(before) == incomplete_look_up_reasons(last_look)
         })
     }

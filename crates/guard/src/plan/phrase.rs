@@ -53,6 +53,11 @@ impl ConfirmationPhrase {
         Self(words.join(" "))
     }
 
+    /// Returns the phrase of a plan that charges customers.
+    pub(crate) fn for_charging(self) -> Self {
+        Self(format!("charge {}", self.0))
+    }
+
     /// Returns the approver's phrase. Its prefix keeps it different from the requester's.
     pub(crate) fn for_approver(self) -> Self {
         Self(format!("approve {}", self.0))

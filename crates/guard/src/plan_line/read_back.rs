@@ -132,7 +132,7 @@ impl PlanLine {
                     PlanEffectVerification::NotKnown("the payment could not be read".to_owned())
                 }
             },
-            Self::RetryRequested { newest } => {
+            Self::RetryRequested { newest } | Self::RetryByCommand { newest, .. } => {
                 let made = after
                     .resumes
                     .iter()

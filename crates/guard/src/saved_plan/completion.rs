@@ -22,6 +22,9 @@ pub enum VerifiedPlanStepOutcome {
 
 impl VerifiedPlanStepOutcome {
     pub fn from_planned_effects(promises: &[PlanLine], after: &RecordWithHistory) -> Self {
+        if let [PlanLine::RetryByCommand { .. }, command] = promises {
+            return Self::of_retried_rows(command, after);
+        }
         // The read-back of a finished record says what it replays.
         let says_retry = promises
             .iter()

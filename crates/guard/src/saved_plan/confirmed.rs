@@ -46,13 +46,17 @@ impl SavedPlan {
     /// Returns the phrase that confirms the plan in the console. That of a single step names its payment.
     pub fn confirmation_phrase(&self, context: &OperatorContext) -> ConfirmationPhrase {
         let (count, money) = sum_subtotals(&self.summary.planned);
-        match self.only_step() {
+        let phrase = match self.only_step() {
             Some(step) => {
                 let money = money.iter().next();
                 ConfirmationPhrase::new(&context.environment, &step.id, money.as_ref(), &step.hash)
             }
             None => ConfirmationPhrase::for_batch(&context.environment, count, &money),
+        };
+        if self.steps.iter().any(SavedPlanStep::retries_by_command) {
+            return phrase.for_charging();
         }
+        phrase
     }
 
     /// Confirms a saved plan whose id the operator has typed. The id is a hash of the whole plan, so it replaces the
@@ -178,6 +182,7 @@ impl ConfirmedPlan {
             ));
         }
         check_record_unchanged(step, record)?;
+        let record = &*record.asking_for(step.step.uncharged());
         let plan = plan_requested_action(RequestedAction::Resume, record, context, now)?;
         if *plan.hash() != step.hash || plan.record().order != step.order {
             let why = "The provider was asked again, and its response no longer leads to the planned \

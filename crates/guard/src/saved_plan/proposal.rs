@@ -1,6 +1,6 @@
 //! Turns a record and a new lookup into the step that `unstuck resume` prints and may save.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{MAX_PLAN_STEPS, SavedPlanStep, UnwantedRetry};
 use crate::action::RequestedAction;
@@ -9,10 +9,11 @@ use crate::payment_state::PaymentState;
 use crate::plan::{Plan, PlanAssumptions, current_recovery_decision, plan_requested_action};
 use crate::plan_line::PlanLine;
 use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
+use crate::uncharged::Obstacle;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{OrderId, ProviderRef, Tenant};
-use payments::next_step::{NextStep, ResumeKind};
+use payments::next_step::{NextStep, ResumeKind, UnchargedStep};
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{Correction, Decision, RecoveryStep};
@@ -21,6 +22,9 @@ use payments::time::{self, Instant, Now};
 
 /// The number of the last recovery rule that is decided by our database alone, whatever the provider would report.
 const LAST_RULE_DECIDED_WITHOUT_PROVIDER: u8 = 3;
+
+const PROOF_ADVICE: &str = "This lookup is not stored, so it does not count as proof. With --act and --step hand_back or \
+    --step not_charged, unstuck resume makes both lookups by itself.";
 
 /// The proposed recovery step for one idempotency record.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,7 +71,13 @@ impl ProposedRecoveryStep {
             record.evidence.insert(0, Evidence { id, ..look_up });
         }
         let is_open = record.detail.record.status != RecordStatus::Done;
-        Self {
+        let is_unasked = is_open && record.detail.terms.uncharged.requested.is_none();
+        let in_group = if is_unasked {
+            record.step_in_group(context, record.at)
+        } else {
+            None
+        };
+        let mut proposal = Self {
             order_code: record.detail.terms.step_facts.order_code.clone(),
             order_tenant: record
                 .detail
@@ -84,7 +94,11 @@ impl ProposedRecoveryStep {
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
             ..Self::from_record_with_history(record, context, now)
+        };
+        if in_group.is_some() {
+            proposal.state = Some(PaymentState::NoCharge);
         }
+        proposal
     }
 
     fn from_record_with_history(
@@ -145,16 +159,17 @@ impl ProposedRecoveryStep {
                 (NextStep::Nothing, agreement.describe().to_owned())
             }
             RecoveryStep::NothingToDo => (NextStep::Nothing, refused),
-            RecoveryStep::Wait { why, look_again } => {
-                let again = time::format_timestamp(look_again.max(record.at));
-                let mut why = format!("{why} Plan again after {again}.");
+            // Waiting does not help here, because the next plan would make a first lookup again.
+            RecoveryStep::Wait { why, .. }
                 if record
                     .newest_provider_look_up()
-                    .is_some_and(is_unstored_absence)
-                {
-                    why.push_str(" This lookup is not stored, so it does not count as proof.");
-                }
-                (NextStep::Wait, why)
+                    .is_some_and(is_unstored_absence) =>
+            {
+                (NextStep::Wait, format!("{why} {PROOF_ADVICE}"))
+            }
+            RecoveryStep::Wait { why, look_again } => {
+                let again = time::format_timestamp(look_again.max(record.at));
+                (NextStep::Wait, format!("{why} Plan again after {again}."))
             }
             RecoveryStep::LookUpFirst { why } => (NextStep::Wait, format!("{why} Plan again.")),
             RecoveryStep::Refuse(_)
@@ -256,6 +271,23 @@ impl ProposedRecoveryStep {
         }
     }
 
+    /// Takes a record out of a plan for a step that it cannot have.
+    pub fn leave_out(&mut self, obstacle: Obstacle) {
+        self.exclude(obstacle.why);
+        self.step = obstacle.next;
+    }
+
+    /// Returns the status code that the record replays once it is marked as not charged.
+    pub(super) fn uncharged_response(&self) -> Option<i32> {
+        let step = self.planned.as_ref()?;
+        let (ResumeKind::NotCharged, Some(PlanLine::RecordDone { code })) =
+            (step.step, step.promises.last())
+        else {
+            return None;
+        };
+        *code
+    }
+
     /// Names a withheld correction as the step. This is for a payment that the operator has named. It is still not planned.
     #[must_use]
     pub fn showing_withheld_correction(self) -> Self {
@@ -312,11 +344,14 @@ pub struct BulkSelection {
 
 /// Selects the steps of a plan for many payments. Corrections wait for an approver and must not hold up other steps, so
 /// they are left out while one of those can be planned. A reversal always waits for an approver too, and is not held up.
-pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> BulkSelection {
+pub fn select_bulk_steps(
+    proposals: Vec<ProposedRecoveryStep>,
+    requested: Option<UnchargedStep>,
+) -> BulkSelection {
     let (mut corrections, mut others): (Vec<_>, Vec<_>) = proposals
         .into_iter()
         .partition(|proposal| proposal.step.correction().is_some());
-    exclude_unbatchable_steps(&mut others);
+    exclude_unbatchable_steps(&mut others, requested);
     if others
         .iter()
         .any(ProposedRecoveryStep::goes_before_corrections)
@@ -327,16 +362,20 @@ pub fn select_bulk_steps(proposals: Vec<ProposedRecoveryStep>) -> BulkSelection 
         };
     }
     corrections.append(&mut others);
-    exclude_unbatchable_steps(&mut corrections);
+    exclude_unbatchable_steps(&mut corrections, requested);
     BulkSelection {
         steps: corrections,
         deferred: Vec::new(),
     }
 }
 
-/// Removes the recovery steps that must not run in bulk from the plan. These are all steps except marking as paid,
-/// failed or reversed, steps that mark the same order as paid, steps that share a charge, and acknowledged purchases.
-pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
+/// Removes the recovery steps that must not run in bulk from the plan. These are steps without a charge that were
+/// not requested, steps that pay or retry the same order, steps that share a charge, and acknowledged purchases.
+pub fn exclude_unbatchable_steps(
+    proposals: &mut [ProposedRecoveryStep],
+    requested: Option<UnchargedStep>,
+) {
+    let mut retried = BTreeSet::new();
     let mut orders: BTreeMap<_, usize> = BTreeMap::new();
     let mut charges: BTreeMap<ProviderRef, usize> = BTreeMap::new();
     for proposal in &*proposals {
@@ -363,10 +402,19 @@ pub fn exclude_unbatchable_steps(proposals: &mut [ProposedRecoveryStep]) {
                 .exclude_as_conflict(&format!("Another record of order {order} was charged too."));
         } else if let Some(charge) = shared_charge {
             proposal.exclude_as_conflict(&format!("Another record also uses charge {charge}."));
-        } else if !proposal.step.fits_bulk_plan() && proposal.planned.take().is_some() {
-            "A plan for many payments only marks them as paid, failed or reversed. Plan this step separately with \
-             unstuck resume SCOPE KEY"
-                .clone_into(&mut proposal.why);
+        } else if let Some(step) = proposal.step.uncharged()
+            && Some(step) != requested
+        {
+            proposal.planned = None;
+            proposal.why = format!(
+                "This step has a plan of its own: unstuck resume --all --step {} --act",
+                step.kind().as_str()
+            );
+        } else if proposal.step.uncharged() == Some(UnchargedStep::LetRetry)
+            && let Some(order) = proposal.record.order.clone()
+            && !retried.insert((order, proposal.order_tenant.clone()))
+        {
+            proposal.exclude("This plan retries another payment of the order.".to_owned());
         }
     }
     let planned = proposals.iter_mut().filter(|one| one.planned.is_some());

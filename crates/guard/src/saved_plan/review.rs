@@ -136,7 +136,18 @@ impl ApprovalReview {
             let (count, money) = sum_subtotals(&self.subtotals());
             ConfirmationPhrase::for_batch(environment, count, &money)
         };
+        if self.charges_customers() {
+            return phrase.for_charging().for_approver();
+        }
         phrase.for_approver()
+    }
+
+    /// Whether a waiting request runs `[finish] retry_command`.
+    pub fn charges_customers(&self) -> bool {
+        let mut plans = self
+            .waiting_requests()
+            .filter_map(|request| request.plan.as_ref());
+        plans.any(|plan| crate::plan_line::retries_by_command(&plan.promises))
     }
 
     /// Approves, refuses or withdraws all waiting approval requests. Approving needs the confirmation phrase.

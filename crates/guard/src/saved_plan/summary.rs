@@ -11,7 +11,6 @@ use crate::payment_state::PaymentState;
 use crate::plan::{PlanAssumptions, PlannedWrite};
 use crate::plan_line::{PlanLine, planned_correction};
 use payments::money::{Money, Totals};
-use payments::terms::ClientRetry;
 
 /// The maximum number of example payments that a plan summary lists for each group of excluded payments.
 const MAX_EXAMPLES_PER_GROUP: usize = 3;
@@ -180,7 +179,7 @@ impl PlanSummary {
                     .clone()
                     .filter_map(|proposal| proposal.assumptions.as_ref()),
             ),
-            retries: describe_retries(planned.clone().filter_map(|one| one.retry)),
+            retries: describe_retries(planned.clone()),
             reasons_for_approval: distinct_approval_reasons(planned.map(|one| &one.approval)),
             ..Self::default()
         };
@@ -228,16 +227,25 @@ impl PlanSummary {
     }
 }
 
-fn describe_retries(retries: impl Iterator<Item = ClientRetry>) -> Vec<String> {
-    let mut counts: BTreeMap<ClientRetry, usize> = BTreeMap::new();
-    for retry in retries {
-        *counts.entry(retry).or_default() += 1;
+fn describe_retries<'p>(planned: impl Iterator<Item = &'p ProposedRecoveryStep>) -> Vec<String> {
+    let mut counts = BTreeMap::new();
+    for proposal in planned {
+        if let Some(retry) = proposal.retry {
+            *counts
+                .entry((retry, proposal.uncharged_response()))
+                .or_insert(0_usize) += 1;
+        }
     }
-    let describe = |(retry, count): (&ClientRetry, &usize)| match counts.len() {
-        1 => retry.phrase().to_owned(),
-        _ => format!("{} ({count} of them)", retry.phrase()),
-    };
-    counts.iter().map(describe).collect()
+    let mut phrases = Vec::new();
+    for ((retry, code), count) in &counts {
+        let mut words = vec![retry.phrase().to_owned()];
+        words.extend(code.map(|code| code.to_string()));
+        if counts.len() > 1 {
+            words.push(format!("({count} of them)"));
+        }
+        phrases.push(words.join(" "));
+    }
+    phrases
 }
 
 /// Describes the corrections among these plans. Those with the same description are counted together, and the rarest come first,

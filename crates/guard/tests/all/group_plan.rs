@@ -67,7 +67,7 @@ fn plan(all: &[RecordWithHistory]) -> SavedPlan {
         }
     };
     let mut proposals: Vec<ProposedRecoveryStep> = all.iter().map(propose).collect();
-    exclude_unbatchable_steps(&mut proposals);
+    exclude_unbatchable_steps(&mut proposals, None);
     SavedPlan::new(
         PlanOrigin::new("shop", &context),
         &proposals,

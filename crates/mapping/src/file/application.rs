@@ -2,8 +2,8 @@
 
 use declared::TomlSection;
 use payments::application::{
-    CONCURRENT_RESENDS, FinishCommandTemplate, FinishViaApplicationConfig, SecondDelivery,
-    Template, TemplatePart, is_stripe_id,
+    CONCURRENT_RESENDS, FinishCommandTemplate, FinishViaApplicationConfig, Placeholder,
+    SecondDelivery, Template, TemplatePart, is_stripe_id,
 };
 use payments::time::Seconds;
 
@@ -16,13 +16,14 @@ const DEFAULT_COMMAND_TIMEOUT: Seconds = Seconds(30);
 /// must not run longer.
 pub const MAX_COMMAND_TIMEOUT: Seconds = Seconds(900);
 
-const COMMAND_SYNTAX_HELP: &str = "`command` must be a list that begins with the program, such as [\"./mark-paid\", \
- \"{order}\", \"{ref}\"]. The program's name cannot contain a placeholder";
+const COMMAND_SYNTAX_HELP: &str = "must be a list that begins with the program, such as [\"bin/finish\", \
+ \"{order}\"]. The program's name cannot contain a placeholder";
 
 /// Parses the settings that say how the team's application marks a payment as paid. Returns `None` if the section has
 /// none of those keys.
 pub(super) fn parse_mark_paid_settings(
     section: &mut TomlSection<'_>,
+    timeout: Seconds,
 ) -> Option<FinishViaApplicationConfig> {
     let is_declared = ["event", "step", "step_without_ref", "command", "resend"]
         .iter()
@@ -60,7 +61,7 @@ pub(super) fn parse_mark_paid_settings(
         event: event.map(toml::Spanned::into_inner),
         step: step.map(toml::Spanned::into_inner),
         step_without_ref: step_without_ref.map(toml::Spanned::into_inner),
-        command: parse_command_settings(section),
+        command: parse_command(section, "command", timeout, &[]),
         resend_at_once: parse_resend_at_once(section, resend.as_ref().map(toml::Spanned::get_ref)),
         resend: resend.map(toml::Spanned::into_inner),
         second_delivery: if idempotent.is_some_and(toml::Spanned::into_inner) {
@@ -125,35 +126,59 @@ fn parse_template(text: &str) -> Result<Template, String> {
     parts.map(Template).map_err(|why| why.to_string())
 }
 
-fn parse_command_settings(section: &mut TomlSection<'_>) -> Option<FinishCommandTemplate> {
-    let has_command = section.has_unread_key("command");
-    let timeout = section.read_duration("command_timeout");
-    if let Some(timeout) = &timeout {
-        if !has_command {
-            section.report_error(&timeout.span(), "`command_timeout` needs `command`");
-        } else if !(Seconds(1)..=MAX_COMMAND_TIMEOUT).contains(timeout.get_ref()) {
-            section.report_error(&timeout.span(), "`command_timeout` must be from 1s to 15m");
+/// Reads the time limit that `command` and `retry_command` share. It has to be called before they are read.
+pub(super) fn parse_command_timeout(section: &mut TomlSection<'_>) -> Seconds {
+    let Some(timeout) = section.read_duration("command_timeout") else {
+        return DEFAULT_COMMAND_TIMEOUT;
+    };
+    if !section.has_unread_key("command") && !section.has_unread_key("retry_command") {
+        section.report_error(
+            &timeout.span(),
+            "`command_timeout` needs `command` or `retry_command`",
+        );
+    } else if !(Seconds(1)..=MAX_COMMAND_TIMEOUT).contains(timeout.get_ref()) {
+        section.report_error(&timeout.span(), "`command_timeout` must be from 1s to 15m");
+    }
+    timeout.into_inner()
+}
+
+/// Reads the command under `key`, which has no values for the placeholders in `lacking`.
+pub(super) fn parse_command(
+    section: &mut TomlSection<'_>,
+    key: &'static str,
+    timeout: Seconds,
+    lacking: &[Placeholder],
+) -> Option<FinishCommandTemplate> {
+    let words = section.read_string_list(key)?;
+    let command = parse_command_template(key, words.get_ref(), timeout)
+        .map_err(|why| section.report_error(&words.span(), why))
+        .ok()?;
+    for part in command.arguments.iter().flat_map(|argument| &argument.0) {
+        if let TemplatePart::Value(name) = part
+            && lacking.contains(name)
+        {
+            section.report_error(
+                &words.span(),
+                format!(
+                    "{{{name}}} has no value in `{key}`. Use {{scope}} and {{key}}, or {{payment}}"
+                ),
+            );
         }
     }
-    let words = section.read_string_list("command")?;
-    let timeout = timeout.map_or(DEFAULT_COMMAND_TIMEOUT, toml::Spanned::into_inner);
-    parse_command_template(words.get_ref(), timeout)
-        .map_err(|why| section.report_error(&words.span(), why))
-        .ok()
+    Some(command)
 }
 
 fn parse_command_template(
+    key: &str,
     words: &[String],
     timeout: Seconds,
 ) -> Result<FinishCommandTemplate, String> {
-    let (program, arguments) = words.split_first().ok_or(COMMAND_SYNTAX_HELP)?;
+    let help = format!("`{key}` {COMMAND_SYNTAX_HELP}");
+    let (program, arguments) = words.split_first().ok_or(&help)?;
     let program = parse_template(program)?;
     let arguments = arguments.iter().map(|argument| parse_template(argument));
     Ok(FinishCommandTemplate {
-        program: program
-            .as_literal_text()
-            .ok_or(COMMAND_SYNTAX_HELP)?
-            .to_owned(),
+        program: program.as_literal_text().ok_or(help)?.to_owned(),
         arguments: arguments.collect::<Result<_, _>>()?,
         timeout,
     })

@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use declared::TomlSection;
-use payments::terms::NonProductionChargeModes;
+use payments::terms::{NonProductionChargeModes, SendFence, UnchargedTerms};
 use strum::VariantArray as _;
 use toml::de::DeValue;
 
+use super::application::{parse_command, parse_command_timeout, parse_mark_paid_settings};
 use crate::finish::{
     ConfiguredRowValues, ConfiguredValue, DirectWriteAction, Expression, FinishStepWrites,
     LateWorkerBehaviour, ResumeWritesConfig, RowInsert,
 };
 use crate::{Mapping, Relation, UNFINISHED_PAYMENT_STATES};
-use payments::application::SecondDelivery;
+use payments::application::{Placeholder, SecondDelivery};
 
 /// The mapped tables whose rows a step of `[finish]` may update.
 const TABLES_UPDATABLE_ON_RESUME: &[Relation] = &[
@@ -54,7 +55,23 @@ pub(super) fn parse_finish_config_section(
         _ => Err("must be \"test\" or \"test_or_live\"".to_owned()),
     });
     let corrections = section.read_typed_value("corrections", "true or false", DeValue::as_bool);
-    let mut application = super::application::parse_mark_paid_settings(&mut section);
+    let fenced_send = section.read_typed_value("fenced_send", "true or false", DeValue::as_bool);
+    let timeout = parse_command_timeout(&mut section);
+    let uncharged = UnchargedTerms {
+        retry_command: parse_command(
+            &mut section,
+            "retry_command",
+            timeout,
+            &[Placeholder::Ref, Placeholder::Event],
+        ),
+        send: if fenced_send.is_some_and(toml::Spanned::into_inner) {
+            SendFence::Declared
+        } else {
+            SendFence::Undeclared
+        },
+        requested: None,
+    };
+    let mut application = parse_mark_paid_settings(&mut section, timeout);
     // A guarded last write ends the warning about a late webhook. It is not enough for sending one.
     if let Some(application) = &mut application
         && guarded.is_some()
@@ -74,8 +91,9 @@ pub(super) fn parse_finish_config_section(
     if let (Some(_), Some(adopt)) = (&application, steps.get(&DirectWriteAction::Adopt)) {
         section.report_error_on_line(adopt.line, MARK_PAID_CONFLICT_MESSAGE);
     }
-    // A late worker can only overwrite what the installed function writes.
-    let may_omit_both = application.is_some() && steps.is_empty() && life.is_none();
+    // A late worker can only overwrite what the installed function writes, or send after a proof of absence.
+    let may_omit_both =
+        application.is_some() && steps.is_empty() && uncharged.is_empty() && life.is_none();
     if guarded.is_some() == life.is_some() && !may_omit_both {
         section.report_error(
             &section.source_span(),
@@ -92,6 +110,7 @@ pub(super) fn parse_finish_config_section(
             .map(toml::Spanned::into_inner)
             .unwrap_or_default(),
         corrections: corrections.is_some_and(toml::Spanned::into_inner),
+        uncharged,
         steps,
         application,
         definition,

@@ -107,6 +107,7 @@ fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -
     profile.direct_writes = determine_direct_write_support(schema);
     profile.application = finish::application_mark_paid_config(&schema.mapping).cloned();
     profile.corrections = schema.corrections();
+    profile.uncharged = schema.mapping.uncharged_terms();
     profile.finish_values = schema.finish_values();
     profile.version = (installed >= SchemaInstallLevel::Decisions).then(|| mapping_version(schema));
     profile

@@ -1,4 +1,4 @@
-//! `[finish] command`: the team's program that finishes a payment.
+//! `[finish] command` and `retry_command`: the team's programs that finish or retry a payment.
 
 use std::fmt;
 
@@ -24,7 +24,7 @@ pub struct ExternalResumeCommand {
     pub timeout: Seconds,
 }
 
-/// What is run once a decision to mark a payment as paid is stored.
+/// What is run once a decision to mark a payment as paid, or to retry it, is stored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum ResumeCommand {

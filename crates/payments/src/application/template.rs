@@ -91,7 +91,8 @@ impl fmt::Display for Placeholder {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PlaceholderValues<'a> {
     pub detail: &'a RecordDetail,
-    pub charge: &'a ObservedCharge,
+    /// A retry has no charge.
+    pub charge: Option<&'a ObservedCharge>,
 }
 
 impl PlaceholderValues<'_> {
@@ -99,11 +100,14 @@ impl PlaceholderValues<'_> {
         let record = &self.detail.record;
         let facts = &self.detail.terms.step_facts;
         let order = || record.order.as_ref().map(ToString::to_string);
-        let money = self.charge.money();
+        let money = self
+            .charge
+            .map(ObservedCharge::money)
+            .or(record.money.clone());
         let value = match placeholder {
-            Placeholder::Ref => self.charge.provider_ref.to_string(),
+            Placeholder::Ref => self.charge?.provider_ref.to_string(),
             Placeholder::Event => self
-                .charge
+                .charge?
                 .details
                 .event
                 .as_ref()?
@@ -112,9 +116,11 @@ impl PlaceholderValues<'_> {
             Placeholder::Payment => record.payment.as_ref()?.to_string(),
             Placeholder::Order => order()?,
             Placeholder::OrderCode => facts.order_code.clone()?,
-            Placeholder::AmountMajor => money.currency.exponent().map(|_| money.format_amount())?,
-            Placeholder::AmountMinor => money.minor.to_string(),
-            Placeholder::Currency => money.currency.code().to_owned(),
+            Placeholder::AmountMajor => money
+                .filter(|money| money.currency.exponent().is_some())?
+                .format_amount(),
+            Placeholder::AmountMinor => money?.minor.to_string(),
+            Placeholder::Currency => money?.currency.code().to_owned(),
             Placeholder::Scope => record.id.scope.to_string(),
             Placeholder::Key => record.id.key.to_string(),
             Placeholder::Column(column) => facts.columns.get(column)?.clone()?,
@@ -132,7 +138,7 @@ impl Template {
         }
     }
 
-    pub(super) fn referenced_columns(&self) -> impl Iterator<Item = &str> {
+    pub fn referenced_columns(&self) -> impl Iterator<Item = &str> {
         self.0.iter().filter_map(|part| match part {
             TemplatePart::Value(Placeholder::Column(column)) => Some(column.as_str()),
             TemplatePart::Value(_) | TemplatePart::Text(_) => None,

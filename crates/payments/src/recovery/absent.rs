@@ -3,13 +3,16 @@
 use super::super::evidence::{Evidence, UnknownIdReason};
 use super::super::payment::PaymentStatus;
 use super::super::record::{MAX_SIBLING_PAYMENTS, RecoveryPoint};
-use super::super::terms::OrderPaymentModel;
+use super::super::terms::{OrderPaymentModel, OrderStatusCategory, SendFence};
 use super::super::time;
-use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
-use super::{
-    Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, RecoveryStep,
-    refuse_if_calibration_failed,
+use super::not_found::{
+    NoChargeVerdict, evaluate_no_charge_proof, is_strongly_consistent_not_found,
 };
+use super::{
+    Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, OrderCover, Proof, RecoveryInputs,
+    RecoveryStep, StepRefusal, refuse_if_calibration_failed,
+};
+use crate::next_step::UnchargedStep;
 
 impl RecoveryInputs<'_> {
     pub(super) fn decide_when_no_charge(&self, latest: &Evidence) -> Decision {
@@ -59,6 +62,14 @@ impl RecoveryInputs<'_> {
                 "Escalate the record, or set last_send_after in [policy] and look up again.",
             );
         };
+        let can_be_proven = is_strongly_consistent_not_found(latest)
+            && self
+                .evidence
+                .iter()
+                .all(|lookup| lookup.charges().is_empty());
+        if self.proof == Proof::Assumed && can_be_proven {
+            return self.decide_when_proven();
+        }
         if let NoChargeVerdict::NotYet { why, look_again } = evaluate_no_charge_proof(
             self.evidence,
             last_attempt,
@@ -67,6 +78,18 @@ impl RecoveryInputs<'_> {
             self.now,
         ) {
             return Decision::wait(15, why, look_again);
+        }
+        self.decide_when_proven()
+    }
+
+    /// Decides rows 16 to 18.
+    fn decide_when_proven(&self) -> Decision {
+        let mut may_be_sent = None;
+        if self.detail.terms.uncharged.requested == Some(UnchargedStep::NotCharged) {
+            may_be_sent = self.describe_possible_send();
+            if may_be_sent.is_none() || self.cover == OrderCover::Full {
+                return Decision::new(18, RecoveryStep::FinishAsNotCharged);
+            }
         }
         let (Some(retention), Some(first_use)) = (
             self.guarantees.key_retention,
@@ -77,12 +100,19 @@ impl RecoveryInputs<'_> {
             return Decision::refuse(17, why, ESCALATION_ADVICE);
         };
         let window_end = retention.after(first_use);
-        let in_the_way = match self.describe_competing_payment() {
-            None if self.policy.key_margin.after(self.now) < window_end => {
-                return Decision::new(16, RecoveryStep::LetRetry);
+        let in_the_way = match (may_be_sent, self.describe_competing_payment()) {
+            (Some(why), _) => why,
+            (None, Some(why)) => format!("a retry is not safe: {why}"),
+            (None, None) if self.policy.key_margin.after(self.now) < window_end => {
+                let refusal = self.refuse_retry_command();
+                return Decision::new(
+                    16,
+                    refusal.map_or(RecoveryStep::LetRetry, RecoveryStep::Refuse),
+                );
             }
-            None => "the provider may forget the key at any moment".to_owned(),
-            Some(why) => why,
+            (None, None) => {
+                "a retry is not safe: the provider may forget the key at any moment".to_owned()
+            }
         };
         let over = self
             .policy
@@ -92,11 +122,78 @@ impl RecoveryInputs<'_> {
             return Decision::new(18, RecoveryStep::FinishAsNotCharged);
         }
         let why = format!(
-            "There is no charge, but a retry is not safe: {in_the_way}. After {} the payment \
+            "There is no charge, but {in_the_way}. After {} the payment \
              can be marked as not charged.",
             time::format_hh_mm_dated_unless_today(over, self.now)
         );
         Decision::wait(18, why, over)
+    }
+
+    /// Says why a request of this record may be on its way to the provider. Returns `None` if none can have been sent.
+    fn describe_possible_send(&self) -> Option<String> {
+        let (record, terms) = (&self.detail.record, &self.detail.terms);
+        // A record that was deleted and made again does not show what was sent before.
+        let was_used_before = record
+            .first_key_use
+            .is_some_and(|first| self.policy.skew.after(first) < record.created_at);
+        if record.recovery_point != Some(RecoveryPoint::Created)
+            || record.payment_status == Some(PaymentStatus::Unknown)
+            || !terms.rows.key_payments.is_empty()
+            || was_used_before
+        {
+            return Some("a call that timed out can still become one".to_owned());
+        }
+        if terms.uncharged.send == SendFence::Undeclared {
+            return Some("[finish] lacks fenced_send = true, which declares that nothing is sent at this recovery point".to_owned());
+        }
+        let lookup = terms.plan_facts.as_ref()?.fence_disproved_by?;
+        Some(format!(
+            "fenced_send does not hold, because lookup {lookup} found a charge of a record at this recovery point"
+        ))
+    }
+
+    /// Refuses to run `retry_command`. Unlike a recoverer, that command makes no checks of ours before it charges.
+    fn refuse_retry_command(&self) -> Option<StepRefusal> {
+        if let Err(why) = self.detail.retry_command()? {
+            return Some(StepRefusal::new(
+                format!("retry_command in [finish] cannot be run: {why}."),
+                "Correct the command, or escalate the record.",
+            ));
+        }
+        if self.detail.provider_key.is_none() {
+            return Some(StepRefusal::new(
+                "The key that the service sends to the provider is not known, so a retry could charge twice.",
+                "Map provider_key, and run unstuck install --apply.",
+            ));
+        }
+        let is_paid_once = self.detail.terms.orders == OrderPaymentModel::PaidOnce;
+        if is_paid_once && self.detail.record.order.is_none() {
+            return Some(StepRefusal::new(
+                "The record names no order, so another payment of its order cannot be ruled out.",
+                "Map order_id on the records, or plan this record alone with --order.",
+            ));
+        }
+        let order = self.detail.terms.rows.order.as_ref()?;
+        let way_out = match order.standing {
+            OrderStatusCategory::Cancelled
+            | OrderStatusCategory::Expired
+            | OrderStatusCategory::Missing => ESCALATION_ADVICE,
+            _ if !is_paid_once => return None,
+            OrderStatusCategory::Unpaid if !order.may_be_held || order.status.is_none() => {
+                return None;
+            }
+            OrderStatusCategory::Paid | OrderStatusCategory::Later => ESCALATION_ADVICE,
+            OrderStatusCategory::Unpaid
+            | OrderStatusCategory::Advanced
+            | OrderStatusCategory::Unclear => {
+                "If that status only waits for the payment, list it under `waiting` in the mapping of the orders."
+            }
+        };
+        let why = format!(
+            "The order is {}, so its customer is not charged.",
+            order.status_label()
+        );
+        Some(StepRefusal::new(why, way_out))
     }
 
     /// Describes another payment that has paid the order or still may. A retry could then be a

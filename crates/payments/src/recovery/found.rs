@@ -3,7 +3,8 @@
 use super::hits::{Hit, OperationBalance};
 use super::{
     Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, PROVIDER_RETRY_DELAY_SECONDS,
-    RecoveryInputs, RecoveryStep, StepRefusal, refuse_if_calibration_failed,
+    RecoveryInputs, RecoveryStep, StepRefusal, is_dead_beside_paid_order,
+    refuse_if_calibration_failed,
 };
 use crate::balance::{FindingKind, HOLD_EXPIRY_WARNING, Role};
 use crate::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, ObservedCharge};
@@ -115,6 +116,22 @@ impl<'a> LookupWithCharges<'a> {
             .iter()
             .filter(|hit| !self.pays_another_purchase(hit) && !self.pays_another_part(hit));
         if let Some(other) = rivals.next().or(paid.next()) {
+            if is_dead_beside_paid_order(
+                self.case.detail,
+                self.latest,
+                self.case.policy,
+                self.case.guarantees,
+            ) {
+                let why = format!(
+                    "Another payment has paid the order with {}, and this record shows no charge.",
+                    other.charge.provider_ref
+                );
+                return Decision::refuse(
+                    8,
+                    why,
+                    "End it with unstuck resume --all --step not_charged --act.",
+                );
+            }
             return refuse_other_charge(other);
         }
         match first_paid {

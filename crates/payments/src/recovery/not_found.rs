@@ -111,7 +111,7 @@ pub fn evaluate_no_charge_proof<'e>(
     NoChargeVerdict::Proven { first, latest }
 }
 
-fn is_strongly_consistent_not_found(evidence: &Evidence) -> bool {
+pub(super) fn is_strongly_consistent_not_found(evidence: &Evidence) -> bool {
     matches!(
         evidence.outcome,
         LookupOutcome::NotFound {

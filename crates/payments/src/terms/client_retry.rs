@@ -40,9 +40,12 @@ impl ClientRetry {
     }
 
     /// What a retry gets right after a step, before the service has acted on a decision. Returns `None` if the step
-    /// changes nothing.
+    /// changes nothing, or if the service's own retry decides that.
     pub fn after(step: &RecoveryStep, detail: &RecordDetail, now: Instant) -> Option<Self> {
         let executor = match step {
+            RecoveryStep::LetRetry if detail.terms.uncharged.retry_command.is_some() => {
+                return None;
+            }
             RecoveryStep::LetRetry => ResumeExecutor::Service,
             _ if step.marks_paid() => detail.terms.adopt,
             RecoveryStep::Adopt { .. }

@@ -1,11 +1,12 @@
-//! What a plan tells its operator and its approver besides its step. None of it is part of the plan's hash.
+//! What a plan tells its operator and its approver besides its step. It is read once for a batch of records.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::ObservedCharge;
-use crate::ids::{PaymentId, ProviderRef};
+use crate::ids::{EvidenceId, PaymentId, ProviderRef};
+use crate::time::Seconds;
 
 /// The number of unapplied webhooks that `get_plan_facts` returns for one operation.
 const MAX_WEBHOOKS_READ: usize = 20;
@@ -22,6 +23,12 @@ pub struct PlanFacts {
     pub repeated_by: Option<PaymentId>,
     /// The first unapplied webhooks since the operation began. Only a lookup shows which of them are about its charge.
     pub unapplied_webhooks: Vec<UnappliedWebhook>,
+    /// A stored lookup of any record that found its charge at the recovery point `not_sent`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fence_disproved_by: Option<EvidenceId>,
+    /// The time that the database demands between the two lookups of a proof.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub absence_gap: Option<Seconds>,
     pub finish: FinishValues,
 }
 

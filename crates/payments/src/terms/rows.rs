@@ -53,6 +53,9 @@ pub struct RowDataForResumeChecks {
     /// The order's total in minor units, which a record without a payment row has from nowhere else.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_total: Option<i64>,
+    /// The version of the order together with its other payments. It is read only for `[finish] retry_command`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub purchase_version: Option<Version>,
     /// What decides whether a paid or failed payment may be corrected. It is `None` for any other payment.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub final_payment: Option<FinalPaymentFacts>,

@@ -222,7 +222,7 @@ fn batch_refusal_reason(all: &[Armed]) -> Option<&'static str> {
             .iter()
             .any(|armed| !armed.authorised_change().can_be_batched())
             .then_some(
-                "A batch can only mark payments as paid, failed or reversed. Nothing was sent.",
+                "A batch can only mark payments as paid, failed, reversed or not charged. Nothing was sent.",
             ),
     }
 }

@@ -14,7 +14,7 @@ use payments::evidence::{
 use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
-use payments::recovery::RecoveryStep;
+use payments::recovery::{RecoveryStep, is_dead_beside_paid_order};
 use payments::time::{Instant, age};
 
 /// A payment attempt for which a fresh provider lookup, tested against known payments, shows that no money was taken.
@@ -103,6 +103,10 @@ impl<'a> UnpaidAttempt<'a> {
             RecoveryStep::FinishAsFailed { .. } | RecoveryStep::FinishAsNotCharged
         ) {
             step.attempt = Some(UnpaidAttemptState::Over);
+        } else if self.may_be_retried
+            && is_dead_beside_paid_order(self.detail, self.latest, self.policy, &self.terms)
+        {
+            mark_attempt_not_charged(step);
         } else if self.may_be_retried {
             step.attempt = open.map(|_| UnpaidAttemptState::Payable);
             let is_abandoned =

@@ -1,6 +1,6 @@
 //! Draws the pages of a resume.
 
-use super::{Intent, ResumeDialog};
+use super::{Intent, ResumeDialog, Selection};
 use crate::data::{ApproverConsoleAvailability, ConsoleData};
 use crate::dialog::plan_text::{
     approval_reason_lines, correction_lines, effects_line, excluded_payment_total_lines,
@@ -22,9 +22,10 @@ use payments::time::{Now, format_duration, format_time_of_day, time_until};
 
 impl ResumeDialog {
     pub(in crate::dialog) fn outline(&self, data: &ConsoleData) -> Outline {
-        let title = match self.named() {
-            Some(id) => format!("Resume · {}", data.payment_display_label(id)),
-            None => "Resume payments".to_owned(),
+        let title = match &self.selection {
+            Selection::One(id) => format!("Resume · {}", data.payment_display_label(id)),
+            Selection::Many(_) => "Resume payments".to_owned(),
+            Selection::Uncharged(step, _) => format!("Resume · {}", step.kind().label()),
         };
         let waits = self
             .draft
@@ -58,7 +59,7 @@ impl ResumeDialog {
         now: Now,
     ) -> Vec<Line> {
         match (&steps.phase, &self.draft, &self.phrase) {
-            (DialogPhase::Preparing, ..) => self.preparing_page(),
+            (DialogPhase::Preparing, ..) => self.preparing_page(now),
             (DialogPhase::Plan, Some(draft), _) => self.plan_page(draft, data, now),
             (DialogPhase::Reason, Some(draft), _) => [
                 self.form_heading(draft),
@@ -97,10 +98,23 @@ impl ResumeDialog {
             .map(|why| Line::new(StyleRole::Info, format!(" i {why} This is a new plan.")))
     }
 
-    fn preparing_page(&self) -> Vec<Line> {
+    fn preparing_page(&self, now: Now) -> Vec<Line> {
         let mut lines = Vec::from_iter(self.redrawn_line());
         match self.named() {
             Some(_) => lines.push(Line::plain("Asking the provider about this payment.")),
+            None if let Some(at) = self.next_lookup.filter(|at| *at > now.0) => lines.extend([
+                Line::plain(format!(
+                    "{} without a charge so far. One lookup is not proof.",
+                    self.batches.progress.all
+                )),
+                Line::new(
+                    StyleRole::Info,
+                    format!(
+                        "The confirming lookup follows in {}.",
+                        format_duration(time_until(at, now.0))
+                    ),
+                ),
+            ]),
             None => lines.extend([
                 Line::plain("Asking the provider about each payment."),
                 Line::new(StyleRole::Info, self.batches.progress.to_string()),
@@ -123,6 +137,10 @@ impl ResumeDialog {
         }
         let left = format_duration(time_until(draft.plan.expires_at(), now.0));
         match draft.plan.steps() {
+            [] if matches!(self.selection, Selection::Uncharged(..)) => lines.push(Line::new(
+                StyleRole::Caution,
+                " ! None of these records allows this step now.",
+            )),
             [] => lines.push(Line::new(
                 StyleRole::Caution,
                 " ! None of these payments can be marked as paid or as failed now.",
@@ -150,6 +168,12 @@ impl ResumeDialog {
             Some((step, wording)) => lines.extend(one_step_lines(draft, step, wording, data, now)),
             None if draft.plan.steps().is_empty() => {}
             None => lines.extend(many_step_lines(draft)),
+        }
+        if let Selection::Uncharged(step, _) = self.selection {
+            lines.push(Line::new(StyleRole::Key, "o").append_plain(format!(
+                " plans the other step instead: {}.",
+                step.other().kind().label()
+            )));
         }
         lines.extend(exclusion_reason_lines(summary));
         lines.extend(truncated_list_lines(&draft.gaps, StyleRole::Unknown));
@@ -200,6 +224,9 @@ impl ResumeDialog {
                 step.step.label(),
                 data.payment_display_label(&step.id)
             ),
+            None if let Selection::Uncharged(step, _) = self.selection => {
+                format!("{} ({count} payments, {money})", step.kind().label())
+            }
             None => format!("resume {count} payments ({money})"),
         };
         let id = match &awaiting.subject {
@@ -276,6 +303,7 @@ impl ResumeDialog {
             .iter()
             .flat_map(super::ApprovalTracker::unused_granted_approvals);
         let mut lines: Vec<Line> = approvals
+            .take(1)
             .map(|one| {
                 Line::new(StyleRole::Good, "ok APPROVED. ").append_plain(format!(
                     "{} was {}.",
@@ -401,7 +429,14 @@ fn many_step_lines(draft: &DraftPlan) -> Vec<Line> {
     }));
     lines.extend(application_step_line(draft));
     lines.extend(retry_lines(draft));
-    lines.push(no_charge_line());
+    if !draft
+        .plan
+        .steps()
+        .iter()
+        .any(SavedPlanStep::retries_by_command)
+    {
+        lines.push(no_charge_line());
+    }
     lines.extend(event_lines(
         "Events to send again:",
         &draft.webhooks.by_hand,

@@ -203,7 +203,10 @@ fn many_request_lines(review: &ApprovalReview) -> Vec<Line> {
             format!("runs for each, starting with: {command}"),
         )
     }));
-    // No plan for many has such a step, but any request can name a plan in its reason.
+    if review.subtotals().len() == 1 {
+        return lines;
+    }
+    // A step without a charge has a plan to itself, but any request can name a plan in its reason.
     for request in review.waiting_requests().filter(|request| {
         !request
             .action
@@ -211,7 +214,7 @@ fn many_request_lines(review: &ApprovalReview) -> Vec<Line> {
             .is_ok_and(ResumeKind::records_a_charge)
     }) {
         let warning = format!(
-            "!! {} does not belong in a plan for many payments.",
+            "!! {} does not belong in a plan with other steps.",
             request.number
         );
         lines.push(Line::new(StyleRole::Critical, warning));

@@ -101,6 +101,8 @@ pub enum PlanDialogCommand {
     TakeBack,
     /// Continue without approval, during an incident.
     BreakGlass,
+    /// Switches between the two steps for records without a charge.
+    OtherStep,
     /// Quit although an action is in progress.
     LeaveAnyway,
 }

@@ -128,6 +128,7 @@ pub const KEYMAP: &[Binding] = &[
     key_binding(S::Plan, &[char_key('c'), char_key('y')], Do::App(App::Copy), "Copy the plan", Some((5, "copy plan"))),
     key_binding(S::Plan, &[named_key(Key::Esc), char_key('q'), ctrl_key('c')], Do::Row(Row::Back), "Cancel. Nothing was sent", Some((2, "cancel (nothing was sent)"))),
     key_binding(S::Plan, &[char_key('w')], Do::Guard(Guard::TakeBack), "Open this plan's pending approval request, where you can withdraw it", None),
+    key_binding(S::Plan, &[char_key('o')], Do::Guard(Guard::OtherStep), "For records without a charge: plan the other step instead", None),
     key_binding(S::Plan, &[char_key('b')], Do::Guard(Guard::BreakGlass), "Break-glass: start to mark as paid without approval, during an incident", None),
     key_binding(S::Asked, &[char_key('A')], Do::Guard(Guard::Approve), "Approve, after typing the confirmation phrase", Some((1, "approve…"))),
     key_binding(S::Asked, &[char_key('R')], Do::Guard(Guard::Refuse), "Refuse, with an optional reason", Some((2, "refuse…"))),

@@ -122,7 +122,13 @@ fn follow_plans(
                 "run your approved plan: {}",
                 describe_requested_action(request)
             );
-            Some(SuggestedAction::press("F", what, ""))
+            let Some(step) = request.action.parse().ok().and_then(ResumeKind::uncharged) else {
+                return Some(SuggestedAction::press("F", what, ""));
+            };
+            let (key, _) = list
+                .with_step(|next| next.uncharged() == Some(step))
+                .next()?;
+            Some(SuggestedAction::open(OverviewLinkTarget::Line(*key), what))
         }
         OpenPlan::Starting(request) => group_plan_id(request).map(|_| {
             SuggestedAction::elsewhere(format!(
@@ -207,12 +213,17 @@ fn first_own_step(data: &ConsoleData, list: &Checklist) -> Option<SuggestedActio
             ..SuggestedAction::elsewhere(format!("make the {refunds} of the sheet at {provider}"))
         })
     };
-    resume(data, list, |step| matches!(step, NextStep::Resume(_)))
-        .or_else(list_refunds)
-        .or_else(|| decide(data, list))
-        .or_else(make_refunds)
-        .or_else(|| resume(data, list, |step| matches!(step, NextStep::Correct(_))))
-        .or_else(|| ask(data, list))
+    resume(
+        data,
+        list,
+        |step| matches!(step, NextStep::Resume(kind) if kind.records_a_charge()),
+    )
+    .or_else(list_refunds)
+    .or_else(|| end_uncharged(data, list))
+    .or_else(|| decide(data, list))
+    .or_else(make_refunds)
+    .or_else(|| resume(data, list, |step| matches!(step, NextStep::Correct(_))))
+    .or_else(|| ask(data, list))
 }
 
 fn resume(
@@ -235,11 +246,23 @@ fn resume(
         },
     );
     let what = format!("resume {count}: {}", steps.collect::<Vec<_>>().join(", "));
-    let note = match data.setup.acting {
+    (count > 0).then(|| SuggestedAction::press("F", what, plan_note(data)))
+}
+
+fn end_uncharged(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+    let (key, all) = list.with_step(|step| step.uncharged().is_some()).next()?;
+    let what = format!("resume {}: {}", all.count, key.step.label());
+    Some(SuggestedAction {
+        note: plan_note(data),
+        ..SuggestedAction::open(OverviewLinkTarget::Line(*key), what)
+    })
+}
+
+fn plan_note(data: &ConsoleData) -> &'static str {
+    match data.setup.acting {
         WriteMode::On => " (shows the plan first)",
         WriteMode::Off => " (restart with --act first)",
-    };
-    (count > 0).then(|| SuggestedAction::press("F", what, note))
+    }
 }
 
 fn decide(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {

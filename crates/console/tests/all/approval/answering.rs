@@ -78,10 +78,7 @@ fn a_step_that_may_charge_is_read_in_full_also_under_the_id_of_another_plan() {
     let open = console::requests::DialogToOpen::Approval(id, payments::ids::ApprovalId(13));
     let effects = console.model.apply_ui_requests(open.into(), console.now);
     console.answer_all(effects);
-    shows(
-        &console,
-        "ap_12 does not belong in a plan for many payments",
-    );
+    shows(&console, "ap_12 does not belong in a plan with other steps");
     for line in whole {
         shows(&console, line);
     }

@@ -9,14 +9,12 @@ use guard::saved_plan::PlanStepStatus;
 
 use payments::application::CONCURRENT_RESENDS;
 
+use super::trial::{MAX_WITHOUT_EFFECT, StopMessages, Trial};
 use super::{
     ApplyPlanJob, INTERRUPTED_MESSAGE, PlanStepWithResult, UNEXPECTED_RESULT_STOP_MESSAGE,
 };
 use crate::clock;
 use crate::executor::FinalProviderCheck;
-
-/// The run stops when this many deliveries in a row have had no effect.
-pub const MAX_RESENDS_WITHOUT_EFFECT: usize = 3;
 
 /// The time that Stripe and the handler get to record a payment.
 pub const WAIT_FOR_HANDLER: Duration = Duration::from_secs(20);
@@ -26,19 +24,12 @@ pub(super) const RESEND_BATCH_SIZE: usize = 5 * CONCURRENT_RESENDS;
 /// Once a slow handler has let a batch's lookups grow this old, each payment is checked with the provider again.
 const MAX_LOOKUP_AGE: Duration = Duration::from_secs(10);
 
-const FIRST_WITHOUT_EFFECT: &str = "The first webhook was resent and its payment is still not recorded, so the run stopped. \
-    Stripe's Dashboard shows the endpoint's response.";
-const SEVERAL_WITHOUT_EFFECT: &str = "Several webhooks in a row were resent without effect, so the run stopped. \
-    Stripe's Dashboard shows the endpoint's responses.";
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ResendProgress {
-    /// No payment of this run has been read back as paid.
-    Untried,
-    Working {
-        without_effect: usize,
-    },
-}
+const WITHOUT_EFFECT: StopMessages = StopMessages {
+    after_first: "The first webhook was resent and its payment is still not recorded, so the run stopped. \
+        Stripe's Dashboard shows the endpoint's response.",
+    after_several: "Several webhooks in a row were resent without effect, so the run stopped. \
+        Stripe's Dashboard shows the endpoint's responses.",
+};
 
 impl<'a> ApplyPlanJob<'a> {
     pub(super) async fn resend_webhooks(
@@ -50,16 +41,15 @@ impl<'a> ApplyPlanJob<'a> {
         let mut rest = changes.into_iter();
         let mut sent = Vec::new();
         while self.halted.is_none() && rest.len() > 0 {
-            let (size, tolerated) = match self.resends {
-                ResendProgress::Untried => (1, 0),
+            let (size, tolerated) = match self.trial {
+                Trial::Untried => (1, 0),
                 // A straggler does not hold up the next payments.
-                ResendProgress::Working { without_effect: 0 } => {
-                    (at_once, at_once.min(MAX_RESENDS_WITHOUT_EFFECT) - 1)
+                Trial::Working { without_effect: 0 } => {
+                    (at_once, at_once.min(MAX_WITHOUT_EFFECT) - 1)
                 }
-                ResendProgress::Working { .. } => (at_once, 0),
+                Trial::Working { .. } => (at_once, 0),
             };
-            let check = if self.resends == ResendProgress::Untried || lookup_age() > MAX_LOOKUP_AGE
-            {
+            let check = if self.trial == Trial::Untried || lookup_age() > MAX_LOOKUP_AGE {
                 FinalProviderCheck::Separate(self.required_freshness())
             } else {
                 self.final_check_in_batch()
@@ -88,17 +78,12 @@ impl<'a> ApplyPlanJob<'a> {
             return self.halt(UNEXPECTED_RESULT_STOP_MESSAGE);
         }
         if status == PlanStepStatus::Done {
-            self.resends = ResendProgress::Working { without_effect: 0 };
+            self.trial.note_effect();
         }
-        if status != PlanStepStatus::WaitingForService {
-            return;
-        }
-        let ResendProgress::Working { without_effect } = &mut self.resends else {
-            return self.halt(FIRST_WITHOUT_EFFECT);
-        };
-        *without_effect += 1;
-        if *without_effect >= MAX_RESENDS_WITHOUT_EFFECT {
-            self.halt(SEVERAL_WITHOUT_EFFECT);
+        if status == PlanStepStatus::WaitingForService
+            && let Some(why) = self.trial.note_no_effect(&WITHOUT_EFFECT)
+        {
+            self.halt(why);
         }
     }
 }

@@ -130,7 +130,8 @@ fn step_words(
     key: LineKey,
     all: &Purchases,
 ) -> (&'static str, &'static str) {
-    let has_ordinary_steps = list.count(|step| matches!(step, NextStep::Resume(_))) > 0;
+    let has_ordinary_steps =
+        list.count(|step| matches!(step, NextStep::Resume(kind) if kind.records_a_charge())) > 0;
     match key.step {
         _ if key.queue == Queue::Escalated => ("", "escalated"),
         _ if key.queue == Queue::Later => ("", "after the others"),
@@ -141,6 +142,7 @@ fn step_words(
         NextStep::Resume(_) | NextStep::Correct(_) if is_plan_under_way(data) => {
             ("", "a plan is under way")
         }
+        NextStep::Resume(kind) if !kind.records_a_charge() => ("Enter", key.step.label()),
         NextStep::Resume(_) | NextStep::Correct(_) => ("F", key.step.label()),
         NextStep::Refund if data.is_on_written_sheet(&all.ids) => ("Enter", "on the refund sheet"),
         NextStep::Refund => ("Enter", "refund list"),

@@ -23,7 +23,7 @@ impl Console {
                     .iter()
                     .filter_map(|id| Some(self.propose(id)?.0))
                     .collect();
-                exclude_unbatchable_steps(&mut proposals);
+                exclude_unbatchable_steps(&mut proposals, None);
                 vec![self.draft(&proposals)]
             }
             BulkPaymentTask::PlanOne(id) => {
@@ -51,6 +51,10 @@ impl Console {
                         .collect(),
                 )
             }
+            BulkPaymentTask::PlanUncharged(_, ids) => vec![BulkTaskResponse::Pausing {
+                records: ids.len(),
+                until: payments::time::Seconds(300).after(self.now.0),
+            }],
             BulkPaymentTask::Apply(_) | BulkPaymentTask::LookUp(_) | BulkPaymentTask::Stop => {
                 vec![]
             }

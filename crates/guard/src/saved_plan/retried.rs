@@ -1,0 +1,104 @@
+//! The result of `[finish] retry_command`. Its exit status proves nothing, so the rows and a further lookup decide.
+
+use super::{PlanStepResult, PlanStepStatus, VerifiedPlanStepOutcome};
+use crate::plan_line::{PlanEffectVerification, PlanLine};
+use crate::record_history::RecordWithHistory;
+use payments::application::RecordedPaidState;
+use payments::balance::{Balance, FindingKind};
+use payments::evidence::{ChargeOwner, Evidence, LookupOutcome, ObservedCharge};
+use payments::record::{RecordDetail, RecordStatus};
+use payments::terms::OrderPaymentModel;
+use payments::time::format_time_dated_unless_today;
+
+/// Whether a retry has shown that the command works. A decline shows that too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RetryEffect {
+    Seen,
+    /// The service has failed the payment, and the provider shows no decline.
+    Unconfirmed,
+    Missing,
+}
+
+impl VerifiedPlanStepOutcome {
+    pub(super) fn of_retried_rows(command: &PlanLine, after: &RecordWithHistory) -> Self {
+        let paid = RecordedPaidState::from_record_detail(&after.detail);
+        if after.detail.record.status == RecordStatus::Done {
+            return match paid {
+                RecordedPaidState::PaymentAndOrder | RecordedPaidState::PaymentAlone => {
+                    Self::Done("your service has finished the payment as paid".to_owned())
+                }
+                RecordedPaidState::PaymentNotPaid => {
+                    Self::Done("your service has finished the payment as failed".to_owned())
+                }
+                RecordedPaidState::OrderNotPaid => {
+                    Self::WaitingForService(paid.describe().to_owned())
+                }
+            };
+        }
+        let next = match after.open_resume_request() {
+            Some(request) => format!(
+                "Your service has until {} to finish it.",
+                format_time_dated_unless_today(request.not_after, after.at)
+            ),
+            None => "A further retry needs a new proof and a new plan.".to_owned(),
+        };
+        match command.verify_effect(after) {
+            PlanEffectVerification::Yes(end) => {
+                Self::WaitingForService(format!("The record is still open, although {end}. {next}"))
+            }
+            PlanEffectVerification::No(end) => {
+                Self::CommandFailed(format!("The record is still open, and {end}. {next}"))
+            }
+            PlanEffectVerification::NotKnown(why) => Self::NotKnown(why),
+        }
+    }
+}
+
+impl PlanStepResult {
+    /// Corrects what the rows say about a retry by a lookup that was made after its command.
+    pub fn count_charges(&mut self, after: &RecordWithHistory, lookup: &Evidence) -> RetryEffect {
+        let detail = &after.detail;
+        let balance = Balance::of_operation(detail, lookup, after.at);
+        let (unpaid, taken): (Vec<_>, Vec<_>) = lookup
+            .charges()
+            .iter()
+            .filter(|charge| may_be_of_retry(charge, detail))
+            .partition(|charge| charge.is_unpaid());
+        let is_done = self.status == PlanStepStatus::Done;
+        let is_paid = RecordedPaidState::from_record_detail(detail).is_recorded_as_paid();
+        let is_declined = unpaid.iter().any(|charge| charge.is_declined());
+        let (status, found) = match (taken.as_slice(), &lookup.outcome) {
+            _ if taken.len() > 1 || balance.has(FindingKind::ChargedTwice) => (
+                PlanStepStatus::Contradicted,
+                "The order now has TWO CHARGES. Check that retry_command sends the same provider key, and run unstuck triage.".to_owned(),
+            ),
+            (_, LookupOutcome::Unreachable { why, .. } | LookupOutcome::Found { unanswered: Some(why), .. }) => {
+                (PlanStepStatus::NotKnown, format!("Its charges could not be counted: {why}."))
+            }
+            ([charge, ..], _) if is_done && !is_paid => (PlanStepStatus::Contradicted, format!("But {} is {}.", charge.provider_ref, charge.class)),
+            ([charge, ..], _) => (self.status, format!("It has one charge, {} ({}, {}).", charge.provider_ref, charge.class, charge.money())),
+            ([], _) if is_paid => (PlanStepStatus::NotKnown, "But the provider shows no charge for it.".to_owned()),
+            ([], _) if is_declined => (self.status, "The provider declined it.".to_owned()),
+            ([], _) => (self.status, "The provider shows no charge so far.".to_owned()),
+        };
+        *self = Self::new(status, format!("{} {found}", self.detail));
+        if (is_done && is_paid) || (is_declined && taken.is_empty()) {
+            return RetryEffect::Seen;
+        }
+        if is_done {
+            return RetryEffect::Unconfirmed;
+        }
+        RetryEffect::Missing
+    }
+}
+
+/// An order that is paid once held no money before its retry, so any that it holds now counts.
+fn may_be_of_retry(charge: &ObservedCharge, detail: &RecordDetail) -> bool {
+    match charge.determine_charge_owner(detail) {
+        ChargeOwner::ThisPayment => true,
+        ChargeOwner::ThisOrder => {
+            detail.terms.orders == OrderPaymentModel::PaidOnce && charge.holds_money()
+        }
+        ChargeOwner::Another { .. } | ChargeOwner::Contested { .. } | ChargeOwner::Unnamed => false,
+    }
+}

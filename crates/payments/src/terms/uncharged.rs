@@ -1,0 +1,34 @@
+//! What a team has declared about ending records that have no charge.
+
+use serde::{Deserialize, Serialize};
+
+use crate::application::FinishCommandTemplate;
+use crate::next_step::UnchargedStep;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct UnchargedTerms {
+    /// `[finish] retry_command`: the service's own way to go on with one key.
+    pub retry_command: Option<FinishCommandTemplate>,
+    pub send: SendFence,
+    /// The step that an operator has asked for by name. It belongs to a plan, and is never stored with a record.
+    #[serde(skip)]
+    pub requested: Option<UnchargedStep>,
+}
+
+/// `[finish] fenced_send`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SendFence {
+    #[default]
+    Undeclared,
+    /// A worker commits the next recovery point before it calls the provider, and cannot do so once the record is
+    /// finished.
+    Declared,
+}
+
+impl UnchargedTerms {
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
