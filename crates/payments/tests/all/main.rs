@@ -26,6 +26,8 @@ mod recovery_on_shops;
 #[cfg(test)]
 mod recovery_overdue;
 #[cfg(test)]
+mod recovery_uncharged;
+#[cfg(test)]
 mod spelling;
 #[cfg(test)]
 #[cfg(test)]

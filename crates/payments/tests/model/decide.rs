@@ -18,7 +18,7 @@ use super::fence::Fence;
 use super::state::{KeyAge, LookUpResult, Point};
 
 /// The model's tick: longer than settle time, skew and gap, so that one of it is "long enough" for each.
-const TICK: u64 = 100;
+pub const TICK: u64 = 100;
 /// How many values [`SnapshotWithAlarms::quiet`] can have.
 const QUIET: u8 = Fence::WorkerLife.longest_quiet() + 1;
 const OWN: [&str; 2] = ["ch_1", "ch_2"];
@@ -118,7 +118,8 @@ impl Table {
                                         others,
                                     };
                                     assert_eq!(index(situation), answers.len());
-                                    answers.push(ask(fence, situation));
+                                    answers
+                                        .push(ask(&detail(fence, situation), &stored(situation)));
                                 }
                             }
                         }
@@ -158,7 +159,7 @@ fn ago(seconds: u64) -> Instant {
     Seconds(seconds).before(now())
 }
 
-fn ask(fence: Fence, situation: Situation) -> Next {
+pub fn ask(detail: &RecordDetail, lookups: &[evidence::Evidence]) -> Next {
     let policy = Policy {
         evidence_freshness: Seconds(50),
         not_found_gap: Seconds(80),
@@ -173,17 +174,8 @@ fn ask(fence: Fence, situation: Situation) -> Next {
         escalate_after: None,
     };
     let me = Holder::new("operator:dana");
-    match next_step(
-        &detail(fence, situation),
-        &stored(situation),
-        &[],
-        &me,
-        &policy,
-        &terms,
-        now(),
-    )
-    .step
-    {
+    let decision = next_step(detail, lookups, &[], &me, &policy, &terms, now());
+    match decision.step {
         RecoveryStep::Adopt { charge } => Next::Adopt {
             own: OWN.contains(&charge.provider_ref.as_str()),
         },
@@ -195,22 +187,11 @@ fn ask(fence: Fence, situation: Situation) -> Next {
         RecoveryStep::Wait { .. } => Next::Wait,
         RecoveryStep::Refuse(_)
         | RecoveryStep::FinishAsReversed { .. }
-        | RecoveryStep::Correct { .. } => Next::Refuse(
-            next_step(
-                &detail(fence, situation),
-                &stored(situation),
-                &[],
-                &me,
-                &policy,
-                &terms,
-                now(),
-            )
-            .row,
-        ),
+        | RecoveryStep::Correct { .. } => Next::Refuse(decision.row),
     }
 }
 
-fn detail(fence: Fence, s: Situation) -> RecordDetail {
+pub fn detail(fence: Fence, s: Situation) -> RecordDetail {
     // Lookups are made a second ago and a tick before that; whatever they follow is a second older.
     let last_sent = ago(u64::from(s.quiet) * TICK + 2);
     let (until, holder) = match s.held {
@@ -350,7 +331,7 @@ fn stored(s: Situation) -> Vec<evidence::Evidence> {
         .collect()
 }
 
-fn asked(seconds: u64, outcome: LookupOutcome) -> evidence::Evidence {
+pub fn asked(seconds: u64, outcome: LookupOutcome) -> evidence::Evidence {
     evidence::Evidence {
         id: Some(EvidenceId(i64::try_from(1_000 - seconds).expect("small"))),
         operator: Operator::new("dana"),
@@ -362,7 +343,7 @@ fn asked(seconds: u64, outcome: LookupOutcome) -> evidence::Evidence {
     }
 }
 
-fn own(number: usize, class: evidence::ChargeStatusClass) -> ObservedCharge {
+pub fn own(number: usize, class: evidence::ChargeStatusClass) -> ObservedCharge {
     ObservedCharge {
         provider_ref: ProviderRef::new(OWN[number]),
         aliases: Vec::new(),
@@ -388,7 +369,7 @@ fn own(number: usize, class: evidence::ChargeStatusClass) -> ObservedCharge {
 }
 
 /// The other payment of the order: it paid.
-fn sibling() -> record::SiblingPayment {
+pub fn sibling() -> record::SiblingPayment {
     record::SiblingPayment {
         payment: PaymentId::new("pay_other"),
         status: PaymentStatus::Succeeded,

@@ -30,7 +30,7 @@ impl Fence {
     }
 
     /// For how many settle times after its lease a worker may still call the provider.
-    const fn life(self) -> u8 {
+    pub const fn life(self) -> u8 {
         match self {
             Self::Attempt | Self::Status => 0,
             Self::WorkerLife => 1,

@@ -18,6 +18,7 @@
 //! All of this is checked on a schema with an attempt counter. `without_attempt.rs` checks the two other fences of `fence.rs`.
 //!
 //! `order.rs` checks what a resume does with the order and with the record's expiry, and `corrections.rs` checks the corrections.
+//! `uncharged.rs` checks `retry_command` and marking as not charged early, beside a new key for the same order.
 //!
 //! Approval is left out: it only forbids more.
 
@@ -33,6 +34,7 @@ mod labels;
 mod order;
 mod protocol;
 mod state;
+mod uncharged;
 mod without_attempt;
 mod worker;
 
