@@ -3,6 +3,7 @@
 mod apply;
 mod approval;
 mod list;
+mod load;
 mod plan;
 mod uncharged;
 

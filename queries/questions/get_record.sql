@@ -114,7 +114,9 @@ siblings AS MATERIALIZED (
 -- end
 carriers AS MATERIALIZED (
   SELECT CASE WHEN p.id = (SELECT i.own_payment FROM its i) THEN p.tenant || '/' || p.id ELSE p.id END AS id, p.created_at FROM payments p
-  WHERE p.provider_ref_raw = {(SELECT i.provider_ref FROM its i) as payments.provider_ref}
+  -- The first condition is decided before the scan, which a table without an index would otherwise get for nothing.
+  WHERE (SELECT i.provider_ref FROM its i) IS NOT NULL
+    AND p.provider_ref_raw = {(SELECT i.provider_ref FROM its i) as payments.provider_ref}
     AND {p.provider may be (SELECT i.provider FROM its i)}
     AND (p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i) OR p.tenant <> (SELECT x.tenant FROM own_tenant x))
 -- if not payments.record

@@ -1,7 +1,5 @@
 //! `unstuck list stuck|unknown`: the console's two lists in full, for scripts. It asks no provider.
 
-use std::sync::Arc;
-
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
@@ -9,10 +7,9 @@ use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::resume::MARK_AS_PAID_EXPLANATION;
 use crate::cli::connect;
 use config::settings::Settings;
-use engine::observer::{Observer, SnapshotDetailLevel};
 use guard::approval::{ResumeRequestState, WAITING_FOR_SERVICE};
 use guard::record_history::RecordWithHistory;
-use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedPaymentBacklog, UnresolvedRecordList};
+use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedRecordList};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::OrderId;
 use payments::next_step::{NextStep, ResumeKind};
@@ -61,13 +58,11 @@ impl ListedRecord<'_> {
 
 /// Prints the stuck records or the payments with unknown outcome. It exits with 3 if the list may be incomplete.
 pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
-    let store = Arc::new(connect::build_store_for_command(settings)?);
-    let observer = Observer::for_database_only(Arc::clone(&store));
-    let snapshot = observer.take_snapshot(SnapshotDetailLevel::AllRows).await;
-    let backlog = UnresolvedPaymentBacklog::from_snapshot(
-        &snapshot.map_err(Failure::for_undetermined_result)?,
-        settings.policy.stuck_after,
-    );
+    let store = connect::build_store_for_command(settings)?;
+    let backlog = store
+        .read_backlog()
+        .await
+        .map_err(Failure::for_undetermined_result)?;
     let answer = match args.which {
         BacklogListKind::Stuck => &backlog.stuck,
         BacklogListKind::Unknown => &backlog.unknown,

@@ -67,7 +67,7 @@ async fn a_comparison_that_stays_incomplete_leaves_no_payment_out_of_a_plan() {
     let store = shop.store();
     let comparison = reconciler(&shop.stripe, vec![("shop".to_owned(), Arc::clone(&store))]);
     Box::pin(comparison.set_aside_payments_without_money(clock::now().0)).await;
-    let snapshot = Box::pin(store.poll_all_rows()).await.unwrap();
-    assert_eq!(snapshot.set_aside, None);
-    assert_eq!(snapshot.unknown.value().map(Vec::len), Some(1));
+    assert_eq!(Box::pin(store.poll()).await.unwrap().set_aside, None);
+    let backlog = store.read_backlog().await.unwrap();
+    assert_eq!(backlog.unknown.value().unwrap().records.len(), 1);
 }

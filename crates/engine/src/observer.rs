@@ -1,6 +1,6 @@
 //! Takes snapshots of one database.
 //!
-//! The console, `check`, `findings`, `list` and `resume` all call [`Observer::take_snapshot`]. They differ
+//! The console, `check` and `findings` all call [`Observer::take_snapshot`]. They differ
 //! only in the [`SnapshotDetailLevel`] that they ask for.
 //!
 //! A snapshot combines data of different ages:
@@ -61,8 +61,6 @@ pub enum SnapshotDetailLevel {
     Audited,
     /// The rules are checked against all rows, but their violations are not remembered for `check`.
     AllViolations,
-    /// The snapshot reads only the database, and lists every payment that is stuck or has an unknown outcome.
-    AllRows,
 }
 
 /// The stage that a snapshot has reached while it waits for background data sources, which it does at the depths
@@ -124,11 +122,6 @@ impl Observer {
             side_reads: watch::Sender::default(),
             progress: Mutex::default(),
         }
-    }
-
-    /// Creates an observer that reads only the database.
-    pub fn for_database_only(store: Arc<PgStore>) -> Self {
-        Self::new(store, ExternalDataSources::default())
     }
 
     /// Makes the observer add display names for orders, and the list of abandoned payments, to the snapshots that the
@@ -221,7 +214,6 @@ impl Observer {
                 let (snapshot, _) = Box::pin(self.await_reconciliation_then_poll(first)).await?;
                 Ok(self.add_background_results(snapshot))
             }
-            SnapshotDetailLevel::AllRows => self.store.poll_all_rows().await,
         }
     }
 

@@ -189,7 +189,7 @@ async fn read_unresolved_payments(
     session: &OperatorSession,
     report: &mut IncidentReport,
 ) -> Result<Vec<Record>, StoreError> {
-    let backlog = session.read_unresolved_payments().await?;
+    let backlog = session.store.read_backlog().await?;
     let mut records = BTreeMap::new();
     for answer in [backlog.stuck, backlog.unknown] {
         match answer {

@@ -9,7 +9,6 @@ use crate::clock;
 use crate::executor::{LookupStorage, find_stored_lookup};
 use crate::live::{Reconciler, ReconciliationRunMode};
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
-use crate::observer::{Observer, SnapshotDetailLevel};
 use crate::rowless;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
@@ -101,18 +100,6 @@ impl OperatorSession {
         })
     }
 
-    /// Reads every stuck record and every payment with an unknown outcome.
-    pub(crate) async fn read_unresolved_payments(
-        &self,
-    ) -> Result<UnresolvedPaymentBacklog, StoreError> {
-        let observer = Observer::for_database_only(Arc::clone(&self.store));
-        let snapshot = Box::pin(observer.take_snapshot(SnapshotDetailLevel::AllRows)).await?;
-        Ok(UnresolvedPaymentBacklog::from_snapshot(
-            &snapshot,
-            self.context.policy.stuck_after,
-        ))
-    }
-
     /// Reads the payments that a plan over all of them asks about, and returns how many were left out as abandoned.
     pub async fn read_payments_to_resume(
         &self,
@@ -120,7 +107,7 @@ impl OperatorSession {
         let count = |backlog: &UnresolvedPaymentBacklog| {
             backlog.unknown.value().map(|list| list.records.len())
         };
-        let all = self.read_unresolved_payments().await?;
+        let all = self.store.read_backlog().await?;
         let Some(open) = count(&all).filter(|open| *open > MAX_ABANDONED_TO_ASK_ABOUT) else {
             return Ok((all, 0));
         };
@@ -138,7 +125,7 @@ impl OperatorSession {
         if !has_compared {
             return Ok((all, 0));
         }
-        let rest = self.read_unresolved_payments().await?;
+        let rest = self.store.read_backlog().await?;
         Ok(match count(&rest).map(|left| open.saturating_sub(left)) {
             Some(abandoned) if abandoned > MAX_ABANDONED_TO_ASK_ABOUT => (rest, abandoned),
             Some(_) | None => (all, 0),

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Holder, RecordId};
 use payments::payment::PaymentStatus;
@@ -34,37 +33,27 @@ pub struct UnresolvedRecordList {
     pub is_cut_off: bool,
 }
 
-impl UnresolvedPaymentBacklog {
-    /// Builds the lists of stuck and of unknown-outcome payments from a snapshot that was read without the usual row
-    /// limit.
-    pub fn from_snapshot(snapshot: &Snapshot, stuck_after: Seconds) -> Self {
-        let at = snapshot.db_now;
-        let is_unknown = |record: &Record| has_unknown_outcome(record, stuck_after, at);
-        let log = snapshot.log.value().into_iter().flatten();
-        Self {
-            stuck: UnresolvedRecordList::from_filtered_records(&snapshot.stuck, |_| true),
-            unknown: UnresolvedRecordList::from_filtered_records(&snapshot.unknown, is_unknown),
-            recently_logged: log.filter_map(|entry| entry.target.clone()).collect(),
-            at,
-        }
-    }
-}
-
 impl UnresolvedRecordList {
-    /// Builds the list from the queried records for which `wanted` returns true, keeping each record only once.
-    fn from_filtered_records(
-        rows: &DatabaseQueryOutcome<Vec<Record>>,
-        wanted: impl Fn(&Record) -> bool,
-    ) -> DatabaseQueryOutcome<Self> {
-        rows.clone().map(|mut records| {
-            let is_cut_off = records.len() >= MAX_BACKLOG_ROWS;
-            let mut seen = BTreeSet::new();
-            records.retain(|record| wanted(record) && seen.insert(record.id.clone()));
-            Self {
-                records,
-                is_cut_off,
-            }
+    /// Builds the list from the queried rows, keeping each record only once.
+    pub fn of_stuck(records: Vec<Record>) -> Self {
+        Self::filtered(records, |_| true)
+    }
+
+    /// Builds the list from those unfinished payments whose outcome is unknown at the time `at`.
+    pub fn of_unknown(records: Vec<Record>, stuck_after: Seconds, at: Instant) -> Self {
+        Self::filtered(records, |record| {
+            has_unknown_outcome(record, stuck_after, at)
         })
+    }
+
+    fn filtered(mut records: Vec<Record>, wanted: impl Fn(&Record) -> bool) -> Self {
+        let is_cut_off = records.len() >= MAX_BACKLOG_ROWS;
+        let mut seen = BTreeSet::new();
+        records.retain(|record| wanted(record) && seen.insert(record.id.clone()));
+        Self {
+            records,
+            is_cut_off,
+        }
     }
 }
 

@@ -16,6 +16,7 @@ mod act;
 mod approvals;
 pub mod attribution;
 pub mod background;
+mod backlog;
 mod batch;
 mod case;
 pub mod chain;

@@ -26,7 +26,6 @@ use super::reading::{
 use super::{lock_ignoring_poison, monotonic_now, rows};
 use guard::approval::MAX_DECISIONS_PER_POLL;
 use mapping::named_query::NamedQuery;
-use monitor::backlog::MAX_BACKLOG_ROWS;
 use monitor::snapshot::{
     OperatorAttentionLevel, PROVIDER_STATS_WINDOW, PollCost, REJECTED_CLIENTS_WINDOW, Snapshot,
 };
@@ -59,19 +58,6 @@ const SERVICE_CHANGES_WINDOW: Seconds = Seconds(7_200);
 
 /// The row limit of the short panel lists, such as provider statistics and service changes.
 const SHORT_PANEL_ROW_LIMIT: i64 = 50;
-
-/// The maximum number of audit log rows that are read by a poll that lists all rows instead of only the first page.
-const FULL_POLL_AUDIT_LOG_ROWS: i64 = 2_000;
-
-/// Selects how many stuck and unknown records a poll lists.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum PollRowLimit {
-    /// The poll lists only the oldest records, as many as a screen needs. It may reuse recently cached results.
-    FirstPage,
-    /// The poll lists up to [`MAX_BACKLOG_ROWS`] stuck records and equally many payments with an unknown outcome, all
-    /// read in the poll's own transaction.
-    All,
-}
 
 /// The cached results that one connection keeps from one poll to the next.
 #[derive(Default)]
@@ -118,7 +104,6 @@ impl SharedPollingState {
 
 /// The inputs of a poll that are known before its transaction starts.
 pub(super) struct PollInputs {
-    listed: PollRowLimit,
     open_payments: Option<HarmlessOpenPaymentCriteria>,
     counting: HealthSignalCountQuery,
 }
@@ -128,7 +113,6 @@ impl PollInputs {
         options: &StoreOptions,
         state: &PollState,
         shared_state: &Mutex<SharedPollingState>,
-        listed: PollRowLimit,
     ) -> Self {
         let shared_state = lock_ignoring_poison(shared_state);
         let open_payments = shared_state.no_risk_payment_criteria();
@@ -139,7 +123,6 @@ impl PollInputs {
             open_payments.as_ref(),
         );
         Self {
-            listed,
             open_payments,
             counting,
         }
@@ -166,13 +149,9 @@ pub(super) async fn run_poll_queries(
     start: PollInputs,
 ) -> Snapshot {
     let PollInputs {
-        listed,
         open_payments,
         counting,
     } = start;
-    if listed == PollRowLimit::All {
-        *state = PollState::default();
-    }
     if std::mem::take(&mut lock_ignoring_poison(shared_state).has_written) {
         state.slow = None;
         state.counts = None;
@@ -204,9 +183,7 @@ pub(super) async fn run_poll_queries(
         .and_then(|(_, at_risk)| at_risk.clone());
     let pulse = asking.query_result_to_panel_value(counted.map(|(pulse, _)| pulse));
     let attention = lock_ignoring_poison(shared_state).attention;
-    let all_rows = i64::try_from(MAX_BACKLOG_ROWS).unwrap_or(i64::MAX);
     let (later, pages) = match attention {
-        _ if listed == PollRowLimit::All => (Duration::ZERO, all_rows..=all_rows),
         OperatorAttentionLevel::Close => (Duration::ZERO, options.page..=options.longest_page),
         OperatorAttentionLevel::Unattended => {
             (IDLE_REFRESH_DELAY, options.page..=options.longest_page)
@@ -242,7 +219,7 @@ pub(super) async fn run_poll_queries(
         .slow
         .take()
         .filter(|(due, _)| monotonic_now() < *due + slow_delay);
-    let slow_queries = SlowPanelQueries::new(options, listed, db_now);
+    let slow_queries = SlowPanelQueries::new(options, db_now);
     let mut due = Vec::new();
     if current.is_none() {
         due.extend(query.statement_requests(asking.bound));
@@ -278,7 +255,7 @@ pub(super) async fn run_poll_queries(
                 .await,
         ),
     };
-    if is_slow_due && listed == PollRowLimit::FirstPage {
+    if is_slow_due {
         if !unresolved.is_empty() {
             slow.locks = Box::pin(locks::read_locks(asking, &unresolved)).await;
         }
@@ -344,23 +321,19 @@ struct SlowPanelQueries {
 }
 
 impl SlowPanelQueries {
-    fn new(options: &StoreOptions, listed: PollRowLimit, now: payments::time::Instant) -> Self {
+    fn new(options: &StoreOptions, now: payments::time::Instant) -> Self {
         let back = |length: Seconds| {
             [
                 SqlParameter::At(length.before(now)),
                 SqlParameter::Int(SHORT_PANEL_ROW_LIMIT),
             ]
         };
-        let log_rows = match listed {
-            PollRowLimit::FirstPage => SHORT_PANEL_ROW_LIMIT,
-            PollRowLimit::All => FULL_POLL_AUDIT_LOG_ROWS,
-        };
         Self {
             page: [SqlParameter::Int(options.page)],
             providers: back(PROVIDER_STATS_WINDOW),
             offenders: back(REJECTED_CLIENTS_WINDOW),
             changes: back(SERVICE_CHANGES_WINDOW),
-            log: [SqlParameter::Int(log_rows)],
+            log: [SqlParameter::Int(SHORT_PANEL_ROW_LIMIT)],
             approvals: [
                 SqlParameter::Int(SHORT_PANEL_ROW_LIMIT),
                 SqlParameter::Null,

@@ -240,21 +240,7 @@ impl PgStore {
 
     /// Polls the database once, in one read-only transaction.
     pub async fn poll(&self) -> Result<Snapshot, StoreError> {
-        self.poll_and_publish_status(poll::PollRowLimit::FirstPage)
-            .await
-    }
-
-    /// Polls the database once, and lists every stuck and unknown record. It may take as long as a check of a rule
-    /// against all rows.
-    pub async fn poll_all_rows(&self) -> Result<Snapshot, StoreError> {
-        self.poll_and_publish_status(poll::PollRowLimit::All).await
-    }
-
-    async fn poll_and_publish_status(
-        &self,
-        rows: poll::PollRowLimit,
-    ) -> Result<Snapshot, StoreError> {
-        let polled = self.poll_on_dedicated_connection(rows).await;
+        let polled = self.poll_on_dedicated_connection().await;
         self.polls
             .send_replace(Some(polled.as_ref().map(drop).map_err(Clone::clone)));
         polled
@@ -282,10 +268,7 @@ impl PgStore {
         }
     }
 
-    async fn poll_on_dedicated_connection(
-        &self,
-        rows: poll::PollRowLimit,
-    ) -> Result<Snapshot, StoreError> {
+    async fn poll_on_dedicated_connection(&self) -> Result<Snapshot, StoreError> {
         let mut polling = self.polling.lock().await;
         let (mut line, mut state, bound) = if let Some(((line, state), (_, bound))) =
             polling.take().zip(self.cached_database_inspection())
@@ -300,7 +283,7 @@ impl PgStore {
         if let Some(known) = lock_ignoring_poison(&self.bound).as_mut() {
             known.used = true;
         }
-        let start = poll::PollInputs::new(&self.options, &state, &self.shared_state, rows);
+        let start = poll::PollInputs::new(&self.options, &state, &self.shared_state);
         let ahead = start.initial_poll_queries(&bound);
         let work = async |reading: &mut ReadOnlyConnection| {
             Ok(Box::pin(poll::run_poll_queries(
@@ -315,10 +298,7 @@ impl PgStore {
             ))
             .await)
         };
-        let timeout = match rows {
-            poll::PollRowLimit::FirstPage => self.options.poll_within,
-            poll::PollRowLimit::All => self.options.audit_within,
-        };
+        let timeout = self.options.poll_within;
         let polled = line
             .run_in_transaction(&self.options, timeout, "polling", ahead, work)
             .await;

@@ -59,7 +59,7 @@ impl HeadlessConsole {
         );
         let provider = engine::account::ProviderAccountContext::new(in_memory);
         let polling = poll::start_polling(
-            engine::observer::Observer::for_database_only(store),
+            engine::observer::Observer::new(store, engine::sources::ExternalDataSources::default()),
             Seconds(1),
             output.clone(),
         );
