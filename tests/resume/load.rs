@@ -1,10 +1,11 @@
 //! What lists and plans cost a database that is large or slow.
 
+use std::process::Stdio;
 use std::time::Duration;
 
 use payments::ids::RecordId;
 
-use super::Shop;
+use super::{Shop, apply_arguments, assert_results};
 use crate::support::PATIENCE;
 
 const OUR_SESSIONS: &str = "SELECT count(*) FROM pg_stat_activity \
@@ -47,4 +48,44 @@ async fn open_payments_are_read_without_a_scan_for_each_record_or_rule() {
     let scans = "SELECT seq_tup_read / 5000 FROM pg_stat_user_tables WHERE relname = 'payments'";
     // One scan finds the open payments, and one their look-alikes.
     assert_eq!(shop.ground.number(scans).await, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_killed_run_stops_its_batch_and_can_be_continued() {
+    let mut shop = Shop::open().await;
+    if shop.ground.major_version().await < 14 || !cfg!(target_os = "linux") {
+        return;
+    }
+    // The first payment is written alone, and the batch of the other two hangs.
+    shop.ground
+        .run(
+            "INSERT INTO idempotency_keys (scope, key, fingerprint, status, recovery_point, locked_until, order_id, provider, provider_key, created_at)
+             SELECT scope, 'k-' || n, fingerprint, status, 'provider_called', locked_until, 'O-' || n, provider, 'pay:acme:k-' || n, created_at + interval '1 s'
+             FROM idempotency_keys, generate_series(201, 202) n WHERE key = 'k-106';
+             INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency, created_at)
+             SELECT 'P-' || n, 'O-' || n, scope, 'k-' || n, provider, status, n, currency, created_at + interval '1 s'
+             FROM payments, generate_series(201, 202) n WHERE key = 'k-106';
+             CREATE FUNCTION hang() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(600); RETURN NEW; END';
+             CREATE TRIGGER hang AFTER UPDATE ON payments FOR EACH ROW WHEN (NEW.id <> 'P-106') EXECUTE FUNCTION hang()",
+        )
+        .await;
+    shop.provider.charge("ch_201", "k-201", 201);
+    shop.provider.charge("ch_202", "k-202", 202);
+    let plan = shop.plan(&["--all"]);
+    let mut command = shop.place.command(&apply_arguments(&plan));
+    let mut run = command.stdout(Stdio::null()).spawn().unwrap();
+    let hanging = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'";
+    wait_for_count(&mut shop, hanging, 1).await;
+    run.kill().unwrap();
+    run.wait().unwrap();
+
+    wait_for_count(&mut shop, OUR_SESSIONS, 0).await;
+    let pending = "SELECT count(*) FROM payments WHERE id LIKE 'P-20_' AND status = 'pending'";
+    assert_eq!(shop.ground.number(pending).await, 2);
+    shop.ground.run("DROP TRIGGER hang ON payments").await;
+    assert_results(
+        &shop.apply(&plan),
+        0,
+        &["k-106 done", "k-201 done", "k-202 done"],
+    );
 }

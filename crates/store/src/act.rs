@@ -2,7 +2,7 @@
 //! result.
 //!
 //! A call that was sent and got no response has the outcome `Unknown`. It is verified later through
-//! its intent, and is never repeated or cancelled. If the server reports an error, the call's
+//! its intent, and is never repeated. If the server reports an error, the call's
 //! transaction was rolled back and nothing changed.
 
 pub(super) mod call;

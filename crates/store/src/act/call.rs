@@ -23,6 +23,11 @@ use pgconnect::DatabaseSession;
 /// READ COMMITTED allows.
 pub(crate) const BEGIN_READ_WRITE_SQL: &str = "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE";
 
+/// Has the server give up a batch whose client is gone, where it can (PostgreSQL 14 on Linux). It would otherwise go on
+/// writing payments after the run was stopped.
+const WATCH_CLIENT_SQL: &str = "SELECT pg_catalog.set_config('client_connection_check_interval', '200ms', true) \
+    WHERE pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL";
+
 /// A batch of calls may take this many times as long as one call.
 const BATCH_TIMEOUT_FACTOR: u32 = 4;
 
@@ -197,6 +202,7 @@ async fn send_call_batch(
             Err(failed) => return for_all(&failed),
         };
         batch.push(BEGIN_READ_WRITE_SQL);
+        batch.push(WATCH_CLIENT_SQL);
         batch.push(
             &checked
                 .sql()
@@ -212,11 +218,11 @@ async fn send_call_batch(
         return for_all(&call_timeout_error(about));
     };
     // A call counts only if its COMMIT was confirmed.
-    let (committed, _) = results.as_chunks::<3>();
+    let (committed, _) = results.as_chunks::<4>();
     let mut answers: Vec<_> = calls
         .iter()
         .zip(committed)
-        .map(|((function, _), [_, rows, _])| parse_call_response(function, rows))
+        .map(|((function, _), [_, _, rows, _])| parse_call_response(function, rows))
         .collect();
     match error.map(|error| classify_call_error(&error, about)) {
         None => {}
