@@ -211,10 +211,16 @@ impl OperatorSession {
                 .store_lookup_result(lookup, intent, &final_check)
                 .await;
         }
-        let why = format!(
-            "the final check with {} did not confirm your lookup.",
-            final_check.provider
-        );
+        let why = match final_check.failure() {
+            Some(why) => format!(
+                "the final check was incomplete: {}.",
+                why.trim_end_matches('.')
+            ),
+            None => format!(
+                "the final check with {} did not confirm your lookup.",
+                final_check.provider
+            ),
+        };
         ExecutionResult::with_evidence(not_sent_outcome(&why), final_check)
     }
 

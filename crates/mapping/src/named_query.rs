@@ -145,11 +145,18 @@ impl NamedQuery {
         }
     }
 
-    /// Whether the query may return so many rows that it needs the longer timeout that audits use.
+    /// Whether the query needs the longer timeout that audits use: it may return very many rows, or a whole batch of
+    /// lookups depends on its search by a column that often has no index.
     pub fn needs_long_timeout(self) -> bool {
         matches!(
             self,
-            Self::Chain | Self::Applied | Self::Contradictions | Self::Actions | Self::Approvals
+            Self::Chain
+                | Self::Applied
+                | Self::Contradictions
+                | Self::Actions
+                | Self::Approvals
+                | Self::Paid
+                | Self::Owners
         )
     }
 

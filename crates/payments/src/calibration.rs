@@ -100,6 +100,22 @@ impl Evidence {
         self.steps.iter().find_map(|step| step.calibration.clone())
     }
 
+    /// Returns the failure that has left this lookup incomplete. It may be the database's and not the provider's.
+    pub fn failure(&self) -> Option<String> {
+        if let LookupOutcome::Unreachable { why, .. }
+        | LookupOutcome::Found {
+            unanswered: Some(why),
+            ..
+        } = &self.outcome
+        {
+            return Some(why.clone());
+        }
+        let LookUpCalibrationResult::Failed { why } = self.provider_calibration_result()? else {
+            return None;
+        };
+        Some(why)
+    }
+
     /// Records the result of the calibration (a test search for known paid payments) in the provider lookup's
     /// evidence. If the calibration failed, the lookup may have missed any charge.
     #[must_use]
@@ -124,5 +140,28 @@ impl Evidence {
             ..LookupTraceEntry::default()
         });
         self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::evidence::ChargeStatusClass;
+    use crate::samples::{charge_of_sample_payment, sample_lookup_with_charges};
+
+    #[test]
+    fn a_lookup_that_found_its_charge_still_names_a_timeout_of_the_database() {
+        let charge = charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded);
+        let mut lookup = sample_lookup_with_charges(0, vec![charge]);
+        assert_eq!(lookup.failure(), None);
+
+        let why = "get_paid timed out".to_owned();
+        let uncalibrated = lookup
+            .clone()
+            .with_calibration_result(LookUpCalibrationResult::Failed { why });
+        assert_eq!(uncalibrated.failure().unwrap(), "get_paid timed out");
+
+        lookup.mark_incomplete("get_owners timed out");
+        assert_eq!(lookup.failure().unwrap(), "get_owners timed out");
     }
 }
