@@ -389,3 +389,12 @@ async fn charges_are_not_called_unrecorded_if_no_id_could_tie_them_to_a_row() {
     assert_eq!(ran.code, 3, "{ran:?}");
     assert!(ran.output.contains("No id ties"), "{ran:?}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_last_status_of_authorized_is_paid_if_its_charges_were_captured() {
+    let shop = Shop::start("UPDATE payments SET status = 'authorized' WHERE id <= 6").await;
+    init(&shop.place);
+    assert_has_lines(&configuration(&shop.place), r#"succeeded = ["authorized"]"#);
+    assert_eq!(shop.triage("pi_S3")["verdict"], "charged_once");
+    assert_eq!(shop.triage("pi_S7")["verdict"], "paid_not_recorded");
+}

@@ -222,15 +222,15 @@ pub(super) fn map_payment_states(relation: &mut ProposedTableMapping, table: &Ta
         relation.remove_field_mapping(state);
     }
     relation.unnamed.clear();
-    match relation
+    let Some(status) = relation
         .column("status")
         .and_then(|name| table.column(name))
-    {
-        Some(status) => map_payment_statuses(relation, status),
-        None => map_states_as_conditions(relation, table),
-    }
+    else {
+        return map_states_as_conditions(relation, table);
+    };
+    map_payment_statuses(relation, status);
     if !table.ids.is_empty() {
-        keep_authorisations_open(relation);
+        keep_authorisations_open(relation, status);
     }
 }
 
@@ -291,14 +291,16 @@ fn map_payment_statuses(relation: &mut ProposedTableMapping, status: &CatalogueC
 }
 
 /// Maps authorisation statuses as open, because at Stripe an authorisation still has to be captured, even if no row has
-/// a later status yet.
-fn keep_authorisations_open(relation: &mut ProposedTableMapping) {
+/// a later status yet. A status that the charges have shown to be paid stays so.
+fn keep_authorisations_open(relation: &mut ProposedTableMapping, status: &CatalogueColumn) {
     let (held, paid): (Vec<String>, Vec<String>) = relation
         .mapped_values("succeeded")
         .iter()
         .cloned()
         .partition(|word| {
-            is_authorisation_hold_status(word) && word.to_lowercase().contains("auth")
+            is_authorisation_hold_status(word)
+                && word.to_lowercase().contains("auth")
+                && status.proven.iter().all(|(proven, _)| proven != word)
         });
     if !held.is_empty() {
         relation.set_status_values(

@@ -1,5 +1,5 @@
 //! Reads what a payment status means from the provider's charges, where its name does not say: a number, a word of the
-//! team's own, or a word such as `returned` that may mean failed or refunded.
+//! team's own, a word such as `returned` that may mean failed or refunded, or an `authorized` that no status follows.
 
 use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
@@ -26,9 +26,14 @@ impl DatabaseInspector<'_> {
         let (table, payments) = found.mapped_payments_table()?;
         let status = table.column(payments.column("status")?)?;
         let is_unnamed = |word: &String| payments.unnamed.contains(word);
+        let may_be_paid = |word: &String| {
+            is_unnamed(word)
+                || (payments.mapped_values("succeeded").is_empty()
+                    && super::states::is_authorisation_hold_status(word))
+        };
         let in_doubt = status.seen.iter().map(|seen| &seen.word).filter(|word| {
             let is_failed = payments.mapped_values("failed").contains(word);
-            is_unnamed(word) || (is_failed && super::states::may_mean_refunded(word))
+            may_be_paid(word) || (is_failed && super::states::may_mean_refunded(word))
         });
         let default = status.default_value();
         let mut proven: Vec<(String, MappedPaymentState)> = Vec::new();
@@ -47,8 +52,10 @@ impl DatabaseInspector<'_> {
             // Stuck rows have succeeded or failed charges too, so a second status of either kind is left to a person.
             let state = match shown {
                 Some(Refunded) => Some(Refunded),
+                Some(Succeeded) if may_be_paid(word) && !is_known(Succeeded, "succeeded") => {
+                    Some(Succeeded)
+                }
                 _ if !is_unnamed(word) => None,
-                Some(Succeeded) if !is_known(Succeeded, "succeeded") => Some(Succeeded),
                 _ if is_default => Some(Open),
                 Some(Failed) if !is_known(Failed, "failed") => Some(Failed),
                 _ => None,
