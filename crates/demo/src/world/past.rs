@@ -13,7 +13,7 @@ use crate::{LabError, clock, names};
 
 const PAST: Duration = Duration::from_mins(62);
 /// One client in this many sends its request twice at once and gets a 409, about as in the live traffic.
-const IMPATIENT_EVERY: u64 = 13;
+const IMPATIENT_EVERY: u64 = 50;
 
 pub(super) async fn add_last_hour(
     owner: &PgConnectOptions,
