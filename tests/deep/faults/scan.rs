@@ -37,6 +37,7 @@ const WAY: &[&str] = &[
     "crates/store/src/reading/",
     "crates/store/src/batch.rs",
     "crates/provider/src/ask/",
+    "crates/provider/src/breaker.rs",
     "crates/provider/src/calibrate.rs",
     "crates/provider/src/calibrate/locations.rs",
     "crates/provider/src/events.rs",
@@ -206,8 +207,8 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/engine/src/session.rs",
-        "take_snapshot",
-        "a poll that lists the payments before there is a plan",
+        "read_backlog",
+        "lists the payments before there is a plan",
     ),
     (
         "crates/engine/src/session.rs",
@@ -258,11 +259,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "crates/engine/src/worker.rs",
         "spawn",
         "another task of ours; what it awaits is on the way itself",
-    ),
-    (
-        "crates/engine/src/executor.rs",
-        "run_command_with_timeout",
-        "the team's own process; the calls that log its start and its end are steps",
     ),
     (
         "crates/engine/src/group/applying.rs",
