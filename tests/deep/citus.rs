@@ -226,7 +226,7 @@ async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
     citus
         .run("CREATE ROLE console LOGIN IN ROLE unstuck_operator")
         .await;
-    let on_one_server = shown(&citus.store()).await;
+    let on_one_server = Box::pin(shown(&citus.store())).await;
 
     citus.join().await;
     for statement in include_str!("../fixtures/citus/distribute.sql").lines() {
@@ -239,7 +239,7 @@ async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
         .await;
     citus.let_in("console").await;
     let store = citus.store();
-    for (before, now) in on_one_server.iter().zip(shown(&store).await) {
+    for (before, now) in on_one_server.iter().zip(Box::pin(shown(&store)).await) {
         assert_eq!(*before, now);
     }
     assert_eq!(store.installed_schema_differences().await.unwrap(), [""; 0]);

@@ -41,9 +41,9 @@ impl<'w> Console<'w> {
 
     /// One picture, and a piece of the work beside it: the full audits.
     async fn look(&self) -> (Snapshot, AlarmAssessment) {
-        let snapshot = self.store.poll().await.unwrap();
+        let snapshot = Box::pin(self.store.poll()).await.unwrap();
         while !matches!(
-            self.store.run_next_background_task().await,
+            Box::pin(self.store.run_next_background_task()).await,
             Ok(BackgroundWorkOutcome::Idle) | Err(_)
         ) {}
         let assessment = alarm::compute_alarms_for_snapshot(&snapshot, &AlarmThresholds::new());
