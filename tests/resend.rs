@@ -309,3 +309,100 @@ async fn init_dates_an_open_payment_by_its_order_if_it_has_only_a_time_of_paymen
         "{ran:?}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_charges_without_a_row_are_one_purchase_until_it_is_served() {
+    let shop = WebhookShop::open(&format!("{IDEMPOTENT}\ncorrections = true")).await;
+    shop.sell("a", HOUR, Row::Missing).await;
+    shop.sell("aagain", HOUR - 60, Row::Missing).await;
+    let ticket = shop.json(&["triage", "ord_a", "--lookup"]);
+    assert_eq!(ticket["verdict"], "charged_twice", "{ticket}");
+    let report = shop.json(&["report"]);
+    assert_eq!(report["refunds_owed"][0]["charge"], "pi_aagain", "{report}");
+
+    shop.stripe.refund("aagain", 2_500);
+    assert_eq!(shop.json(&["report"])["closed"], false);
+    let ran = shop.apply_with_approver(&shop.plan());
+    assert_eq!(shop.sent(), ["evt_a"], "{ran:?}");
+    let report = shop.place.run(&["report"]);
+    assert!(
+        report.code == 1 && report.output.contains("must skip"),
+        "{report:?}"
+    );
+
+    shop.stripe
+        .change("evt_aagain", &json!({"pending_webhooks": 0}));
+    let report = shop.place.run(&["report"]);
+    assert_eq!(report.code, 0, "{report:?}");
+    for words in ["since marked as paid", "Stripe had not delivered"] {
+        assert!(report.output.contains(words), "{report:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unserved_customer_from_before_the_window_keeps_the_report_open() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell("a", 12 * DAY, Row::Missing).await;
+    shop.stripe
+        .change("evt_old2", &json!({"pending_webhooks": 1}));
+    let report = shop.json(&["report"]);
+    assert!(
+        report["problems"]
+            .to_string()
+            .contains("resume charge pi_a"),
+        "{report}"
+    );
+    shop.deliver("a").await;
+    let report = shop.json(&["report"]);
+    assert_eq!(report["closed"], true, "{report}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cli_in_a_sandbox_costs_no_payment_its_resend() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell("a", HOUR, Row::Pending).await;
+    let (plan, cli) = (shop.plan(), shop.place.path().join("stripe"));
+    let working = std::fs::read(&cli).unwrap();
+    std::fs::write(&cli, "#!/bin/sh\necho You are in a sandbox.\nexit 1").unwrap();
+    for ran in [shop.apply(&plan), shop.place.run(&["doctor"])] {
+        assert!(
+            ran.code != 0 && ran.output.contains("stripe switch"),
+            "{ran:?}"
+        );
+    }
+    std::fs::write(&cli, working).unwrap();
+    assert_eq!((shop.apply(&plan).code, shop.handler_runs().await), (0, 1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_order_that_staff_have_served_needs_an_approver() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell("a", HOUR, Row::Pending).await;
+    shop.sql("UPDATE orders SET status = 'paid'").await;
+    assert_step(&shop, "a", "adopt", "may serve it again");
+    assert_eq!(shop.apply_with_approver(&shop.plan()).code, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_warns_of_a_repeat_that_only_the_provider_shows() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    for (name, age) in [("a", 2 * HOUR), ("b", HOUR)] {
+        shop.sell(name, age, Row::Pending).await;
+        shop.stripe
+            .change(&format!("pi_{name}"), &json!({"customer": "cus_1"}));
+    }
+    shop.deliver("b").await;
+    assert_step(&shop, "a", "adopt", "the same amount again with pi_b");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_healthy_shop_is_warned_of_a_disabled_endpoint() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.stripe
+        .change("we_shop", &json!({"status": "disabled"}));
+    let ran = shop.place.run(&["check"]);
+    assert!(
+        ran.code == 1 && ran.output.contains("A resume would be refused"),
+        "{ran:?}"
+    );
+}

@@ -13,7 +13,7 @@ operations AS MATERIALIZED (SELECT $1::text AS scope, $2::text AS key),
 ,
 -- end
 {own_rows}
--- if payments.resent, payments.provider_ref, not distributed
+-- if payments.provider_ref, not distributed
 seen AS (
   SELECT $5::text::jsonb ->> 'provider' AS provider, $5::text::jsonb -> 'charge' AS charge
 ),
@@ -47,7 +47,7 @@ line AS MATERIALIZED (
   FULL JOIN shown_payment pay ON true
   {its_history}
   WHERE k.key IS NOT NULL OR NOT pay.needs_record
--- if payments.resent, payments.provider_ref, not distributed
+-- if payments.provider_ref, not distributed
   UNION ALL
   SELECT c.created_at, NULL, NULL, c.payment_id, NULL, c.created_at, NULL, false, NULL, false, false, NULL,
     $1::text, $2::text, c.order_id, c.payment_id, c.status, c.payment_status, NULL, NULL, NULL, NULL,
@@ -177,7 +177,7 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
         SELECT 1 FROM unstuck.action_log c
         WHERE c.scope = d.scope AND c.key = d.key AND c.action = 'command' AND c.result = 'done' AND c.data -> 'resume_id' = to_jsonb(d.id)))),
 -- end
--- if payments.resent, payments.provider_ref, not distributed
+-- if payments.provider_ref, not distributed
     'is_rowless_charge', EXISTS (SELECT 1 FROM rowless),
 -- end
 -- if payments.resent, current

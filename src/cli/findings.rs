@@ -14,6 +14,7 @@ use crate::cli::{connect, refund_file};
 use crate::shell::document;
 use crate::shell::open::ConsoleSetupAndConnections;
 use crate::shell::refund_sheet;
+use crate::shell::report::open_purchases_json;
 use config::settings::Settings;
 use console::data::WriteMode;
 use engine::live::ReconciliationRunMode;
@@ -22,6 +23,7 @@ use engine::refunds;
 use guard::acknowledgement::{self, FindingToAcknowledge, violation_name};
 use guard::log::Outcome;
 use guard::plan::OperatorInput;
+use monitor::incident::Incident;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
 use payments::live::{FindingAcknowledgementKey, is_live_reconciliation_rule};
@@ -198,7 +200,7 @@ pub(crate) async fn list_findings(
             if compared.len() > 1 {
                 out.print_line(&database.console.setup.context.environment.name);
             }
-            print_findings(database, out);
+            print_findings(database, out).await;
         }
     }
     if let Some(file) = &args.refunds {
@@ -283,10 +285,25 @@ async fn write_refunds(
     Ok(sheet)
 }
 
-fn print_findings(database: &ReconciledDatabase, out: &mut Out<'_>) {
+async fn print_findings(database: &ReconciledDatabase, out: &mut Out<'_>) {
     let snapshot = &database.snapshot;
-    for finding in snapshot.live.iter().flat_map(|one| &one.findings) {
-        let order = finding.order.as_ref();
+    let ids: Vec<_> = snapshot
+        .open_findings()
+        .map(|finding| (finding.payment.as_ref(), finding.order.as_ref()))
+        .collect();
+    // Without its number, an order goes by its id.
+    let names = database
+        .console
+        .observer
+        .store()
+        .customer_details_by_ids(&ids)
+        .await
+        .unwrap_or_default();
+    for (position, finding) in snapshot.open_findings().enumerate() {
+        let order = names
+            .get(position)
+            .and_then(|names| names.order_code.as_ref())
+            .or(finding.order.as_ref());
         let order = order.map(|id| format!(" Order {id}.")).unwrap_or_default();
         let description = FindingToAcknowledge::from(finding).description;
         let line = format!("{} {description}.{order}", finding.kind.rule_id());
@@ -304,6 +321,9 @@ fn print_findings(database: &ReconciledDatabase, out: &mut Out<'_>) {
         if let Some(sentence) = summary.summary_sentence(snapshot.db_now) {
             out.print_line(&format!("{sentence}."));
         }
+    }
+    if let Some(sentence) = Incident::of_findings(snapshot).sentence() {
+        out.print_line(&format!("{sentence}."));
     }
     if let (Some(_), Some(why)) = (
         database.open_findings_with_ids().next(),
@@ -324,6 +344,7 @@ fn findings_json(database: &ReconciledDatabase) -> Value {
     json!({
         "environment": database.console.setup.context.environment.name,
         "live_reconciliation": live.collect::<Value>(),
+        "open_purchases": open_purchases_json(&Incident::of_findings(snapshot)),
         "settlement_mismatches": database.settlement_mismatches().iter().map(mismatch).collect::<Value>(),
         "settlement_mismatches_truncated": database.are_mismatches_truncated(),
     })

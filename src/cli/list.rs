@@ -179,12 +179,14 @@ fn build_backlog_table_page(
     at: Instant,
 ) -> ExportDocument {
     const COLUMN_HEADERS: [&str; 7] = ["SCOPE", "KEY", "AGE", "AMOUNT", "PAYMENT", "ORDER", "NEXT"];
-    let title = format!(
-        "{} at {}: {}",
-        which.title(),
-        time::format_time_of_day(at),
-        rows.len()
-    );
+    let is_keyless = !rows.is_empty() && rows.iter().all(|row| row.record.id.is_keyless_payment());
+    // Unlike `check`, this list asks no provider, so it also has the unpaid checkouts.
+    let name = if is_keyless {
+        "Late open payments, charged or not,"
+    } else {
+        which.title()
+    };
+    let title = format!("{name} at {}: {}", time::format_time_of_day(at), rows.len());
     let mut page = ExportDocument::new(title);
     if rows.is_empty() {
         return page;
@@ -203,11 +205,7 @@ fn build_backlog_table_page(
         ]
     }));
     // Without idempotency records, scope and key only repeat the payment's id.
-    let first = if rows.iter().all(|row| row.record.id.is_keyless_payment()) {
-        2
-    } else {
-        0
-    };
+    let first = if is_keyless { 2 } else { 0 };
     for row in &mut table {
         row.drain(..first);
     }

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::export::MAILING_LIST_SUFFIX;
 use console::effect::ExportFile;
 use console::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
+use monitor::incident::Incident;
 use monitor::report::{
     AffectedPayment, AffectedPaymentOutcome, IncidentReport, IncidentSummary, OperatorActionGroup,
 };
@@ -23,6 +24,32 @@ pub(crate) fn money_json(totals: &Totals) -> Value {
     let sums = totals.iter();
     sums.map(|sum| json!({ "currency": sum.currency.code(), "minor": sum.minor }))
         .collect()
+}
+
+pub(crate) fn open_purchases_json(incident: &Incident) -> Value {
+    let totals = incident.totals().into_iter();
+    totals.map(|(subject, total)| json!({ "state": subject.label(), "count": total.count, "money": money_json(&total.money) })).collect()
+}
+
+fn add_open_purchases(page: &mut ExportDocument, incident: &Incident) {
+    let totals = incident.totals().into_iter();
+    let rows: Vec<_> = totals
+        .map(|(subject, total)| {
+            vec![
+                subject.label().to_owned(),
+                total.count.to_string(),
+                total.money.to_string(),
+            ]
+        })
+        .collect();
+    if !rows.is_empty() {
+        add_table_section(
+            page,
+            "Purchases with an open finding",
+            &["State", "Purchases", "Money"],
+            rows,
+        );
+    }
 }
 
 /// Returns the incident report as the files that the console writes.
@@ -166,6 +193,7 @@ pub(crate) fn incident_report_markdown(report: &IncidentReport) -> String {
         ),
     );
     page.add_labelled_value("Checked", format_timestamp(report.made_at));
+    add_open_purchases(&mut page, &report.open_purchases);
     let outcomes = report.totals_by_outcome().into_iter();
     let outcomes = outcomes.map(|(outcome, share)| {
         vec![
@@ -364,6 +392,7 @@ pub(crate) fn incident_report_json(report: &IncidentReport) -> Value {
         "refunded_doubles": refunded_json(report, &mut masks),
         "acknowledged": acknowledged,
         "open": open,
+        "open_purchases": open_purchases_json(&report.open_purchases),
         "payments": payments,
         "customers": report.customer_count(),
         "earlier_findings": mask_customer_details(&report.outside, &mut masks),

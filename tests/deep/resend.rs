@@ -196,3 +196,20 @@ async fn benchmark_against_a_shell_loop() {
         seconds[1] / seconds[0]
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_run_waits_for_a_queue_as_long_as_watch_says() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell_many("a", 3).await;
+    shop.deliveries.lock().unwrap().queue_time = std::time::Duration::from_secs(65);
+    let ran = shop
+        .apply_command(&shop.plan())
+        .args(["--watch", "3m"])
+        .output()
+        .unwrap();
+    assert_eq!(
+        (ran.status.code(), shop.handler_runs().await),
+        (Some(0), 3),
+        "{ran:?}"
+    );
+}

@@ -5,6 +5,7 @@ use crate::support::simulator::aftermath::play_aftermaths;
 use crate::support::simulator::judge_shops;
 use crate::support::simulator::obeying::obey_until_the_incident_ends;
 use crate::support::simulator::shop::{Provider, Shop};
+use crate::support::simulator::twins::play_twins;
 use crate::support::team::setting;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -38,4 +39,10 @@ async fn a_healthy_hold_during_an_incident_does_not_keep_its_report_open() {
 async fn late_events_in_any_order_do_no_harm() {
     let first = setting("UNSTUCK_SEED", 0);
     play_aftermaths(first..first + setting("UNSTUCK_SEED_COUNT", 3)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn twins_with_and_without_rows_get_one_set_of_numbers() {
+    let first = setting("UNSTUCK_SEED", 0);
+    play_twins(first..first + setting("UNSTUCK_SEED_COUNT", 3)).await;
 }

@@ -10,7 +10,8 @@ fn table_with_result(name: &str, sql: &str, third_parameter: &str) -> String {
         .replace("$1", "'payment'")
         .replace("$2", "'1'")
         .replace("$3", third_parameter)
-        .replace("$4", "NULL");
+        .replace("$4", "NULL")
+        .replace("$5", "NULL");
     format!("CREATE TABLE shop.{name} AS {sql}; GRANT SELECT ON shop.{name} TO PUBLIC")
 }
 

@@ -10,6 +10,7 @@ pub mod obeying;
 pub mod shop;
 mod staff;
 mod tables;
+pub mod twins;
 
 use serde_json::Value;
 use tokio::runtime::Handle;

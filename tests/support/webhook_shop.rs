@@ -58,7 +58,8 @@ cancelled = ["cancelled"]
 
 /// Like the real CLI, it prefers `STRIPE_API_KEY` to its login, and exits with 0 whatever Stripe answers.
 const STAND_IN_CLI: &str = r#"#!/bin/bash
-base=${*: -1} body="webhook_endpoint=${4#*=}"
+[ "$2" = retrieve ] && echo "{\"id\": \"$3\"}" && exit
+base=${*: -2:1} body="webhook_endpoint=${4#*=}"
 exec 3<>"/dev/tcp/127.0.0.1/${base##*:}"
 printf 'POST /v1/events/%s/retry HTTP/1.0\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n%s' \
   "$3" "${STRIPE_API_KEY:-rk_test_ownLogin}" "${#body}" "$body" >&3
@@ -81,6 +82,8 @@ pub struct Deliveries {
     pub down_after: Option<usize>,
     pub is_denied: bool,
     pub response_time: Duration,
+    /// How long the next event waits in the queue of the handler.
+    pub queue_time: Duration,
 }
 
 #[derive(Clone)]
@@ -100,6 +103,11 @@ pub struct WebhookShop {
     _database: WatchedDatabase,
 }
 
+/// The charge `NAMEagain` pays the order of `NAME` a second time.
+fn order_of(name: &str) -> String {
+    format!("ord_{}", name.trim_end_matches("again"))
+}
+
 impl Backend {
     async fn sql(&self, script: &str) {
         sql::execute_script(&mut *self.admin.lock().await, script)
@@ -108,10 +116,11 @@ impl Backend {
     }
 
     async fn handle(&self, name: &str, age: i64) {
+        let order = order_of(name);
         self.sql(&format!(
-            "INSERT INTO payments VALUES ('pay_{name}', 'ord_{name}', 2500, 'EUR', 'paid', 'pi_{name}', now() - interval '{age} s')
+            "INSERT INTO payments VALUES ('pay_{name}', '{order}', 2500, 'EUR', 'paid', 'pi_{name}', now() - interval '{age} s')
                ON CONFLICT (id) DO UPDATE SET status = 'paid';
-             UPDATE orders SET status = 'paid' WHERE id = 'ord_{name}';
+             UPDATE orders SET status = 'paid' WHERE id = '{order}';
              INSERT INTO ledger VALUES (DEFAULT, 'pay_{name}', now() - interval '{age} s')"
         ))
         .await;
@@ -150,7 +159,11 @@ impl Backend {
         };
         if is_up && event["type"] == SUCCEEDED {
             // Stripe's response does not wait for the handler.
-            tokio::spawn(async move { self.handle(id.trim_start_matches("evt_"), 0).await });
+            let queued = std::mem::take(&mut self.deliveries.lock().unwrap().queue_time);
+            tokio::spawn(async move {
+                engine::clock::sleep_for(queued).await;
+                self.handle(id.trim_start_matches("evt_"), 0).await;
+            });
         }
         (200, event)
     }
@@ -224,8 +237,8 @@ impl WebhookShop {
 
     /// Charges the order `ord_NAME`, and loses its event `evt_NAME`.
     pub async fn sell(&self, name: &str, age: i64, row: Row) {
-        let created = seconds_ago(age);
-        let fields = json!({"created": created, "metadata": {"order_id": format!("ord_{name}")}, "receipt_email": format!("{name}@example.com")});
+        let (created, order) = (seconds_ago(age), order_of(name));
+        let fields = json!({"created": created, "metadata": {"order_id": order}, "receipt_email": format!("{name}@example.com")});
         self.stripe
             .add(with_fields(intent(name, 2_500, "succeeded"), &fields));
         self.stripe.add(json!({
@@ -233,12 +246,12 @@ impl WebhookShop {
             "data": {"object": {"id": format!("pi_{name}")}},
         }));
         self.sql(&format!(
-            "INSERT INTO orders VALUES ('ord_{name}', 'pending')"
+            "INSERT INTO orders VALUES ('{order}', 'pending') ON CONFLICT DO NOTHING"
         ))
         .await;
         if row == Row::Pending {
             self.sql(&format!(
-                "INSERT INTO payments VALUES ('pay_{name}', 'ord_{name}', 2500, 'EUR', 'pending', 'pi_{name}', now() - interval '{age} s')"
+                "INSERT INTO payments VALUES ('pay_{name}', '{order}', 2500, 'EUR', 'pending', 'pi_{name}', now() - interval '{age} s')"
             ))
             .await;
         }
@@ -254,6 +267,11 @@ impl WebhookShop {
             )
             .await;
         }
+    }
+
+    /// Delivers an event as one of Stripe's own retries does.
+    pub async fn deliver(&self, name: &str) {
+        self.backend.handle(name, 0).await;
     }
 
     pub fn sent(&self) -> Vec<String> {

@@ -29,7 +29,7 @@ pub fn record_dashboard_links<'w>(data: &'w ConsoleData, id: &RecordId) -> Vec<&
     let summaries = data.snapshot().into_iter().flat_map(|seen| &seen.live);
     summaries
         .flat_map(|summary| &summary.findings)
-        .filter(|finding| finding.record_id() == *id)
+        .filter(|finding| finding.operation() == *id)
         .filter_map(|finding| finding.dashboard.as_deref())
         .collect()
 }

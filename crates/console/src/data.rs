@@ -28,7 +28,7 @@ use payments::record::Record;
 use payments::recovery::{Decision, RecoveryStep, StepRefusal};
 use payments::time::{Instant, Now, Seconds};
 
-pub mod checklist;
+mod checklist;
 pub mod latest_poll;
 pub mod lesson;
 pub mod lookup;

@@ -4,6 +4,7 @@
 //! The evidence is the charges that no paid row records, and the periods that were listed completely. A period remembers
 //! whether this process listed it, so a lookup for a change can ignore the saved ones.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use monitor::snapshot::StorageFaults;
@@ -11,7 +12,7 @@ use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderName, ProviderRef};
 use payments::live::{
-    AccountCharge, ChargeItems, LiveReconciliationSettings, ProviderChargeCache,
+    AccountCharge, ChargeItems, EndedFinding, LiveReconciliationSettings, ProviderChargeCache,
     ReconciliationFinding, ReconciliationState,
 };
 use payments::policy::Policy;
@@ -152,28 +153,21 @@ impl ProviderAccountContext {
         position.unwrap_or_default()
     }
 
-    /// Returns the findings of live reconciliation whose row is in this database, acknowledged or not.
+    /// Returns the findings of live reconciliation that this database shows, acknowledged or not.
     pub(crate) fn findings_in(&self, store: &PgStore) -> Vec<ReconciliationFinding> {
-        let database = Some(self.index_of_database(store));
+        let database = self.index_of_database(store);
         let shared = self.lock();
         let own = shared
             .state
             .findings()
-            .filter(|finding| finding.database == database);
+            .filter(|finding| finding.database.is_none_or(|home| home == database));
         own.cloned().collect()
     }
 
-    /// Returns the findings about kept charges that have no row, the newest first.
-    pub(crate) fn rowless_findings(&self) -> Vec<ReconciliationFinding> {
-        let mut findings: Vec<_> = self
-            .lock()
+    pub(crate) fn ended_findings(&self, store: &PgStore) -> BTreeMap<ProviderRef, EndedFinding> {
+        self.lock()
             .state
-            .findings()
-            .filter(|finding| finding.rowless_operation().is_some())
-            .cloned()
-            .collect();
-        findings.sort_by_key(|finding| std::cmp::Reverse(finding.at));
-        findings
+            .ended_findings(self.index_of_database(store))
     }
 
     pub(crate) fn tracked_charge(&self, id: &ProviderRef) -> Option<AccountCharge> {

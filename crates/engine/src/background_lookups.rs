@@ -144,9 +144,9 @@ struct Target {
 
 /// Returns the open payments, and then the finished ones that may need a correction.
 fn targets(open: Vec<&Record>, snapshot: &Snapshot) -> Vec<Target> {
-    let findings = snapshot.live.iter().flat_map(|one| &one.findings);
-    let found: HashMap<&RecordId, FindingKind> = findings
-        .filter_map(|one| Some((one.record.as_ref()?, one.kind)))
+    let found: HashMap<RecordId, FindingKind> = snapshot
+        .open_findings()
+        .map(|finding| (finding.operation(), finding.kind))
         .collect();
     let target = |id: &RecordId, record: Option<&Record>| Target {
         id: id.clone(),

@@ -9,10 +9,11 @@ use crate::account::ProviderAccountContext;
 use monitor::store_error::StoreError;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::ObservedCharge;
-use payments::ids::{PaymentId, ProviderName, ProviderRef};
+use payments::ids::{ProviderName, ProviderRef, RecordId};
+use payments::names::PaymentDisplayInfo;
 use payments::time::Instant;
 use store::postgres::PgStore;
-use triage::candidates::{MatchedField, PaymentSearchMatch};
+use triage::candidates::{MatchedField, PaymentSearchMatch, SearchMatchKind};
 use triage::search_term::SearchTerm;
 
 /// A charge that was found at a provider, and the database rows that match its other ids or its
@@ -23,8 +24,6 @@ pub struct FoundCharge {
     pub asked_at: Instant,
     pub calibration: LookUpCalibrationResult,
     pub candidates: Vec<PaymentSearchMatch>,
-    /// An earlier payment of the charge's customer, if the charge has no row of its own. It shows that the charge is ours.
-    pub payment_of_customer: Option<PaymentId>,
 }
 
 /// The reason why the search for a charge id at the providers could not be completed.
@@ -59,16 +58,22 @@ pub async fn find_charge(
                 store
                     .attribute_charges_to_rows(charges, &provider.charge_fields_holding_our_ids())
                     .await?;
-                let candidates = find_rows_for_charge(store, &charge).await?;
+                let mut candidates = find_rows_for_charge(store, &charge).await?;
                 let mut payment_of_customer = None;
                 if candidates.is_empty() {
                     payment_of_customer =
                         Box::pin(payer::find_payment_of_customer(store, provider, &charge)).await?;
                 }
+                let is_ours = charge.order.is_some()
+                    || payment_of_customer.is_some()
+                    || has_finding(store, account, &charge).await;
+                if candidates.is_empty() && is_ours && charge.class.has_ever_moved_money() {
+                    store.remember_rowless_charge(provider.name(), &charge);
+                    candidates.push(match_of_charge(&charge));
+                }
                 return Ok(Some(FoundCharge {
                     provider: provider.name().clone(),
                     candidates,
-                    payment_of_customer,
                     charge,
                     asked_at,
                     calibration,
@@ -85,6 +90,31 @@ pub async fn find_charge(
         }
     }
     failure.map_or(Ok(None), Err)
+}
+
+async fn has_finding(
+    store: &PgStore,
+    account: &ProviderAccountContext,
+    charge: &ObservedCharge,
+) -> bool {
+    account.ensure_state_loaded().await;
+    account
+        .findings_in(store)
+        .iter()
+        .any(|finding| charge.is_known_by_id(&finding.charge))
+}
+
+fn match_of_charge(charge: &ObservedCharge) -> PaymentSearchMatch {
+    PaymentSearchMatch {
+        id: RecordId::of_charge(&charge.provider_ref),
+        order: charge.order.clone(),
+        payment: None,
+        field: MatchedField::Other(rowless::MATCHED_AS.to_owned()),
+        money: charge.captured(),
+        at: charge.made_at(),
+        matched: SearchMatchKind::Id,
+        names: PaymentDisplayInfo::default(),
+    }
 }
 
 /// Finds the database rows for a charge. It tries the charge's ids, then its payment id, order id
@@ -132,7 +162,7 @@ async fn find_rows_for_charge(
 /// Searches the database, and asks the providers if the search term is a provider's charge id that
 /// no row stores.
 ///
-/// The Ticket screen can only open rows, so a charge without a row is described in the error.
+/// The Ticket screen can only open our purchases, so any other charge is described in the error.
 pub async fn search_database_then_providers(
     store: &PgStore,
     providers: &[Arc<ProviderAccountContext>],
@@ -142,18 +172,14 @@ pub async fn search_database_then_providers(
     if !found.is_empty() {
         return Ok(found);
     }
-    let mut named = Box::pin(rowless::search(
+    let named = Box::pin(rowless::search(
         store,
         providers,
         std::slice::from_ref(term),
     ))
     .await?;
-    let Some(id) = named
-        .pop()
-        .and_then(|charge| charge.id.as_charge())
-        .or(term.provider_id())
-    else {
-        return Ok(found);
+    let (true, Some(id)) = (named.is_empty(), term.provider_id()) else {
+        return Ok(named);
     };
     match Box::pin(find_charge(store, providers, &id)).await {
         Ok(Some(found)) if found.candidates.is_empty() => {
@@ -163,13 +189,12 @@ pub async fn search_database_then_providers(
                 .as_ref()
                 .map(|order| format!(" for order {order}"));
             let why = format!(
-                "{} has the charge {} ({}, {}){}, but no payment row belongs to it. {}",
+                "{} has the charge {} ({}, {}){}, but no payment row belongs to it",
                 found.provider,
                 charge.provider_ref,
                 charge.class,
                 charge.money(),
                 order.unwrap_or_default(),
-                rowless::next_step(store, &charge.provider_ref)
             );
             Err(StoreError::CannotAnswer { why })
         }

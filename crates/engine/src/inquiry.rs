@@ -243,12 +243,39 @@ fn build_provider_look_up_request<'a>(
     }
     // The record may have been removed while its payment still exists.
     let (provider, query) = provider_query_for_payment(case, id, operator)
+        .or_else(|| provider_query_for_charge(store, id, operator))
         .or_else(|| provider_query_for_settlement_line(case, id, operator))?;
     Some(LookupRequest {
         provider,
         query,
         record: None,
     })
+}
+
+/// A shop whose rows store no ids of charges has no record for a charge without a row.
+fn provider_query_for_charge(
+    store: &PgStore,
+    id: &RecordId,
+    operator: &Operator,
+) -> Option<(Option<ProviderName>, ProviderLookUpQuery)> {
+    let known = store.rowless_charge(id)?;
+    let query = ProviderLookUpQuery {
+        id: id.clone(),
+        provider_ref: id.as_charge(),
+        provider_key: None,
+        payment: None,
+        order: known.charge.order.clone(),
+        money: known.charge.captured(),
+        window: known
+            .charge
+            .made_at()
+            .map(|at| TimeWindow { from: at, to: at }),
+        operator: operator.clone(),
+        account: None,
+        tenant: None,
+        has_paid_sibling: false,
+    };
+    Some((Some(known.provider.clone()), query))
 }
 
 pub(crate) fn provider_query_for_payment(

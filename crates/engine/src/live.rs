@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use super::account::ProviderAccountContext;
 use super::clock;
 use super::item_storage::LocalState;
-use super::missed_event::explain_findings;
+use super::missed_event::{explain_findings, read_endpoint};
 pub use databases::MAX_CLOCK_SKEW;
 pub(crate) use databases::SharedDatabases;
 use databases::SlowDatabasePolicy;
@@ -344,12 +344,20 @@ impl Reconciler {
                 now,
             ))
             .await;
+            let open = self.state.findings().count();
             let choices = self.state.compare_tracked_charges(&self.scope, &rows, now);
             judging::save_choices(&self.databases, choices, now).await;
             self.account.share_state(&self.state);
-            self.account
-                .save_items(&self.databases, self.state.items())
-                .await;
+            // The report needs the findings that have ended, and only a console has a next round to save them.
+            if self.state.findings().count() < open
+                && self.cadence != ReconciliationRunMode::Continuous
+            {
+                Box::pin(self.account.save_state(&self.databases)).await;
+            } else {
+                self.account
+                    .save_items(&self.databases, self.state.items())
+                    .await;
+            }
             self.read_acknowledged_findings().await;
         }
     }
@@ -458,7 +466,16 @@ impl Reconciler {
                 &self.acknowledged,
                 now,
             );
-            self.state.webhooks = Box::pin(webhooks).await;
+            let mut webhooks = Box::pin(webhooks).await;
+            let mut known = self.state.webhooks.endpoint.take();
+            if self.cadence == ReconciliationRunMode::UntilComplete
+                || webhooks.disabled_endpoint.is_some()
+            {
+                known = None;
+            }
+            webhooks.endpoint =
+                Box::pin(read_endpoint(self.account.provider(), endpoint, known, now)).await;
+            self.state.webhooks = webhooks;
         }
         self.publish_and_save_state(&self.state).await;
         end

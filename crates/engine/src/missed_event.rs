@@ -4,10 +4,11 @@
 
 use std::collections::BTreeSet;
 
-use payments::application::{RecordedPaidState, SecondDelivery, WebhookEndpoint};
+use payments::application::{EndpointState, RecordedPaidState, SecondDelivery, WebhookEndpoint};
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::live::{
-    AccountCharge, FindingAcknowledgementKey, ReconciliationState, UndeliveredWebhooks,
+    AccountCharge, EndpointReading, FindingAcknowledgementKey, ReconciliationState,
+    UndeliveredWebhooks,
 };
 use payments::query::ProviderLookUpQuery;
 use payments::record::{RecordDetail, RecordStatus};
@@ -77,7 +78,7 @@ pub async fn add_events(
         .into_iter()
         .zip(provider.find_events(&asked, query).await)
     {
-        if query.wanted == EventsWanted::Any || found.is_undelivered() {
+        if query.wanted != EventsWanted::Undelivered || found.is_undelivered() {
             *slot = Some(found);
         }
     }
@@ -106,7 +107,11 @@ fn event_query(
         return None;
     }
     Some(EventQuery {
-        wanted: if names_events {
+        wanted: if terms.resend_endpoint().is_some()
+            && terms.second_delivery() != SecondDelivery::MayRepeatWork
+        {
+            EventsWanted::All
+        } else if names_events {
             EventsWanted::Any
         } else {
             EventsWanted::Undelivered
@@ -181,4 +186,32 @@ fn disabled_endpoint(
     }
     // Stripe lists the newest endpoint first.
     endpoints.into_iter().next().map(|endpoint| endpoint.id)
+}
+
+/// Reads the state of the endpoint of `[finish] resend`, unless `known` shows that it has worked lately.
+pub async fn read_endpoint(
+    provider: &HttpProvider,
+    id: Option<&str>,
+    known: Option<EndpointReading>,
+    now: Instant,
+) -> Option<EndpointReading> {
+    let id = id?;
+    if !provider.is_stripe()
+        || known
+            .as_ref()
+            .is_some_and(|known| known.shows_ready(id, now))
+    {
+        return known;
+    }
+    let state = match provider.ready_endpoint(id, None).await {
+        // `[finish] event` may name a type that the adapter lacks. `doctor` checks the types.
+        Ok(_) | Err(EndpointState::NotSubscribed) => EndpointState::Ready,
+        Err(EndpointState::NotKnown) => return known,
+        Err(state) => state,
+    };
+    Some(EndpointReading {
+        id: id.to_owned(),
+        state,
+        at: now,
+    })
 }

@@ -6,9 +6,9 @@ use super::clock;
 use super::inquiry::SupportCaseData;
 use crate::account::ProviderAccountContext;
 use monitor::store_error::StoreError;
-use payments::balance::{LOOK_ALIKE_WITHIN, PAYER_HISTORY};
+use payments::balance::{LOOK_ALIKE_WITHIN, PAYER_HISTORY, look_alikes};
 use payments::evidence::ObservedCharge;
-use payments::ids::PaymentId;
+use payments::ids::{PaymentId, ProviderRef};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use provider::HttpProvider;
 use store::postgres::PgStore;
@@ -142,4 +142,29 @@ pub(crate) async fn find_payment_of_customer(
         .await?;
     let mut rows = earlier.into_iter().flat_map(|one| one.details.stored_by);
     Ok(rows.next().map(|row| row.payment))
+}
+
+/// Returns a later charge of the same customer that looks like this one.
+pub(crate) async fn find_repeat(
+    account: &ProviderAccountContext,
+    charge: &ObservedCharge,
+) -> Option<ProviderRef> {
+    let from = charge.made_at()?;
+    let period = [TimeWindow {
+        from,
+        to: LOOK_ALIKE_WITHIN.after(from),
+    }];
+    let connected = account
+        .tracked_charge(&charge.provider_ref)
+        .and_then(|saved| saved.account);
+    let later = account
+        .provider()
+        .list_charges_of_customer(
+            charge.details.customer.as_ref()?,
+            &period,
+            connected.as_ref(),
+        )
+        .await?
+        .ok()?;
+    Some(look_alikes(charge, &later).first()?.provider_ref.clone())
 }

@@ -69,6 +69,7 @@ pub async fn double_charges_in_findings(
         .iter()
         .flat_map(|account| account.findings_in(store))
         .collect();
+    found.retain(|finding| finding.database.is_some());
     // Unless a row stores one of their ids, neither comparison sees both charges of an order at two providers.
     let mut providers_of_order: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for finding in found.iter().filter(|finding| finding.order.is_some()) {
@@ -90,7 +91,7 @@ pub async fn double_charges_in_findings(
     // Without the audit log, nothing can have been acknowledged.
     let acknowledged = store.acknowledged_findings(&keys).await.unwrap_or_default();
     let open = (found.into_iter()).filter(|one| !acknowledged.contains(&one.acknowledgement_key()));
-    open.filter_map(|finding| finding.record).collect()
+    open.map(|finding| finding.operation()).collect()
 }
 
 /// Checks the purchases of the records `asked`, and each purchase in `others`, for double charges, and collects the
@@ -119,6 +120,7 @@ pub async fn find_due_refunds(
         .chain(asked.iter().cloned())
         .collect();
     for some in Vec::from_iter(ids).chunks(LOOK_UP_BATCH_SIZE) {
+        Box::pin(crate::rowless::load_operations(store, providers, some)).await;
         let mut inquiries = Vec::new();
         for id in some {
             match SupportCaseData::read_for_idempotency_records(store, std::slice::from_ref(id))

@@ -2,6 +2,7 @@
 //! Nothing is changed or stored.
 
 mod refunded_doubles;
+mod undelivered;
 
 use crate::ask_provider::EvidenceFreshness;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,13 +18,14 @@ use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::balance::{Balance, OwedRefund, State};
-use payments::ids::RecordId;
+use payments::ids::{PaymentId, ProviderRef, RecordId};
+use payments::live::EndedFinding;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::{Instant, Seconds};
 
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
-use crate::session::OperatorSession;
+use crate::session::{OperatorSession, RecordProcessingError};
 use guard::action::LoggedAction;
 use monitor::remark::Remark;
 
@@ -73,35 +75,39 @@ pub async fn gather_incident_report(
     };
     let mut report = IncidentReport {
         given,
-        environment: session.context.environment.name.clone(),
         ticket,
-        range,
-        made_at: snapshot.db_now,
-        payments: Vec::new(),
-        causes: Vec::new(),
-        changes: Vec::new(),
         are_changes_known: snapshot.changes.value().is_some(),
-        work: Vec::new(),
-        refunds: Vec::new(),
-        refunded: Vec::new(),
-        problems: Vec::new(),
-        outside: Vec::new(),
-        acknowledged: Vec::new(),
-        limits: Vec::new(),
+        ..IncidentReport::new(
+            session.context.environment.name.clone(),
+            range,
+            snapshot.db_now,
+        )
     };
     Box::pin(add_work_of_operators(session, &mut report)).await?;
     let unresolved = read_unresolved_payments(session, &mut report).await?;
     let listed = unresolved
         .iter()
-        .map(|record| (&record.id, record.created_at));
-    let findings = snapshot.live.iter().flat_map(|summary| &summary.findings);
-    let found = findings.filter_map(|finding| Some((finding.record.as_ref()?, finding.at)));
-    let alarming: Vec<(&RecordId, Instant)> = listed.chain(found).collect();
+        .map(|record| (record.id.clone(), record.created_at));
+    let found = snapshot
+        .open_findings()
+        .map(|finding| (finding.operation(), finding.at));
+    let alarming: Vec<(RecordId, Instant)> = listed.chain(found).collect();
     let wanted = alarming.iter().filter(|(_, at)| given.contains(*at));
-    let wanted = wanted.map(|(id, _)| (*id).clone()).collect();
+    let wanted = wanted.map(|(id, _)| id.clone()).collect();
     Box::pin(add_looked_up_payments(session, wanted, &mut report)).await?;
+    let mut ended: BTreeMap<ProviderRef, EndedFinding> = session
+        .providers
+        .iter()
+        .flat_map(|account| account.ended_findings(&session.store))
+        .collect();
+    ended.retain(|_, finding| finding.ended_at >= report.range.from && finding.began_at <= to);
+    let mut over = Box::pin(undelivered::add_events(session, snapshot, &mut report)).await;
+    if report.ticket.is_none() {
+        over.extend(ended.values().map(|finding| finding.operation.clone()));
+        Box::pin(add_finished_payments(session, over, &mut report)).await?;
+    }
     Box::pin(add_refunded_doubles(session, snapshot, &mut report)).await?;
-    let alarming = alarming.into_iter().map(|(id, _)| id).collect();
+    let alarming = alarming.iter().map(|(id, _)| id).collect();
     Box::pin(add_declined_and_abandoned_payments(
         session,
         &alarming,
@@ -116,6 +122,8 @@ pub async fn gather_incident_report(
         report.range.from = first.record.created_at;
     }
     report.find_causes(snapshot);
+    let missed = ended.values().filter(|finding| finding.missed_webhook);
+    report.add_missed_webhooks(&missed.map(|finding| &finding.operation).collect());
     add_deploys_and_changes(session, snapshot, &mut report).await;
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
         report.problems.push(warning.to_string());
@@ -213,6 +221,21 @@ async fn read_unresolved_payments(
     Ok(records.into_values().collect())
 }
 
+/// Adds those of these payments that are over. What is still open is left to the snapshot, which knows the given period.
+async fn add_finished_payments(
+    session: &OperatorSession,
+    ids: BTreeSet<RecordId>,
+    report: &mut IncidentReport,
+) -> Result<(), StoreError> {
+    let (payments, refunds) = (report.payments.len(), report.refunds.len());
+    add_looked_up_payments(session, ids, report).await?;
+    report.refunds.truncate(refunds);
+    let mut added = report.payments.split_off(payments);
+    added.retain(|payment| !payment.keeps_incident_open());
+    report.payments.extend(added);
+    Ok(())
+}
+
 /// Adds one payment for each double charge of the report's period that has been refunded.
 async fn add_refunded_doubles(
     session: &OperatorSession,
@@ -235,9 +258,7 @@ async fn add_refunded_doubles(
         .iter()
         .flat_map(|summary| &summary.refunded_doubles)
     {
-        let Some(id) = &finding.record else {
-            continue;
-        };
+        let id = finding.operation();
         let is_listed = report.payments.iter().any(|payment| {
             payment.record.order == finding.order && report.has_refunded_double(payment)
         });
@@ -319,18 +340,25 @@ async fn add_looked_up_payments(
     for known in &report.payments {
         ids.remove(&known.record.id);
     }
+    let mut names: BTreeMap<PaymentId, RecordId> = report
+        .payments
+        .iter()
+        .filter_map(|known| Some((known.record.payment.clone()?, known.record.id.clone())))
+        .collect();
     let ids = Vec::from_iter(ids);
     for ids in ids.chunks(LOOK_UP_BATCH_SIZE) {
         let mut records = Vec::new();
-        for (id, history) in ids
-            .iter()
-            .zip(session.store.load_records_with_history(ids).await?)
-        {
-            match history {
-                Some(history) => records.push(history),
-                None => report.limits.push(format!(
+        for (id, read) in ids.iter().zip(Box::pin(session.read_back(ids)).await) {
+            match read {
+                Ok(history) if is_new_payment(&history.detail.record, &mut names) => {
+                    records.push(history);
+                }
+                Err(RecordProcessingError::Store(error)) => return Err(error),
+                Err(_) if id.as_charge().is_none() => report.limits.push(format!(
                     "Record {id} no longer exists, so it could not be read back."
                 )),
+                // A charge that cannot be read as an operation is listed by its finding.
+                Ok(_) | Err(_) => {}
             }
         }
         let looked_up = look_up_idempotency_records(
@@ -353,8 +381,11 @@ async fn add_looked_up_payments(
         for (history, names) in current.into_iter().zip(names) {
             let balance = history.balance();
             let next = history.next_step(&session.context, history.at);
-            let record = history.detail.record;
+            let mut record = history.detail.record;
             if let Some(balance) = &balance {
+                if balance.is_refunded_charge_alone() {
+                    record.status = RecordStatus::Done;
+                }
                 add_refunds_owed(&record.id, balance, report);
                 add_refunds_made(&record.id, balance, report);
             }
@@ -372,6 +403,17 @@ async fn add_looked_up_payments(
         }
     }
     Ok(())
+}
+
+/// A charge stays the same purchase when its row arrives, although the row has another name.
+fn is_new_payment(record: &Record, names: &mut BTreeMap<PaymentId, RecordId>) -> bool {
+    let known = record
+        .payment
+        .clone()
+        .and_then(|payment| names.insert(payment, record.id.clone()));
+    known.is_none_or(|known| {
+        known != record.id && known.as_charge().is_none() && record.id.as_charge().is_none()
+    })
 }
 
 /// Adds the refunds that a payment's purchase owes, unless another of its payments has added them.

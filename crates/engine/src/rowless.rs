@@ -3,6 +3,7 @@
 //! Live reconciliation finds them. This module makes them readable as operations, names their payers, and finds them
 //! for a ticket.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
@@ -21,7 +22,9 @@ use triage::candidates::{MatchedField, PaymentSearchMatch, SearchMatchKind};
 /// The number of charges without a row, the newest first, whose payer is read from the provider. No payer is saved.
 pub const MAX_PAYERS_READ: usize = 200;
 
-const CONCURRENT_READS: usize = 8;
+pub(crate) const MATCHED_AS: &str = "a charge without a row";
+
+pub(crate) const CONCURRENT_READS: usize = 8;
 
 pub struct RowlessCharge {
     pub finding: ReconciliationFinding,
@@ -46,7 +49,7 @@ impl RowlessCharge {
             id: RecordId::of_charge(&self.finding.charge),
             order: self.finding.order,
             payment: None,
-            field: MatchedField::Other("a charge without a row".to_owned()),
+            field: MatchedField::Other(MATCHED_AS.to_owned()),
             money: self.finding.money,
             at: Some(self.finding.at),
             matched: SearchMatchKind::Id,
@@ -77,30 +80,19 @@ pub async fn load_operations(
     providers: &[Arc<ProviderAccountContext>],
     ids: &[RecordId],
 ) {
-    if store.resend_endpoint().is_none() {
+    let mut unsaved: Vec<ProviderRef> = ids.iter().filter_map(RecordId::as_charge).collect();
+    unsaved.retain(|id| is_unread(store, id));
+    if unsaved.is_empty() {
         return;
     }
-    for account in providers
-        .iter()
-        .filter(|account| account.provider().is_stripe())
-    {
-        let unknown: Vec<ProviderRef> = ids
-            .iter()
-            .filter(|id| !store.knows_rowless_charge(id))
-            .filter_map(RecordId::as_charge)
-            .collect();
-        if unknown.is_empty() {
-            return;
-        }
+    for account in providers {
         account.ensure_state_loaded().await;
-        let mut unsaved = Vec::new();
-        for id in unknown {
-            if let Some(saved) = account.tracked_charge(&id) {
-                store.remember_rowless_charge(account.name(), &saved.charge);
-            } else {
-                unsaved.push(id);
-            }
+        for saved in unsaved.iter().filter_map(|id| account.tracked_charge(id)) {
+            store.remember_rowless_charge(account.name(), &saved.charge);
         }
+    }
+    for account in providers {
+        unsaved.retain(|id| is_unread(store, id));
         if unsaved.is_empty() {
             return;
         }
@@ -119,6 +111,10 @@ pub async fn load_operations(
             }
         }
     }
+}
+
+fn is_unread(store: &PgStore, charge: &ProviderRef) -> bool {
+    store.rowless_charge(&RecordId::of_charge(charge)).is_none()
 }
 
 /// Reads charges by their ids, and leaves out those that the provider does not return.
@@ -208,24 +204,18 @@ pub async fn search(
     let mut findings = Vec::new();
     for account in providers {
         account.ensure_state_loaded().await;
-        findings.extend(account.rowless_findings());
+        findings.extend(account.findings_in(store));
     }
+    findings.retain(|finding| finding.record.is_none());
+    findings.sort_by_key(|finding| std::cmp::Reverse(finding.at));
     let mut charges = with_orders(store, findings).await?;
     if texts.iter().any(|text| text.contains('@')) {
         add_payers(providers, &mut charges).await;
     }
-    charges.retain(|charge| texts.iter().any(|text| charge.is_named_by(text)));
+    let mut purchases = BTreeSet::new();
+    charges.retain(|charge| {
+        texts.iter().any(|text| charge.is_named_by(text))
+            && purchases.insert(charge.finding.purchase())
+    });
     Ok(charges.into_iter().map(RowlessCharge::into_match).collect())
-}
-
-/// Returns what to do about a charge without a row, as a sentence without a full stop.
-pub fn next_step(store: &PgStore, charge: &ProviderRef) -> String {
-    match store.resend_endpoint() {
-        Some(_) => {
-            format!("To have your webhook handler record it, run unstuck resume charge {charge}")
-        }
-        None => {
-            "If it is your application's, a person has to record it there or refund it".to_owned()
-        }
-    }
 }

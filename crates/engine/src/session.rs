@@ -25,6 +25,7 @@ use payments::policy::OperatorContext;
 use payments::record::Record;
 use store::postgres::PgStore;
 use tokio::sync::watch;
+use triage::search_term::SearchTerm;
 
 /// The number of provider lookups that are stored in one database round trip.
 const LOOK_UP_STORE_BATCH_SIZE: usize = 100;
@@ -212,6 +213,49 @@ impl OperatorSession {
             }
         }
         all
+    }
+
+    /// Reads records after a change, and follows the payments that the application has linked to a record meanwhile.
+    pub(crate) async fn read_back(
+        &self,
+        ids: &[RecordId],
+    ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
+        let mut all = Vec::with_capacity(ids.len());
+        for read in self.read_records(ids).await {
+            all.push(Box::pin(self.follow_new_link(read)).await);
+        }
+        all
+    }
+
+    /// A payment without a record goes by its own id, and loses that name when it gets a record.
+    pub(crate) async fn follow_new_link(
+        &self,
+        read: Result<RecordWithHistory, RecordProcessingError>,
+    ) -> Result<RecordWithHistory, RecordProcessingError> {
+        let Err(RecordProcessingError::NoRecord(id)) = &read else {
+            return read;
+        };
+        if !id.is_keyless_payment() {
+            return read;
+        }
+        let found = self
+            .store
+            .search_payments(&SearchTerm::Id(id.key.to_string()))
+            .await?;
+        let own: Vec<_> = found
+            .iter()
+            .filter(|row| {
+                row.payment
+                    .as_ref()
+                    .is_some_and(|payment| payment.as_str() == id.key.as_str())
+            })
+            .collect();
+        match own.split_first() {
+            Some((first, others)) if others.iter().all(|other| other.id == first.id) => {
+                self.read_record(&first.id).await
+            }
+            Some(_) | None => read,
+        }
     }
 
     fn authorise_lookup(&self, record: &RecordWithHistory) -> Result<Armed, StepRefusal> {

@@ -100,7 +100,8 @@ impl Worker {
         id: &RecordId,
     ) -> Result<Option<Box<RecordWithHistory>>, StoreError> {
         Ok(self
-            .connected_store()?
+            .store_that_knows(id)
+            .await?
             .load_record_with_history(id)
             .await?
             .map(Box::new))
@@ -133,12 +134,24 @@ impl Worker {
         search_database_then_providers(&*self.connected_store()?, &self.providers, term).await
     }
 
+    /// Returns the store, ready to read this operation even if it is a charge without a row.
+    async fn store_that_knows(&self, id: &RecordId) -> Result<Arc<PgStore>, StoreError> {
+        let store = self.connected_store()?;
+        Box::pin(crate::rowless::load_operations(
+            &store,
+            &self.providers,
+            std::slice::from_ref(id),
+        ))
+        .await;
+        Ok(store)
+    }
+
     /// Reads everything that the database holds about the order of a record.
     pub async fn read_support_case(
         &self,
         id: &RecordId,
     ) -> Result<Option<Box<SupportCase>>, StoreError> {
-        self.connected_store()?.load_support_case(id).await
+        self.store_that_knows(id).await?.load_support_case(id).await
     }
 
     /// Asks the providers about every payment of a record's order. Nothing is stored.
@@ -146,7 +159,7 @@ impl Worker {
         &self,
         id: &RecordId,
     ) -> Result<TicketProviderLookups, StoreError> {
-        let store = self.connected_store()?;
+        let store = self.store_that_knows(id).await?;
         let Some(mut inquiry) =
             SupportCaseData::read_for_idempotency_records(&store, std::slice::from_ref(id)).await?
         else {

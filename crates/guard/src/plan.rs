@@ -40,7 +40,7 @@ pub(super) use finishing::{
     expected_order_version, plan_lines_for_uncharged_payment, plan_lines_to_record_charge,
 };
 pub use payments::recovery::StepRefusal;
-pub(crate) use pending_command::planned_resend;
+pub use pending_command::planned_resend;
 pub(super) use pending_command::{COMMAND_HASH_PREFIX, plan_hash_part_for_external_command};
 pub use pending_command::{PendingExternalCommand, planned_external_command};
 pub use phrase::ConfirmationPhrase;

@@ -8,7 +8,9 @@ use payments::balance::Balance;
 use payments::evidence::Evidence;
 use payments::evidence::reported::{ReportedChargeChange, apply_webhook_and_settlement_changes};
 use payments::ids::{EvidenceId, PaymentId};
+use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
+use payments::terms::{OrderPaymentModel, OrderRowState, OrderStatusCategory};
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
 
@@ -74,6 +76,28 @@ impl RecordWithHistory {
     /// Returns a payment of the same amount that the customer began for another order soon after this one.
     pub(crate) fn repeated_by(&self) -> Option<&PaymentId> {
         self.detail.terms.plan_facts.as_ref()?.repeated_by.as_ref()
+    }
+
+    /// Returns the order if it no longer waits, although marking the payment as paid would resend or insert an event.
+    /// Staff may have served it by hand.
+    pub(crate) fn order_served_without_event(&self) -> Option<&OrderRowState> {
+        let terms = &self.detail.terms;
+        let inserts = terms
+            .plan_facts
+            .as_ref()
+            .is_some_and(|facts| !facts.finish.adopt.inserts.is_empty());
+        let is_paid = self.detail.record.payment_status == Some(PaymentStatus::Succeeded);
+        if is_paid
+            || terms.orders != OrderPaymentModel::PaidOnce
+            || (!inserts && self.detail.resends_to().is_none())
+        {
+            return None;
+        }
+        let order = terms.rows.order.as_ref()?;
+        // An order that is paid in parts advances with each of them.
+        let has_advanced =
+            order.standing == OrderStatusCategory::Advanced && self.detail.siblings.is_empty();
+        (order.standing.is_paid() || has_advanced).then_some(order)
     }
 
     /// Returns the newest open retry request or resume decision of the idempotency record.

@@ -160,6 +160,20 @@ pub struct RecordsWithSameCause {
 }
 
 impl RecordsWithSameCause {
+    pub(crate) fn new(cause: Cause, records: &[&Record], now: Instant) -> Option<Self> {
+        Some(Self {
+            since: records.iter().map(|record| record.created_at).min()?,
+            money: records
+                .iter()
+                .filter_map(|record| record.money.clone())
+                .collect(),
+            description: cause.describe(records, now),
+            records: records.iter().map(|record| record.id.clone()).collect(),
+            cause,
+            unlisted: 0,
+        })
+    }
+
     pub fn is_single(&self) -> bool {
         self.records.len() == 1 && self.unlisted == 0
     }
@@ -191,17 +205,14 @@ pub fn is_routine_job_run(change: &ChangeEvent) -> bool {
     ["recoverer", "sweeper"].contains(&change.kind.as_str()) && !is_worker_switch_off_event(change)
 }
 
-/// Returns the change events that report the exit of a worker process.
 fn worker_exit_events(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent> {
-    snapshot
-        .changes
-        .value()
-        .into_iter()
-        .flatten()
-        .filter(|change| {
-            let what = change.what.to_lowercase();
-            WORKER_EXIT_KEYWORDS.iter().any(|word| what.contains(word))
-        })
+    let changes = snapshot.changes.value().into_iter().flatten();
+    changes.filter(|change| is_worker_exit(change))
+}
+
+pub(crate) fn is_worker_exit(change: &ChangeEvent) -> bool {
+    let what = change.what.to_lowercase();
+    WORKER_EXIT_KEYWORDS.iter().any(|word| what.contains(word))
 }
 
 /// Returns the time, the worker's name and the reason for each exit of a worker process.
@@ -283,13 +294,14 @@ pub fn group_records_by_cause(
         .collect();
     let webhooks = webhook_causes(snapshot);
     let mut undelivered: BTreeMap<&RecordId, &str> = BTreeMap::new();
+    let mut rowless = Vec::new();
     for cause in &webhooks {
-        for id in cause
-            .findings
-            .iter()
-            .filter_map(|finding| finding.record.as_ref())
-        {
-            undelivered.insert(id, &cause.why);
+        for finding in &cause.findings {
+            if let Some(id) = &finding.record {
+                undelivered.insert(id, &cause.why);
+            } else {
+                rowless.push((&cause.why, finding.to_listed_record()));
+            }
         }
     }
     let error_minutes = facts::minutes_with_server_errors(snapshot);
@@ -311,6 +323,12 @@ pub fn group_records_by_cause(
         };
         by_cause.entry(cause).or_default().push(record);
     }
+    for (why, record) in &rowless {
+        by_cause
+            .entry(Cause::UndeliveredWebhook((*why).clone()))
+            .or_default()
+            .push(record);
+    }
     let counted = snapshot
         .at_risk
         .as_ref()
@@ -319,54 +337,11 @@ pub fn group_records_by_cause(
     let unlisted = counted.saturating_sub(u64::try_from(waiting.len()).unwrap_or(u64::MAX));
     let mut groups: Vec<RecordsWithSameCause> = by_cause
         .into_iter()
-        .filter_map(|(cause, records)| {
-            let since = records.iter().map(|record| record.created_at).min()?;
-            let money = records
-                .iter()
-                .filter_map(|record| record.money.clone())
-                .collect();
-            let description = cause.describe(&records, snapshot.db_now);
-            let records = records.iter().map(|record| record.id.clone()).collect();
-            Some(RecordsWithSameCause {
-                cause,
-                description,
-                records,
-                money,
-                since,
-                unlisted,
-            })
-        })
+        .filter_map(|(cause, records)| RecordsWithSameCause::new(cause, &records, snapshot.db_now))
+        .map(|group| RecordsWithSameCause { unlisted, ..group })
         .collect();
-    for webhook in &webhooks {
-        add_rowless_charges(&mut groups, webhook);
-    }
     groups.sort_by_key(|group| (group.cause.rank(), Reverse(group.records.len())));
     groups
-}
-
-fn add_rowless_charges(groups: &mut Vec<RecordsWithSameCause>, webhook: &WebhookCause<'_>) {
-    let cause = Cause::UndeliveredWebhook(webhook.why.clone());
-    for finding in &webhook.findings {
-        let Some(id) = finding.rowless_operation() else {
-            continue;
-        };
-        let Some(group) = groups.iter_mut().find(|group| group.cause == cause) else {
-            groups.push(RecordsWithSameCause {
-                cause: cause.clone(),
-                description: cause.to_string(),
-                records: vec![id],
-                money: finding.money.iter().cloned().collect(),
-                since: finding.at,
-                unlisted: 0,
-            });
-            continue;
-        };
-        group.records.push(id);
-        group.since = group.since.min(finding.at);
-        if let Some(money) = &finding.money {
-            group.money.add(money);
-        }
-    }
 }
 
 /// Returns the list positions of the records that are stuck or have an unknown outcome, with each

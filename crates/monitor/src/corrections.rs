@@ -5,33 +5,39 @@ use std::collections::BTreeSet;
 
 use crate::snapshot::Snapshot;
 use payments::ids::RecordId;
-use payments::live::ReconciliationFinding;
 use payments::rule::RuleReport;
 
 /// The rule whose violations are paid payments without a paid order.
 const UNPAID_ORDER_RULE_ID: &str = "I17";
 
 impl Snapshot {
-    /// Returns the charges without a row that a resent webhook may record, oldest first. They are followed by those that
-    /// Stripe's own retry would wrongly record, which a plan refuses and lists.
+    /// Returns the charges without a row that a plan looks up. Those that name one of our orders come first, because the
+    /// handler may ignore the others, such as renewals. Last come those that Stripe's own retry would wrongly record.
     pub fn rowless_operations(&self) -> Vec<RecordId> {
-        let mut ids = Vec::new();
-        for summary in &self.live {
-            ids.extend(
-                summary
-                    .findings
-                    .iter()
-                    .filter_map(ReconciliationFinding::rowless_operation),
-            );
-            ids.extend(summary.webhooks.unwanted.iter().map(RecordId::of_charge));
-        }
-        ids
+        let mut findings: Vec<_> = self
+            .open_findings()
+            .filter(|finding| finding.record.is_none())
+            .collect();
+        findings.sort_by_key(|finding| (finding.database.is_none(), finding.order.is_none()));
+        let unwanted = self
+            .live
+            .iter()
+            .flat_map(|summary| &summary.webhooks.unwanted);
+        let mut seen = BTreeSet::new();
+        let charges = findings
+            .into_iter()
+            .map(|finding| &finding.charge)
+            .chain(unwanted);
+        charges
+            .filter(|charge| seen.insert(*charge))
+            .map(RecordId::of_charge)
+            .collect()
     }
 
     /// Returns the payments whose charge is not recorded, whose order is not paid, or that are open although refunded.
     pub fn correction_candidates(&self) -> BTreeSet<RecordId> {
-        let findings = self.live.iter().flat_map(|summary| &summary.findings);
-        let found = findings
+        let found = self
+            .open_findings()
             .filter(|finding| finding.kind.may_be_corrected())
             .filter_map(|finding| finding.record.clone());
         let rules = self.rules.iter();

@@ -11,6 +11,7 @@ pub mod checking;
 pub mod combined;
 mod corrections;
 pub mod document;
+pub mod incident;
 pub mod locks;
 pub mod lookup_summary;
 pub mod outcomes;

@@ -6,9 +6,8 @@ use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
 use payments::balance::FindingKind;
 use payments::ids::{RecordId, Version};
-use payments::live::ReconciliationFinding;
 use payments::money::{Money, Totals};
-use payments::next_step::{NextStep, ResumeKind, UnchargedStep};
+use payments::next_step::{NextStep, UnchargedStep};
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::time::Instant;
@@ -68,34 +67,6 @@ impl PaymentLookupSummary {
             in_group,
         })
     }
-
-    /// Summarises a record from the only finding that live reconciliation has about it. This is used until the record
-    /// itself is looked up.
-    pub fn from_reconciliation_finding(
-        record: &Record,
-        finding: &ReconciliationFinding,
-    ) -> Option<Self> {
-        let state = PaymentState::from_finding_kind(finding.kind)?;
-        let next = if state == PaymentState::ChargedTwice {
-            NextStep::Refund
-        } else if state == PaymentState::Charged && finding.money == record.money {
-            NextStep::Resume(ResumeKind::Adopt)
-        } else {
-            NextStep::LookUp
-        };
-        Some(Self {
-            id: record.id.clone(),
-            version: record.version.clone(),
-            at: finding.at,
-            state,
-            next,
-            in_group: None,
-            too_much: finding
-                .money
-                .clone()
-                .filter(|_| state == PaymentState::ChargedTwice),
-        })
-    }
 }
 
 /// The results of looking up the open payments at their providers in the background.
@@ -144,6 +115,7 @@ impl PaymentTally {
 mod tests {
     use guard::samples::sample_record_with_look_ups;
     use payments::evidence::ChargeStatusClass;
+    use payments::next_step::ResumeKind;
     use payments::samples::{
         charge_of_sample_payment, sample_lookup_with_charges, sample_operator_context,
         stuck_record_detail,

@@ -17,7 +17,8 @@ use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::Instant;
 
-use crate::cause::{RecordsWithSameCause, group_records_by_cause};
+use crate::cause::{Cause, RecordsWithSameCause, group_records_by_cause};
+use crate::incident::Incident;
 use crate::lookup_summary::PaymentTally;
 use crate::snapshot::{ChangeEvent, Snapshot};
 use guard::payment_state::PaymentState;
@@ -153,7 +154,7 @@ impl AffectedPayment {
     /// Whether the incident cannot end because of this payment. An unfinished payment raises an alarm in `check`
     /// until live reconciliation sets it aside, so it counts here for as long. Otherwise only a lookup that shows
     /// wrong money counts, which may be newer than the comparison.
-    pub(crate) fn keeps_incident_open(&self) -> bool {
+    pub fn keeps_incident_open(&self) -> bool {
         if self.record.status == RecordStatus::Done {
             self.outcome == AffectedPaymentOutcome::Disagrees && !self.is_acknowledged
         } else {
@@ -216,9 +217,36 @@ pub struct IncidentReport {
     pub acknowledged: Vec<ReconciliationFinding>,
     /// Descriptions of what the incident report could not cover.
     pub limits: Vec<String>,
+    /// The purchases that have an open finding, whatever their time.
+    pub open_purchases: Incident,
+    /// The alarms about the service's responses. They keep no incident open.
+    pub rate_alarms: Vec<String>,
 }
 
 impl IncidentReport {
+    pub fn new(environment: String, range: TimeWindow, made_at: Instant) -> Self {
+        Self {
+            environment,
+            ticket: None,
+            range,
+            given: GivenPeriod::default(),
+            made_at,
+            payments: Vec::new(),
+            causes: Vec::new(),
+            changes: Vec::new(),
+            are_changes_known: true,
+            work: Vec::new(),
+            refunds: Vec::new(),
+            refunded: Vec::new(),
+            problems: Vec::new(),
+            outside: Vec::new(),
+            acknowledged: Vec::new(),
+            limits: Vec::new(),
+            open_purchases: Incident::default(),
+            rate_alarms: Vec::new(),
+        }
+    }
+
     /// Whether nothing is open, once [`Self::add_open_items`] has added the alarms of `check`.
     pub fn is_closed(&self) -> bool {
         self.open_payments().next().is_none() && self.refunds.is_empty() && self.problems.is_empty()
@@ -272,9 +300,24 @@ impl IncidentReport {
     pub fn find_causes(&mut self, snapshot: &Snapshot) {
         let records = self.payments.iter().map(|one| &one.record);
         let unfinished: Vec<&Record> = records
-            .filter(|record| record.status != RecordStatus::Done)
+            .filter(|record| record.status != RecordStatus::Done && record.id.as_charge().is_none())
             .collect();
         self.causes = group_records_by_cause(snapshot, &unfinished);
+    }
+
+    /// Adds the cause of those finished payments whose webhook was seen to be undelivered.
+    pub fn add_missed_webhooks(&mut self, missed: &BTreeSet<&RecordId>) {
+        let records = self
+            .payments
+            .iter()
+            .map(|payment| &payment.record)
+            .filter(|record| record.status == RecordStatus::Done && missed.contains(&record.id));
+        let cause = Cause::UndeliveredWebhook("Stripe had not delivered the webhook".to_owned());
+        self.causes.extend(RecordsWithSameCause::new(
+            cause,
+            &records.collect::<Vec<_>>(),
+            self.made_at,
+        ));
     }
 
     pub fn totals_by_outcome(&self) -> BTreeMap<AffectedPaymentOutcome, PaymentTally> {

@@ -5,9 +5,9 @@ use std::sync::{Arc, OnceLock};
 
 use crate::alarm::{self, AlarmAssessment, AlarmThresholds};
 use crate::cause::{self, RecordsWithSameCause};
+use crate::incident::{Desk, FindingsByPurchase, Incident, OpenPayments};
 use crate::snapshot::Snapshot;
 use payments::ids::RecordId;
-use payments::live::ReconciliationFinding;
 use payments::record::Record;
 use payments::time::Seconds;
 
@@ -24,8 +24,7 @@ pub struct SnapshotWithAlarms {
     /// The position of each record in the list of stuck records followed by the list of payments with an unknown
     /// outcome.
     positions: OnceLock<Arc<HashMap<RecordId, usize>>>,
-    /// The mismatches that live reconciliation found, grouped by idempotency record.
-    findings: OnceLock<HashMap<RecordId, Vec<ReconciliationFinding>>>,
+    findings: OnceLock<FindingsByPurchase>,
 }
 
 impl SnapshotWithAlarms {
@@ -73,23 +72,24 @@ impl SnapshotWithAlarms {
             .collect()
     }
 
-    /// Returns the finding of live reconciliation about a record, unless it has several.
-    pub fn sole_reconciliation_finding_of_record(
-        &self,
-        id: &RecordId,
-    ) -> Option<&ReconciliationFinding> {
-        let findings = self.findings.get_or_init(|| {
-            let mut by_record: HashMap<RecordId, Vec<ReconciliationFinding>> = HashMap::new();
-            for finding in self.snapshot.live.iter().flat_map(|one| &one.findings) {
-                let of_record = by_record.entry(finding.record_id()).or_default();
-                of_record.push(finding.clone());
-            }
-            by_record
-        });
-        match findings.get(id)?.as_slice() {
-            [only] => Some(only),
-            _ => None,
-        }
+    pub fn findings(&self) -> &FindingsByPurchase {
+        self.findings
+            .get_or_init(|| FindingsByPurchase::new(&self.snapshot))
+    }
+
+    pub fn incident(&self, stuck_after: Seconds, desk: &impl Desk) -> Incident {
+        let stuck = self.unresolved_records(stuck_after);
+        let counted = self
+            .snapshot
+            .at_risk
+            .as_ref()
+            .and_then(|all| usize::try_from(all.count?.lower_bound()).ok());
+        let open = OpenPayments {
+            unlisted: counted.unwrap_or(0).saturating_sub(stuck.len()),
+            stuck,
+            without_risk: self.listed_payments_not_at_risk(),
+        };
+        Incident::new(&open, self.findings(), desk)
     }
 
     fn find_stuck_or_unknown_record(&self, id: &RecordId) -> Option<&Record> {

@@ -16,7 +16,9 @@ use guard::approval::request::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, Operator, OrderId, ProviderName, RecordId, Scope};
-use payments::live::{LiveReconciliationSummary, OpenPaymentCountsWithoutRisk};
+use payments::live::{
+    LiveReconciliationSummary, OpenPaymentCountsWithoutRisk, ReconciliationFinding,
+};
 use payments::money::{ExactOrCappedCount, MoneyAtRisk, Totals};
 use payments::names::PaymentDisplayInfo;
 use payments::rates::ResponseCountsPerMinute;
@@ -335,6 +337,11 @@ fn default_reconciliation() -> DatabaseQueryOutcome<Reconciliation> {
 }
 
 impl Snapshot {
+    /// Returns the findings of live reconciliation that nobody has acknowledged.
+    pub fn open_findings(&self) -> impl Iterator<Item = &ReconciliationFinding> {
+        self.live.iter().flat_map(|summary| &summary.findings)
+    }
+
     /// Returns the count of one health signal, such as stuck records, or `None` if the signal is disabled or could not
     /// be read.
     pub fn signal_count(&self, signal: Signal) -> Option<&SignalCount> {

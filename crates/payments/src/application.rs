@@ -7,6 +7,7 @@ mod command;
 mod event;
 mod resend;
 mod template;
+mod undelivered;
 
 use std::collections::BTreeMap;
 
@@ -33,6 +34,7 @@ pub use resend::{
 };
 use template::PlaceholderValues;
 pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
+pub use undelivered::{PurchaseOfEvent, UndeliveredEvent};
 
 /// The settings of the `[finish]` section that say how the team's own application finishes a payment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

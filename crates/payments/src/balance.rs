@@ -107,6 +107,8 @@ pub struct Balance {
     pub is_acknowledged: bool,
     /// Whether our database shows a refund that the provider lacks.
     pub has_unsent_refund: bool,
+    /// Whether our database has neither a row nor an order for the charges.
+    pub is_unknown_to_database: bool,
 }
 
 /// An extra charge, and the money that it still holds.
@@ -153,6 +155,7 @@ impl Purchase {
             state,
             is_acknowledged: ledger.is_acknowledged(),
             has_unsent_refund: ledger.has_unsent_refund(),
+            is_unknown_to_database: self.is_unknown_to_database(),
             total: self.total,
             charged: count.charged,
             rows: self.rows,
@@ -221,6 +224,13 @@ impl Balance {
     pub fn overcharged(&self) -> Totals {
         let extra = self.with_role(Role::Extra);
         extra.filter_map(|entry| entry.charge.kept()).collect()
+    }
+
+    /// Whether the first row stands for a charge without a row, which has been refunded and so needs nothing.
+    pub fn is_refunded_charge_alone(&self) -> bool {
+        self.rows
+            .first()
+            .is_some_and(|row| row.is_only_a_charge() && !row.is_open())
     }
 
     pub fn has(&self, kind: FindingKind) -> bool {

@@ -15,6 +15,7 @@ mod capabilities;
 mod charge_evidence;
 mod comparison;
 mod coverage;
+mod ended;
 mod filter;
 mod finding;
 mod foreign;
@@ -27,6 +28,7 @@ mod open_items;
 mod open_payments;
 mod open_violations;
 mod periods;
+mod prices;
 mod purchases;
 mod round;
 mod rows;
@@ -48,8 +50,9 @@ pub use charge_evidence::{
     ChargeQueryMethod, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
 };
 pub use coverage::merge_touching_windows;
+pub use ended::EndedFinding;
 pub use filter::ChargeFilter;
-pub use finding::{FindingAcknowledgementKey, ReconciliationFinding};
+pub use finding::{FindingAcknowledgementKey, PurchaseName, ReconciliationFinding};
 pub use foreign::ForeignChargeId;
 pub use grace::{LONGEST_GRACE, SHORTEST_GRACE};
 pub use key::join_length_prefixed;
@@ -69,7 +72,7 @@ pub use round::{
 };
 pub use rows::{
     BookedRefund, BookedRefundSelection, ChargeRowMatch, ChargeTie, DatabaseRowMatches,
-    NamedPurchase, PaymentMethodGroup, PaymentRow, RowMatchStrength,
+    NamedPurchase, OrderWithoutPayment, PaymentMethodGroup, PaymentRow, RowMatchStrength,
 };
 pub use rule_candidates::{CandidateProgress, MoneyRule, RuleCandidate, report_decided_by_balance};
 pub use state::{
@@ -81,4 +84,6 @@ pub use summary::{
     is_live_reconciliation_rule, reconciliation_rule_reports,
 };
 pub use tracked::{ChargeId, TrackedCharge};
-pub use webhooks::{AccountCharge, MAX_CHARGES_EXPLAINED, UndeliveredWebhooks, WebhookCause};
+pub use webhooks::{
+    AccountCharge, EndpointReading, MAX_CHARGES_EXPLAINED, UndeliveredWebhooks, WebhookCause,
+};

@@ -5,6 +5,7 @@
 
 mod in_plan;
 mod names;
+mod of_purchase;
 
 use serde::{Deserialize, Serialize};
 
@@ -157,7 +158,12 @@ impl NextStep {
             RecoveryStep::Wait { .. } => Self::Wait,
             RecoveryStep::LookUpFirst { .. } => Self::LookUp,
             RecoveryStep::Refuse(_) if is_leased => Self::Wait,
-            RecoveryStep::Refuse(_) => Self::Escalate,
+            RecoveryStep::Refuse(_) if balance.is_some_and(Balance::is_refunded_charge_alone) => {
+                Self::Nothing
+            }
+            RecoveryStep::Refuse(_) => balance
+                .and_then(Self::set_by_money)
+                .unwrap_or(Self::Escalate),
             RecoveryStep::NothingToDo => balance.map_or(Self::Nothing, |balance| {
                 Self::beside_finished_payment(balance.state)
             }),

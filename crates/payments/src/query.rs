@@ -54,7 +54,7 @@ impl ProviderLookUpQuery {
             payment: record.payment.clone(),
             order: record.order.clone(),
             tenant: detail.terms.rows.tenant.clone(),
-            money: record.money.clone(),
+            money: detail.price(),
             window: Some(TimeWindow {
                 from: record.first_key_use.unwrap_or(record.created_at),
                 to: last,
@@ -104,4 +104,17 @@ pub struct TimeWindow {
     /// The earliest time at which the service may have sent a charge request.
     pub from: Instant,
     pub to: Instant,
+}
+
+impl RecordDetail {
+    /// Returns what the shop asked for. A charge without a row has that only from its order.
+    fn price(&self) -> Option<Money> {
+        let mut money = self.record.money.clone()?;
+        if self.terms.rows.is_rowless_charge
+            && let Some(total) = self.terms.rows.order_total
+        {
+            money.minor = total;
+        }
+        Some(money)
+    }
 }

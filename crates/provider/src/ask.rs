@@ -465,10 +465,17 @@ impl<'a> LookUpRunner<'a> {
                 .as_ref()
                 .is_ok_and(|whole| whole.details.subtotal.is_none());
         if may_have_subtotal && charge.has_any_id_of_payment(query) {
-            charge = self
-                .add_ids_from_wrapper_objects(charge, query, trace)
-                .boxed()
-                .await;
+            // A coupon explains the amount, however long ago the shop last had one.
+            let adapter = self.adapter;
+            for object in &adapter.objects {
+                let checkout = self
+                    .fetch_checkout_or_invoice_of_charge(&charge, object, &mut trace.steps)
+                    .boxed()
+                    .await;
+                if let Ok(Some(checkout)) = checkout {
+                    charge = charge.merge_ids_from_related_object(&checkout);
+                }
+            }
         }
         if look_up.matched.is_none() && !charge.has_any_id_of_payment(query) {
             charge = self

@@ -2,9 +2,12 @@
 
 mod endpoints;
 mod search;
+mod stage;
+mod undelivered;
 
 use payments::application::EventSearch;
 use payments::ids::ProviderAccount;
+use payments::time::Instant;
 
 use super::answer::classify_response;
 use super::get_only::{LookUpRequestKind, OnRateLimit, PacedRequest};
@@ -141,4 +144,11 @@ fn text_at<'j>(json: &'j Json, at: &JsonPointer) -> Option<&'j str> {
     } else {
         None
     }
+}
+
+fn creation_time(event: &Json) -> Option<Instant> {
+    let seconds = event
+        .value_at(&JsonPointer::from_dotted("created"))?
+        .scalar_text()?;
+    Instant::from_timestamp(seconds.parse().ok()?, 0)
 }

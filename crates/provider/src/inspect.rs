@@ -41,6 +41,26 @@ impl HttpProvider {
         Ok(found)
     }
 
+    /// Whether a charge may have a checkout whose price differs from the charge's amount.
+    pub fn has_checkout_prices(&self) -> bool {
+        self.declared
+            .objects
+            .iter()
+            .any(|object| object.of_charge.is_some())
+    }
+
+    /// Reads the price of a charge before tax and discounts, in minor units, if it has a checkout.
+    pub async fn read_subtotal(
+        &self,
+        id: &ProviderRef,
+        account: Option<&ProviderAccount>,
+    ) -> Result<Option<i64>, String> {
+        let found = self
+            .inspect_with_wrappers(id, account, WrapperObjectsToFetch::All, &mut Vec::new())
+            .await?;
+        Ok(found.and_then(|found| found.charge.details.subtotal))
+    }
+
     pub(super) async fn inspect_with_wrappers(
         &self,
         id: &ProviderRef,

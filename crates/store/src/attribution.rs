@@ -254,6 +254,7 @@ impl PgStore {
         charges: &[ObservedCharge],
         serial_ids: &SerialIds,
     ) -> Result<(), StoreError> {
+        matches.untie_reused_orders(charges, serial_ids);
         let suspects =
             Vec::from_iter(matches.named_by_reused_ids(charges, serial_ids, &BTreeMap::new()));
         if suspects.is_empty() {

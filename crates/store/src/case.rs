@@ -16,6 +16,7 @@ use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
+use payments::live::RowMatchStrength;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 use triage::case::{NearbyCustomerOrder, Payment, SupportCase};
@@ -39,15 +40,29 @@ impl PgStore {
         &self,
         id: &RecordId,
     ) -> Result<Option<Box<SupportCase>>, StoreError> {
+        let mut known = self.discovered_payment_ids(id);
+        let mut id = id.clone();
+        if let Some(rowless) = &known.rowless_charge {
+            known.order.clone_from(&rowless.charge.order);
+            // The row may have arrived since.
+            let (matches, _) =
+                Box::pin(self.match_charges_to_rows(std::slice::from_ref(&rowless.charge))).await?;
+            if let Some(hit) = matches
+                .rows
+                .iter()
+                .find(|hit| hit.tie == RowMatchStrength::Stored)
+            {
+                id = hit.row.id.clone();
+                known = self.discovered_payment_ids(&id);
+            }
+        }
         let bound = self.get_or_inspect_database().await?;
         let work = async |reading: &mut ReadOnlyConnection| {
             let asking = &mut QueryTransaction {
                 bound: &bound,
                 reading,
             };
-            let mut case =
-                read_support_case_with_lookups(asking, id, &self.discovered_payment_ids(id))
-                    .await?;
+            let mut case = read_support_case_with_lookups(asking, &id, &known).await?;
             let warnings =
                 data_warning::data_warnings_between_polls(&self.shared_state, asking).await;
             case.cut.extend(
@@ -59,9 +74,7 @@ impl PgStore {
         };
         let rows = bound.named_query_request(
             NamedQuery::Case,
-            &self
-                .discovered_payment_ids(id)
-                .payment_query_parameters(id, MAX_CASE_ROWS_PER_SOURCE),
+            &known.payment_query_parameters(&id, MAX_CASE_ROWS_PER_SOURCE),
         );
         let ahead = PrefetchRequests::new(
             rows.into_iter()
@@ -169,6 +182,9 @@ async fn read_support_case_with_lookups(
         Some(asking.reading.now),
         Some(asking.bound.profile.order_paid),
     );
+    if let Some(rowless) = &known.rowless_charge {
+        case.add_charge_without_row(&rowless.charge);
+    }
     let keys: Vec<RecordId> = case
         .idempotency_keys()
         .into_iter()

@@ -62,8 +62,12 @@ impl PgStore {
         }
     }
 
-    /// Adds this user's own choices to those that the database holds.
-    pub(crate) fn add_own_choices(&self, purchases: &mut StoredPurchases) {
+    /// Adds this user's own choices to those that the database holds. `orders` may have no row.
+    pub(crate) fn add_own_choices<'o>(
+        &self,
+        purchases: &mut StoredPurchases,
+        orders: impl Iterator<Item = &'o OrderId>,
+    ) {
         let ids = purchases.rows.iter().filter_map(|row| {
             row.order
                 .as_ref()
@@ -71,6 +75,9 @@ impl PgStore {
                 .or(row.payment.as_ref().map(PaymentId::as_str))
         });
         purchases.decisions.merge(self.own_choices(ids));
+        purchases
+            .decisions
+            .merge(self.own_choices(orders.map(OrderId::as_str)));
     }
 
     pub(crate) fn own_choices<'p>(&self, purchases: impl Iterator<Item = &'p str>) -> Decisions {

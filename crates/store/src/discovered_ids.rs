@@ -2,6 +2,7 @@
 //! in memory and added to later reads.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::lock_ignoring_poison;
 use super::postgres::PgStore;
@@ -24,8 +25,34 @@ pub(super) struct DiscoveredPaymentIds {
     /// The provider idempotency keys that appear on charges which seem to belong to this payment operation, but differ
     /// from the operation's own key.
     pub strange_keys: BTreeSet<ProviderKey>,
-    /// The charge of an operation that has no row, as `get_record` takes it.
-    pub rowless_charge: Option<String>,
+    pub rowless_charge: Option<Arc<ChargeWithoutRow>>,
+}
+
+/// The charge behind an operation that has no row.
+#[derive(Debug, PartialEq, Eq)]
+pub struct ChargeWithoutRow {
+    pub provider: ProviderName,
+    pub charge: ObservedCharge,
+}
+
+impl ChargeWithoutRow {
+    /// Returns the charge as `get_record` takes it.
+    pub(super) fn as_parameter(&self) -> String {
+        let charge = &self.charge;
+        let facts = serde_json::json!({
+            "provider": self.provider,
+            "charge": {
+                "ref": charge.provider_ref,
+                "aliases": charge.aliases.iter().collect::<BTreeSet<_>>(),
+                "amount": charge.money.amount,
+                "subtotal": charge.details.subtotal,
+                "currency": charge.money.currency,
+                "order": charge.order,
+                "created_at": charge.details.paid_at.or(charge.created_at),
+            },
+        });
+        facts.to_string()
+    }
 }
 
 pub(super) type DiscoveredIdsByRecord = BTreeMap<RecordId, DiscoveredPaymentIds>;
@@ -48,6 +75,17 @@ impl PgStore {
             .unwrap_or(payments::application::CONCURRENT_RESENDS)
     }
 
+    /// Whether the mapping names the customer of a payment.
+    pub fn knows_payers(&self) -> bool {
+        let Some(mapping) = &self.options.mapping else {
+            return true;
+        };
+        mapping
+            .tables
+            .values()
+            .any(|table| table.has_column_role("customer_id") || table.has_column_role("email"))
+    }
+
     /// Returns `event` of `[finish]`.
     pub fn configured_event_type(&self) -> Option<&str> {
         let finish = self.options.mapping.as_ref()?.finish.as_ref()?;
@@ -61,25 +99,21 @@ impl PgStore {
         charge: &ObservedCharge,
     ) -> bool {
         let id = RecordId::of_charge(&charge.provider_ref);
-        let facts = serde_json::json!({
-            "provider": provider,
-            "charge": {
-                "ref": charge.provider_ref,
-                "aliases": charge.aliases.iter().collect::<BTreeSet<_>>(),
-                "amount": charge.money.amount,
-                "currency": charge.money.currency,
-                "order": charge.order,
-                "created_at": charge.details.paid_at.or(charge.created_at),
-            },
+        let facts = ChargeWithoutRow {
+            provider: provider.clone(),
+            charge: charge.clone(),
+        };
+        let is_new = self
+            .rowless_charge(&id)
+            .is_none_or(|known| known.as_parameter() != facts.as_parameter());
+        self.update_discovered_payment_ids(&id, |known| {
+            known.rowless_charge = Some(Arc::new(facts));
         });
-        let facts = Some(facts.to_string());
-        let is_new = self.discovered_payment_ids(&id).rowless_charge != facts;
-        self.update_discovered_payment_ids(&id, |known| known.rowless_charge = facts);
         is_new
     }
 
-    pub fn knows_rowless_charge(&self, id: &RecordId) -> bool {
-        self.discovered_payment_ids(id).rowless_charge.is_some()
+    pub fn rowless_charge(&self, id: &RecordId) -> Option<Arc<ChargeWithoutRow>> {
+        self.discovered_payment_ids(id).rowless_charge
     }
 
     /// Remembers the order id of a payment operation whose rows do not name it. An order id in the rows takes

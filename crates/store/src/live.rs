@@ -19,8 +19,8 @@ use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::live::{
     BookedRefund, BookedRefundSelection, ChargeTie, DatabaseRowMatches, FindingAcknowledgementKey,
-    HarmlessOpenPaymentCriteria, PaidRowChecksum, PaymentMethodGroup, PaymentRow,
-    PaymentRowSelection,
+    HarmlessOpenPaymentCriteria, OrderWithoutPayment, PaidRowChecksum, PaymentMethodGroup,
+    PaymentRow, PaymentRowSelection,
 };
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
@@ -47,6 +47,8 @@ struct ChargeIdsForRowMatching<'c> {
     refs: Vec<&'c ProviderRef>,
     payment: Option<&'c PaymentId>,
     order: Option<&'c OrderId>,
+    currency: &'c str,
+    at: Option<Instant>,
 }
 
 /// The one row of the query `get_booked`.
@@ -54,6 +56,7 @@ struct ChargeIdsForRowMatching<'c> {
 struct Booked {
     ties: Vec<ChargeTie>,
     purchases: StoredPurchases,
+    orders: BTreeMap<usize, OrderWithoutPayment>,
 }
 
 impl Field for PaymentMethodGroup {
@@ -77,7 +80,12 @@ impl Field for PaymentMethodGroup {
 
 impl Field for Booked {
     fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
+        let orders = match reader.get_if_present::<serde_json::Value>("named_orders")? {
+            Some(_) => reader.read_json_column("named_orders")?,
+            None => BTreeMap::new(),
+        };
         Ok(Self {
+            orders,
             ties: reader.read_json_column("ties")?,
             purchases: reader.read_json_column("purchases")?,
         })
@@ -122,6 +130,8 @@ impl PgStore {
                     .collect(),
                 payment: charge.reference.as_ref(),
                 order: charge.order.as_ref(),
+                currency: &charge.money.currency,
+                at: charge.made_at(),
             });
         let wanted: Vec<ChargeIdsForRowMatching<'_>> = wanted.collect();
         let given = [SqlParameter::json(&wanted)];
@@ -131,11 +141,16 @@ impl PgStore {
         let Booked {
             ties,
             mut purchases,
+            orders,
         } = answer.pop().unwrap_or_default();
-        self.add_own_choices(&mut purchases);
+        self.add_own_choices(&mut purchases, orders.values().map(|order| &order.id));
         let order_paid = self.get_or_inspect_database().await?.profile.order_paid;
         let paid_once = order_paid == PaymentsAllowedPerOrder::Once;
-        Ok((DatabaseRowMatches::new(&ties, purchases, paid_once), at))
+        let matches = DatabaseRowMatches {
+            orders,
+            ..DatabaseRowMatches::new(&ties, purchases, paid_once)
+        };
+        Ok((matches, at))
     }
 
     /// Returns the newest paid payments in a time window, up to `most` rows.

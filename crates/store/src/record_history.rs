@@ -259,7 +259,10 @@ impl PgStore {
                 records = self.read_record_batch(&bound, ids).await?;
             }
             for record in records.iter_mut().flatten() {
-                self.add_own_choices(&mut record.detail.terms.rows.purchases);
+                self.add_own_choices(
+                    &mut record.detail.terms.rows.purchases,
+                    record.detail.record.order.iter(),
+                );
                 self.rewind_to_simulated_crash(record);
             }
             all.append(&mut records);
@@ -442,8 +445,10 @@ impl DiscoveredPaymentIds {
             .map(|payment| SqlParameter::Text(payment.as_str().to_owned()));
         let charge = self
             .rowless_charge
-            .clone()
-            .map_or(SqlParameter::Null, SqlParameter::Text);
+            .as_ref()
+            .map_or(SqlParameter::Null, |charge| {
+                SqlParameter::Text(charge.as_parameter())
+            });
         [
             scope,
             key,

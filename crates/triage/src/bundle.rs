@@ -10,6 +10,7 @@ use strict::JsonWithUniqueKeys;
 
 mod charge;
 mod document;
+pub(crate) mod key_text;
 mod payment;
 mod strict;
 mod tables;

@@ -261,7 +261,12 @@ fn add_records_to_timeline(case: &SupportCase, found: &mut UnsortedTimelineEntri
             used.insert(id);
         }
     }
-    for row in case.records.iter().flatten() {
+    for row in case
+        .records
+        .iter()
+        .flatten()
+        .filter(|row| !row.is_only_a_charge())
+    {
         let (scope, key) = (row.scope.as_ref(), row.key.as_ref());
         let id = RecordId::new(
             scope.map_or("", |scope| scope.as_str()),

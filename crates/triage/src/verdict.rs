@@ -30,7 +30,6 @@ mod merge_rows;
 mod missing;
 mod names;
 mod nearby;
-mod next;
 mod not_queried;
 mod note;
 mod order;

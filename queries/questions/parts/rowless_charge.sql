@@ -1,7 +1,14 @@
 -- After own_rows.sql and an entry `seen` with a `provider` and a `charge` in the format of a lookup: the operation `charge`, $2.
--- It is a charge for which the webhook handler has to insert the row, and it is done when a paid row stores one of its ids.
+-- It stands in for the pending row that a charge lacks, and it is done when a paid row stores one of its ids.
 rowless AS MATERIALIZED (
-  SELECT s.provider, (s.charge ->> 'amount')::bigint AS amount, upper(s.charge ->> 'currency') AS currency,
+  SELECT s.provider, coalesce(
+-- if orders.total
+      -- A pending row would have the order's price, to which the provider's checkout has applied tax or a coupon.
+      (SELECT (s.charge ->> 'subtotal')::bigint FROM orders o
+      WHERE o.id_raw = {(s.charge ->> 'order') as orders.id} AND {total of o in (s.charge ->> 'currency')} = (s.charge ->> 'subtotal')::bigint LIMIT 1),
+-- end
+      (s.charge ->> 'amount')::bigint) AS amount,
+    upper(s.charge ->> 'currency') AS currency,
     coalesce((s.charge ->> 'created_at')::timestamptz, now()) AS created_at, coalesce(paid.order_id, nullif(s.charge ->> 'order', '')) AS order_id,
     paid.id AS payment_id, paid.status AS payment_status, coalesce(paid.provider_ref, $2::text) AS provider_ref,
     CASE WHEN paid.id IS NULL THEN 'processing' ELSE 'done' END AS status,

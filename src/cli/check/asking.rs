@@ -19,6 +19,7 @@ use engine::clock;
 use engine::observer::{SnapshotDetailLevel, SnapshotStage};
 use engine::readiness::ReadinessCheck;
 use monitor::alarm::Level;
+use monitor::readiness::ReadinessProblem;
 use monitor::readiness::comparison::Occasion;
 use monitor::remark::Remark;
 use monitor::snapshot::{DataWarning, Snapshot};
@@ -146,7 +147,8 @@ impl DatabaseToCheck<'_> {
 
     fn with_readiness(&self, mut snapshot: Snapshot) -> Snapshot {
         match self.readiness.as_ref().and_then(ReadinessCheck::latest) {
-            Some(Ok(readiness)) => {
+            Some(Ok(mut readiness)) => {
+                readiness.obstacles.extend(endpoint_problem(&snapshot));
                 snapshot
                     .remarks
                     .extend(readiness.remarks.iter().cloned().map(Remark::Other));
@@ -194,4 +196,18 @@ impl DatabaseToCheck<'_> {
         let environment = self.settings.environment.as_ref();
         environment.map(|environment| environment.name.clone())
     }
+}
+
+/// Returns what keeps the endpoint of `[finish] resend` from being sent an event.
+fn endpoint_problem(snapshot: &Snapshot) -> Option<ReadinessProblem> {
+    let endpoint = snapshot
+        .live
+        .iter()
+        .find_map(|summary| summary.webhooks.endpoint.as_ref())?;
+    let obstacle = endpoint.state.obstacle(&endpoint.id)?;
+    let (first, rest) = obstacle.way_out.trim_end_matches('.').split_at_checked(1)?;
+    Some(ReadinessProblem {
+        what: obstacle.why.trim_end_matches('.').to_owned(),
+        fix: first.to_lowercase() + rest,
+    })
 }

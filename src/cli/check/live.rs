@@ -4,6 +4,7 @@
 use serde_json::{Value, json};
 
 use super::currency_totals_json;
+use monitor::incident::Incident;
 use monitor::snapshot::Snapshot;
 use payments::live::{
     LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
@@ -65,12 +66,14 @@ pub(super) const LIVE_RECONCILIATION_METRICS: [(&str, &str); 6] = [
 pub(super) fn reconciliation_sentences(snapshot: &Snapshot) -> impl Iterator<Item = String> {
     let compared = snapshot.live.iter();
     let compared = compared.filter_map(|summary| summary.summary_sentence(snapshot.db_now));
-    compared.chain(
-        snapshot
-            .set_aside
-            .as_ref()
-            .and_then(OpenPaymentCountsWithoutRisk::describe_nonzero_counts),
-    )
+    compared
+        .chain(Incident::of_findings(snapshot).sentence())
+        .chain(
+            snapshot
+                .set_aside
+                .as_ref()
+                .and_then(OpenPaymentCountsWithoutRisk::describe_nonzero_counts),
+        )
 }
 
 /// Describes the live reconciliations that did not finish, unless the text of the worst alarm already does. That alarm

@@ -60,7 +60,9 @@ pub(super) async fn check_providers(
         .as_ref()
         .and_then(|mapping| mapping.finish.as_ref()?.application.as_ref())
     {
-        findings.extend(super::resend::check(application, stripe.as_ref()).await);
+        findings.extend(
+            super::resend::check(application, stripe.as_ref(), settings.environment_name()).await,
+        );
     }
     findings
 }

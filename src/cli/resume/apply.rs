@@ -89,7 +89,9 @@ async fn apply_confirmed_plan(
     let id = plan.id();
     let mut run = ApplyPlanJob::start(session, plan)
         .await
-        .map_err(Failure::for_undetermined_result)?;
+        .map_err(Failure::for_undetermined_result)?
+        .waiting_for_handler(Duration::from_secs(args.watch.unwrap_or_default().0));
+    let elapsed = clock::stopwatch();
     let mut results = ResumeResultPrinter::new(args.json, plan.steps().len());
     let mut advance = progress::start_progress_bar("Applying", plan.steps().len(), out);
     let mut statuses = Vec::new();
@@ -112,7 +114,13 @@ async fn apply_confirmed_plan(
     {
         results.count_waiting_as_failure();
     }
-    if let Some(limit) = args.watch.filter(|_| !waiting.is_empty()) {
+    if let Some(mut limit) = args.watch
+        && !waiting.is_empty()
+    {
+        if waiting.iter().all(|step| step.resends_webhook()) {
+            // The run has waited for these itself.
+            limit.0 = limit.0.saturating_sub(elapsed().as_secs()).max(1);
+        }
         results.begin_waiting_for_service(limit, out);
         let ids: Vec<_> = waiting.iter().map(|step| &step.id).collect();
         watch::poll_records_until_done(session, &ids, limit, watch::has_no_pending_resume_decision)

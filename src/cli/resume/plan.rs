@@ -78,7 +78,7 @@ pub async fn run(
     let saved = save_plan(&proposals, &planner.charged_left_out, &session, variable)?;
     if !args.json {
         planner.print_left_out(proposals.is_empty(), out);
-        report::print_plan(&proposals, &saved, settings, out);
+        report::print_plan(&proposals, &planner.charged_left_out, &saved, settings, out);
         if settings.acting == WriteMode::Off
             && proposals
                 .iter()
@@ -273,7 +273,9 @@ impl ResumePlanner<'_> {
                 out.print_line(&format!("To look for charges that are older than {back}, raise compare_back in [policy]."));
             }
         }
-        report::print_charged_left_out(&self.charged_left_out, out);
+        if is_empty {
+            report::print_charged_left_out(&self.charged_left_out, out);
+        }
         rowless::print(&self.rowless, out);
         if let Some(caveat) = &self.caveat {
             out.print_line(caveat);

@@ -134,6 +134,7 @@ pub fn print_watch_results(watched: &PaidStateByRecord, out: &mut Out<'_>) {
 
 pub fn print_plan(
     proposals: &[ProposedRecoveryStep],
+    left_out: &[ChargedLeftOut],
     saved: &PlanSaveOutcome,
     settings: &Settings,
     out: &mut Out<'_>,
@@ -167,7 +168,8 @@ pub fn print_plan(
             print_indented(&format!("Needs approval. {why}"), out);
         }
     }
-    let summary = PlanSummary::from_proposals(proposals);
+    let mut summary = PlanSummary::from_proposals(proposals);
+    summary.charged_left_out = left_out.to_vec();
     let webhooks = WebhookNotes::of(proposals);
     if is_large {
         out.print_line(&format!(
@@ -176,6 +178,8 @@ pub fn print_plan(
         ));
         print_payments_left_out_of_plan(&summary, out);
         print_list("Events to send again:", &webhooks.by_hand, out);
+    } else {
+        print_charged_left_out(left_out, out);
     }
     print_list(WebhookNotes::UNWANTED_HEADING, &webhooks.unwanted, out);
     out.print_line("");
@@ -291,15 +295,25 @@ fn print_list(heading: &str, items: &[String], out: &mut Out<'_>) {
 }
 
 fn print_payments_left_out_of_plan(summary: &PlanSummary, out: &mut Out<'_>) {
-    if !summary.exceptions.is_empty() {
-        out.print_line("Not part of the plan:");
+    if summary.exceptions.is_empty() {
+        return print_charged_left_out(&summary.charged_left_out, out);
     }
+    out.print_line("Not part of the plan:");
     for subtotal in &summary.exceptions {
         out.print_line(subtotal.table_row().trim_end());
         for example in &subtotal.examples {
             print_indented(example, out);
         }
     }
+    if let Some(row) = summary.row_of_other_findings() {
+        out.print_line(&row);
+    }
+    let charged: Vec<String> = summary
+        .charged_left_out
+        .iter()
+        .map(ChargedLeftOut::sentence)
+        .collect();
+    print_list("Of these:", &charged, out);
 }
 
 /// Prints the resume plan that an approver has to decide on, including the totals and the excluded payments that the
@@ -309,7 +323,6 @@ pub fn print_approval_review(review: &ApprovalReview, out: &mut Out<'_>) {
         out.print_line("The whole plan, as its author saw it:");
         print_totals(&stated.planned, out);
         print_payments_left_out_of_plan(stated, out);
-        print_charged_left_out(&stated.charged_left_out, out);
     }
     if review.waiting_requests().next().is_some() {
         out.print_line("Waiting for approval:");

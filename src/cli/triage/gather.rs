@@ -95,10 +95,6 @@ pub(super) async fn find_and_triage_case(
             if found.candidates.is_empty() && search == TriageSearchExtent::AnyCharge {
                 let case = provider_id::case_for_unmatched_charge(&found, what);
                 let name = found.charge.provider_ref.as_str();
-                if found.charge.holds_money() {
-                    let next = engine::rowless::next_step(&store, &found.charge.provider_ref);
-                    unanswered.push(format!("No payment row stores {name}. {next}."));
-                }
                 return Ok(TriagedSupportCase {
                     id: RecordId::new(found.provider.as_str(), name),
                     command: format!("unstuck triage {} --lookup", quote_shell_argument(name)),

@@ -7,13 +7,10 @@ use engine::account::ProviderAccountContext;
 use engine::find_charge::{FoundCharge, find_charge};
 use engine::live::{Reconciler, ReconciliationRunMode};
 use engine::{clock, rowless};
-use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use store::postgres::PgStore;
 use triage::candidates::PaymentSearchMatch;
-use triage::case::{
-    Charge, ChargeWarning, ProviderLookupResult, ProviderLookupSummary, SupportCase,
-};
+use triage::case::{Charge, ProviderLookupResult, ProviderLookupSummary, SupportCase};
 use triage::search_term::{SearchTermQueue, extract_provider_ids};
 
 /// Returns the first charge in the text that a provider knows, or else the charge without a row that the text names.
@@ -72,9 +69,9 @@ async fn first_known_charge(
     Ok(None)
 }
 
-/// Builds the support case for a provider charge that matches no row in our database.
+/// Builds the support case for a charge that nothing shows to be ours.
 pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> SupportCase {
-    let mut case = SupportCase {
+    SupportCase {
         asked: Some(what.to_owned()),
         now: Some(found.asked_at),
         payments: Some(Vec::new()),
@@ -84,28 +81,7 @@ pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> Supp
             outcome: ProviderLookupResult::Found,
             counts_as_proof: false,
         }),
+        unattributed: vec![Charge::looked_up(found.charge.clone(), found.asked_at)],
         ..SupportCase::default()
-    };
-    let charge = &found.charge;
-    let is_kept = charge.class == ChargeStatusClass::Succeeded
-        && charge.money.refunded.is_none_or(|back| back == 0);
-    let warning = match &found.payment_of_customer {
-        Some(payment) => Some(format!(
-            "no payment row stores this charge, but payment {payment} is of the same customer"
-        )),
-        None => charge.order.as_ref().map(|_| {
-            "no payment row has this order, so the charge may belong to another application"
-                .to_owned()
-        }),
-    };
-    let looked_up = Charge::looked_up(charge.clone(), found.asked_at);
-    if is_kept && warning.is_some() {
-        case.charges = Some(vec![Charge {
-            warning: warning.map(ChargeWarning::Other),
-            ..looked_up
-        }]);
-    } else {
-        case.unattributed.push(looked_up);
     }
-    case
 }

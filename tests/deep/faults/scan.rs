@@ -66,6 +66,26 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "counts what is left out before there is a plan",
     ),
     (
+        "crates/engine/src/group/applying.rs",
+        "objection_to_resend",
+        "has the CLI read an event before anything is stored",
+    ),
+    (
+        "crates/engine/src/group/planning.rs",
+        "find_repeat",
+        "lists a customer's charges before there is a plan",
+    ),
+    (
+        "crates/engine/src/missed_event.rs",
+        "ready_endpoint",
+        "a read for live reconciliation, which is no action",
+    ),
+    (
+        "crates/engine/src/worker.rs",
+        "load_operations",
+        "reads saved charges, or asks for them by requests that are steps",
+    ),
+    (
         "crates/engine/src/missed_event.rs",
         "find_events",
         "reads events by requests that are steps",

@@ -6,6 +6,7 @@ use super::ConsoleData;
 use guard::approval::ApprovalState;
 use guard::payment_state::PaymentState;
 use monitor::cause::Cause;
+use monitor::incident::{Desk as _, LineKey};
 use monitor::lookup_summary::PaymentLookupSummary;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::{OrderId, RecordId};
@@ -19,10 +20,11 @@ use payments::time::Now;
 pub enum OverviewPaymentGroup {
     /// The group consists of the stuck payments that have the named cause.
     Cause(Cause),
+    Line(LineKey),
     State(PaymentState),
     /// The stuck payments whose state at the provider is not known yet.
     Unasked,
-    /// The open payments that put no money at risk, and whose state at the provider is not known yet.
+    /// The open payments that put no money at risk, and that no line counts.
     SetAside,
 }
 
@@ -35,6 +37,7 @@ impl OverviewPaymentGroup {
                 .find(|group| group.cause == *cause)
                 .map_or_else(|| cause.to_string(), |group| group.description.clone()),
             Self::State(state) => state.label().to_owned(),
+            Self::Line(key) => key.subject.label().to_owned(),
             Self::Unasked => "not checked".to_owned(),
             Self::SetAside => "open and not at risk".to_owned(),
         }
@@ -75,12 +78,11 @@ impl ConsoleData {
         });
         let newest = background.into_iter().chain(own).max_by_key(|one| one.at);
         newest.or_else(|| {
-            let finding = self
-                .latest_poll
+            self.latest_poll
                 .displayed_snapshot()?
                 .situation
-                .sole_reconciliation_finding_of_record(&record.id)?;
-            PaymentLookupSummary::from_reconciliation_finding(record, finding)
+                .findings()
+                .newest_lookup(record)
         })
     }
 
@@ -150,16 +152,22 @@ impl ConsoleData {
                     .iter()
                     .find(|group| group.cause == *cause);
                 let ids = group.into_iter().flat_map(|group| &group.records);
-                return ids
-                    .filter_map(|id| self.latest_poll.find_listed_record(id))
-                    .collect();
+                return ids.filter_map(|id| self.row_of(id)).collect();
             }
             OverviewPaymentGroup::State(state) => (
                 [self.unresolved_records(), self.risk_free_open_payments()].concat(),
                 Some(*state),
             ),
             OverviewPaymentGroup::Unasked => (self.unresolved_records(), None),
-            OverviewPaymentGroup::SetAside => (self.risk_free_open_payments(), None),
+            OverviewPaymentGroup::Line(key) => {
+                let line = self.checklist().lines.remove(key).unwrap_or_default();
+                return line.ids.iter().filter_map(|id| self.row_of(id)).collect();
+            }
+            OverviewPaymentGroup::SetAside => {
+                let (list, mut records) = (self.checklist(), self.risk_free_open_payments());
+                records.retain(|record| !list.covers(Some(&record.id), None));
+                return records;
+            }
         };
         let candidates = candidates.into_iter();
         candidates
@@ -280,17 +288,11 @@ impl ConsoleData {
     /// Returns the label of a payment: its scope and key if it has an idempotency record, and otherwise its order
     /// number.
     pub(crate) fn payment_display_label(&self, id: &RecordId) -> String {
-        let record = self
-            .newest_known_record(id)
-            .filter(|_| !self.has_idempotency_table());
-        let of_finding = || {
-            let mut findings = self.snapshot()?.live.iter().flat_map(|one| &one.findings);
-            let finding = findings.find(|one| one.record.as_ref() == Some(id))?;
-            self.order_number(finding.order.as_ref())
-                .filter(|_| !self.has_idempotency_table())
-        };
-        let number =
-            (record.and_then(|record| self.order_number_of_record(record))).or_else(of_finding);
+        if self.has_idempotency_table() {
+            return id.to_string();
+        }
+        let record = self.newest_known_record(id).or_else(|| self.row_of(id));
+        let number = record.and_then(|record| self.order_number_of_record(record));
         number.map_or_else(|| id.to_string(), |number| format!("order {number}"))
     }
 }

@@ -99,11 +99,18 @@ pub(super) fn excluded_payment_total_lines(summary: &PlanSummary) -> Vec<Line> {
     let rows = summary
         .exceptions
         .iter()
-        .map(|subtotal| Line::plain(subtotal.table_row()));
+        .map(Subtotal::table_row)
+        .chain(summary.row_of_other_findings())
+        .map(Line::plain);
+    let label = if heading.is_some() {
+        "OF THESE"
+    } else {
+        "LEFT OUT"
+    };
     let charged = summary
         .charged_left_out
         .iter()
-        .map(|group| labelled_row("LEFT OUT", group.sentence()));
+        .map(|group| labelled_row(label, group.sentence()));
     heading.into_iter().chain(rows).chain(charged).collect()
 }
 

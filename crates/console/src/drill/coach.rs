@@ -2,13 +2,13 @@
 
 use super::{Drill, IncidentProgress};
 use crate::data::ConsoleData;
-use crate::data::checklist::Checklist;
 use crate::dialog::acknowledge::leftover_violations;
 use crate::model::Model;
 use crate::msg::ReportStatus;
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::screen::overview::OverviewLinkTarget;
 use crate::screen::overview::next_step::{SuggestedAction, suggest_next_action};
+use monitor::incident::Incident;
 use monitor::plans::{OpenPlan, open_plans};
 use payments::ids::RecordId;
 use payments::next_step::{NextStep, ResumeKind};
@@ -49,7 +49,7 @@ pub(crate) fn coach_hint(drill: &Drill, model: &Model, now: Now) -> String {
 fn on_overview(
     drill: &Drill,
     data: &ConsoleData,
-    list: &Checklist,
+    list: &Incident,
     step: Option<&SuggestedAction>,
 ) -> String {
     let mut plans = data.snapshot().into_iter().flat_map(open_plans);
@@ -88,7 +88,7 @@ fn on_overview(
 }
 
 /// Whether the next plan has a step that needs an approver. Corrections follow when no other step is left.
-fn needs_approver(list: &Checklist) -> bool {
+fn needs_approver(list: &Incident) -> bool {
     list.count(|step| step == NextStep::Resume(ResumeKind::Reverse)) > 0
         || list.count(|step| matches!(step, NextStep::Resume(_))) == 0
 }

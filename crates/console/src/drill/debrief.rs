@@ -2,11 +2,11 @@
 
 use super::Drill;
 use crate::data::ConsoleData;
-use crate::data::checklist::{LineKey, Purchases, Queue};
 use crate::data::lesson::IncidentDetectionRule;
 use crate::msg::ReportStatus;
 use guard::action::action_label;
 use guard::log::LogEntry;
+use monitor::incident::{LineKey, Purchases, Queue};
 use payments::next_step::NextStep;
 use payments::text::page::ExportDocument;
 use payments::time::Now;

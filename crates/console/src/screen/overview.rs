@@ -4,7 +4,6 @@ use payments::next_step::NextStep;
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
-use crate::data::checklist::{LineKey, Subject};
 use crate::data::open_payments::OverviewPaymentGroup;
 use crate::effect::{Effect, RefundScope};
 use crate::keys::keymap::RowCommand;
@@ -14,6 +13,7 @@ use crate::navigation::ScreenId;
 use crate::navigation::{ConsolePage, ScreenFocusTarget};
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::tab::{Screen, ScreenInfo};
+use monitor::incident::LineKey;
 
 use crate::ui::{Canvas, Line};
 use headline::Headline;
@@ -111,7 +111,7 @@ impl Screen for OverviewScreenState {
         now: Now,
     ) -> Option<UiRequests> {
         Some(match (command, self.list.cursor().cloned()) {
-            (RowCommand::Enter, Some(OverviewLinkTarget::Line(key))) => open_line(data, key),
+            (RowCommand::Enter, Some(OverviewLinkTarget::Line(key))) => open_line(data, key, now),
             (RowCommand::Enter, Some(OverviewLinkTarget::Payments(selection))) => {
                 list_payments(data, selection)
             }
@@ -153,26 +153,21 @@ impl Screen for OverviewScreenState {
 }
 
 /// Opens the purchases of a line of the checklist: their plan or refund list, the page of the only one, or the tab that lists them.
-fn open_line(data: &ConsoleData, key: LineKey) -> UiRequests {
+fn open_line(data: &ConsoleData, key: LineKey, now: Now) -> UiRequests {
     let all = data.checklist().lines.remove(&key).unwrap_or_default();
-    match (all.ids.as_slice(), all.rule, key.subject) {
+    match all.ids.as_slice() {
         _ if key.step == NextStep::Refund => DialogToOpen::Refunds(RefundScope {
             ids: all.ids,
             cause: None,
         })
         .into(),
         _ if let Some(step) = key.step.uncharged() => DialogToOpen::Uncharged(step, all.ids).into(),
-        ([only], ..) if all.count == 1 => {
-            UiRequests::navigate_to(ConsolePage::Purchase(only.clone(), ScreenId::OVERVIEW))
-        }
-        (_, Some(rule), _) => {
-            NavigationRequest::Into(ScreenId::RULES, ScreenFocusTarget::Rule(rule.to_owned()))
-                .into()
-        }
-        (_, None, Subject::Payment(state)) => {
-            list_payments(data, OverviewPaymentGroup::State(state))
-        }
-        (_, None, _) => list_payments(data, OverviewPaymentGroup::Unasked),
+        [only] => UiRequests::navigate_to(ConsolePage::Purchase(only.clone(), ScreenId::OVERVIEW)),
+        [] => UiRequests::info_notice(
+            "These are listed when the others are done. unstuck list prints them all.",
+            now,
+        ),
+        _ => list_payments(data, OverviewPaymentGroup::Line(key)),
     }
 }
 

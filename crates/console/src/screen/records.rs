@@ -42,6 +42,7 @@ mod sorting;
 pub(crate) use filter::filter_ends_in_keyword_prefix;
 pub use filter::record_matches_filter;
 pub(crate) use marking::mark_or_unmark_records;
+use monitor::incident::LineKey;
 use sorting::compare_records_by_urgency;
 pub use sorting::{RecordSortKey, SortDirection};
 
@@ -172,7 +173,7 @@ impl Screen for RecordsScreenState {
 
     fn sync(&mut self, data: &ConsoleData, reading: KeepRowsInPlace) {
         let is_read = |snapshot| data.polled_list(self.which, snapshot).value().is_some();
-        if !data.snapshot().is_some_and(is_read) {
+        if self.selected_line().is_none() && !data.snapshot().is_some_and(is_read) {
             return;
         }
         let mut kept = self.records_before_filter(data);
@@ -238,7 +239,7 @@ impl Screen for RecordsScreenState {
                     .list
                     .row_order()
                     .iter()
-                    .filter_map(|id| data.newest_known_record(id));
+                    .filter_map(|id| data.row_of(id));
                 return Some(DialogToOpen::LookUp(data.ids_by_least_recent_look_up(shown)).into());
             }
             _ => return None,
@@ -256,6 +257,9 @@ impl Screen for RecordsScreenState {
             );
             return;
         };
+        if let Some(key) = self.selected_line() {
+            return self.draw_line_of_checklist(data, key, canvas, area, now);
+        }
         let answer = data.polled_list(self.which, snapshot);
         let panel = Panel::new(self.name().title).with_alarm(style_for_alarm_level(
             data.payment_signal(self.which).level(),
@@ -305,6 +309,41 @@ impl Screen for RecordsScreenState {
 }
 
 impl RecordsScreenState {
+    fn selected_line(&self) -> Option<LineKey> {
+        if let Some(OverviewPaymentGroup::Line(key)) = self.selection {
+            Some(key)
+        } else {
+            None
+        }
+    }
+
+    /// Draws the purchases of one line under its own count and money, because they need not be stuck.
+    fn draw_line_of_checklist(
+        &self,
+        data: &ConsoleData,
+        key: LineKey,
+        canvas: &mut Canvas<'_>,
+        area: Rect,
+        now: Now,
+    ) {
+        let all = data.checklist().lines.remove(&key).unwrap_or_default();
+        let heading = Line::new(
+            StyleRole::Heading,
+            format!(" {} {}   {}", all.count, key.subject.label(), all.money),
+        )
+        .append_styled(StyleRole::Key, "   Esc ")
+        .append_styled(StyleRole::Dim, "all");
+        let mut lines = vec![heading, self.filter_and_sort_line(data)];
+        lines.extend(marking::marked_records_summary_line(data, self));
+        lines.extend(rows::new_rows_notice(
+            self.list.hidden_new_row_count(),
+            "record",
+            "records",
+        ));
+        let rest = draw_screen_summary(canvas, area, &Panel::new("From the Overview"), &lines);
+        self.draw_rows_and_preview(data, canvas, rest, now);
+    }
+
     /// Draws the rows, with a preview of the selected record beside or below them.
     fn draw_rows_and_preview(
         &self,
@@ -505,10 +544,11 @@ fn draw_short_preview(
     area: Rect,
     now: Now,
 ) {
-    let Some(record) = data.newest_known_record(id) else {
-        return;
+    let sentence = match (data.findings_of_unlisted(id), data.newest_known_record(id)) {
+        (Some(findings), _) => findings.most_urgent.sentence(),
+        (None, Some(record)) => record::describe_record_state(data, record, now).0,
+        (None, None) => return,
     };
-    let (sentence, _) = record::describe_record_state(data, record, now);
     let name = truncate_to_width(
         &data.payment_display_label(id),
         MAX_RECORD_NAME_WIDTH,

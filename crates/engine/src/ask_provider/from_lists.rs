@@ -299,6 +299,11 @@ fn is_own_paid_charge(charge: &ObservedCharge, subject: &PaymentBeingLookedUp<'_
         && charge.class == ChargeStatusClass::Succeeded
         && charge.money.refunded.unwrap_or_default() == 0
         && charge.has_any_id_from_query(&subject.sent)
+        && subject
+            .own
+            .money
+            .as_ref()
+            .is_none_or(|price| charge.is_for_price(price))
         && stored.is_none_or(|id| charge.is_known_by_id(id))
 }
 

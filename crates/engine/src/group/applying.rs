@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt as _, OptionFuture, Shared, join, join_all};
 use guard::log::Outcome;
-use guard::plan::{Armed, planned_external_command};
+use guard::plan::{Armed, planned_external_command, planned_resend};
 use guard::plan_line::PlanLine;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{
@@ -36,7 +36,6 @@ use crate::executor::{FinalProviderCheck, LookupStorage};
 use crate::session::{
     OperatorSession, RecordLookupResult, RecordProcessingError, is_provider_unreachable,
 };
-use payments::application::STRIPE_CLI_MISSING;
 use resending::RESEND_BATCH_SIZE;
 use trial::Trial;
 
@@ -91,6 +90,9 @@ pub struct ApplyPlanJob<'a> {
     rows_ahead: Vec<Result<RecordWithHistory, RecordProcessingError>>,
     write_session: Option<WriteSessionKeeper>,
     trial: Trial,
+    wait_for_handler: Duration,
+    /// Whether the rest of the batch has to be looked up again, because a slow handler has let its lookups grow old.
+    is_postponed: bool,
 }
 
 /// A resume step of the current batch, and its result once it has one.
@@ -126,10 +128,13 @@ impl<'a> ApplyPlanJob<'a> {
             &earlier,
         ))
         .await;
-        if plan.steps().iter().any(SavedPlanStep::resends_webhook)
-            && crate::resend::find_cli().is_none()
-        {
-            objection = Some(format!("{STRIPE_CLI_MISSING} Then run this plan again."));
+        let resend = plan
+            .steps()
+            .iter()
+            .filter(|step| !applied.contains(&step.hash))
+            .find_map(|step| planned_resend(&step.promises));
+        if let (None, Some(resend)) = (&objection, resend) {
+            objection = Box::pin(session.objection_to_resend(resend)).await;
         }
         Ok(Self {
             earlier,
@@ -145,6 +150,8 @@ impl<'a> ApplyPlanJob<'a> {
             rows_ahead: Vec::new(),
             write_session: None,
             trial: Trial::Untried,
+            wait_for_handler: WAIT_FOR_HANDLER,
+            is_postponed: false,
         })
     }
 
@@ -154,6 +161,15 @@ impl<'a> ApplyPlanJob<'a> {
     pub fn with_progress_callback(self, report: impl Fn(usize) + Send + Sync + 'a) -> Self {
         let watcher = BatchProgressReporter::new(report);
         Self { watcher, ..self }
+    }
+
+    /// Gives a handler that queues its work up to this long for each resent payment.
+    #[must_use]
+    pub fn waiting_for_handler(self, limit: Duration) -> Self {
+        Self {
+            wait_for_handler: limit.max(WAIT_FOR_HANDLER),
+            ..self
+        }
     }
 
     /// Stops carrying out the resume plan. When the next batch is requested, all remaining steps are reported as not
@@ -182,6 +198,7 @@ impl<'a> ApplyPlanJob<'a> {
             .collect();
         if self.halted.is_none() {
             Box::pin(self.run_batch(&mut slots)).await;
+            Box::pin(self.run_postponed(&mut slots)).await;
             for slot in &mut slots {
                 Box::pin(self.count_earlier_retry(slot)).await;
             }
@@ -243,7 +260,7 @@ impl<'a> ApplyPlanJob<'a> {
     /// current results.
     pub async fn reread_step_results(&self, steps: &[&SavedPlanStep]) -> Vec<PlanStepReport> {
         let ids: Vec<RecordId> = steps.iter().map(|step| step.id.clone()).collect();
-        let read = self.session.read_records(&ids).await;
+        let read = self.session.read_back(&ids).await;
         let report = |(step, after): (&&SavedPlanStep, _)| PlanStepReport {
             id: step.id.clone(),
             step: step.step.as_str().to_owned(),
@@ -403,6 +420,7 @@ impl<'a> ApplyPlanJob<'a> {
         let mut records = Vec::new();
         for (slot, read) in slots.iter_mut().zip(rows) {
             if self.applied.contains(&slot.step.hash) {
+                let read = Box::pin(self.session.follow_new_link(read)).await;
                 slot.result = Some(self.result_of_already_applied_step(slot.step, read));
                 continue;
             }
@@ -483,7 +501,7 @@ impl<'a> ApplyPlanJob<'a> {
         // The lookup of the batch was made just before its first retry, which is usually its only one.
         let mut before_retry = FinalProviderCheck::StoredLookup;
         for (slot, armed) in changes {
-            if self.halted.is_some() {
+            if self.halted.is_some() || self.is_postponed {
                 break;
             }
             let has_command = planned_external_command(&slot.step.promises).is_some();
@@ -592,10 +610,7 @@ impl<'a> ApplyPlanJob<'a> {
             }
             clock::sleep_for((elapsed() / 2).clamp(SHORTEST_READ_PAUSE, LONGEST_READ_PAUSE)).await;
             let ids: Vec<RecordId> = waiting.iter().map(|slot| slot.step.id.clone()).collect();
-            for (slot, after) in waiting
-                .into_iter()
-                .zip(self.session.read_records(&ids).await)
-            {
+            for (slot, after) in waiting.into_iter().zip(self.session.read_back(&ids).await) {
                 let result = slot.result.insert(verified_step_result(slot.step, after));
                 self.log_unexpected_step_result(slot.step, result, None)
                     .await;
@@ -638,7 +653,7 @@ impl<'a> ApplyPlanJob<'a> {
             }
         }
         let ids: Vec<RecordId> = done.iter().map(|slot| slot.step.id.clone()).collect();
-        for (slot, after) in done.into_iter().zip(self.session.read_records(&ids).await) {
+        for (slot, after) in done.into_iter().zip(self.session.read_back(&ids).await) {
             let result = slot.result.insert(judge(slot.step, after));
             self.log_unexpected_step_result(slot.step, result, None)
                 .await;
@@ -710,7 +725,8 @@ fn verify_effects_of_resume_step(
     after: Result<RecordWithHistory, RecordProcessingError>,
 ) -> VerifiedPlanStepOutcome {
     match after {
-        Ok(after) => VerifiedPlanStepOutcome::from_planned_effects(&step.promises, &after),
+        Ok(after) if after.detail.record.id != step.id => VerifiedPlanStepOutcome::of_relinked_payment(&after),
+Ok(after) => VerifiedPlanStepOutcome::from_planned_effects(&step.promises, &after),
         Err(RecordProcessingError::NoRecord(_)) if step.promises.contains(&PlanLine::ApplicationMayRefund) => VerifiedPlanStepOutcome::Contradicted(
             "the payment's row is gone, so the decision has ended. Your application has either recorded \
              the charge in a new row or refunded it. Look the order up with unstuck triage"

@@ -49,9 +49,8 @@ impl OperatorSession {
         for account in &self.providers {
             account.ensure_state_loaded().await;
             findings.extend(account.findings_in(&self.store));
-            findings.extend(account.rowless_findings());
         }
-        findings.retain(|finding| !planned.contains(&finding.record_id()));
+        findings.retain(|finding| !planned.contains(&finding.operation()));
         if findings.is_empty() {
             return Ok(Vec::new());
         }

@@ -2,21 +2,27 @@
 //!
 //! For a step that rests on finding no charge, the job also makes the further lookups of the proof.
 
+use std::collections::BTreeSet;
+
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{ChargedLeftOut, KnownFinding, ProposedRecoveryStep, select_bulk_steps};
 use guard::uncharged::Chosen;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderName, RecordId};
-use payments::next_step::UnchargedStep;
+use payments::next_step::{ResumeKind, UnchargedStep};
 use payments::time::Seconds;
 
 use crate::clock;
 use crate::executor::LookupStorage;
+use crate::payer;
 use crate::session::{OperatorSession, RecordLookupResult};
 use payments::live::ReconciliationFinding;
 
 /// The number of payments that are looked up together, and share the provider's lists.
 const LOOK_UP_BATCH_SIZE: usize = 500;
+
+/// The number of customers whose other charges one plan lists. Each takes a request.
+const MAX_PAYERS_READ: usize = 20;
 
 /// A first lookup may come too soon after the last attempt to count, so a proof can take two pauses.
 const MAX_PAUSES: usize = 2;
@@ -54,6 +60,7 @@ pub struct PlanningJob<'a> {
     ids: Vec<RecordId>,
     proving: Option<Proving>,
     at_once: usize,
+    payers_read: usize,
     proposals: Vec<ProposedRecoveryStep>,
     /// A sentence for each payment that could not be read or looked up.
     gaps: Vec<String>,
@@ -67,6 +74,7 @@ impl<'a> PlanningJob<'a> {
             ids: ids.to_vec(),
             proving: None,
             at_once: LOOK_UP_BATCH_SIZE,
+            payers_read: 0,
             proposals: Vec::new(),
             gaps: Vec::new(),
         }
@@ -194,7 +202,9 @@ impl<'a> PlanningJob<'a> {
                     if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }) {
                         self.note_unanswered(id, &evidence.provider);
                     }
-                    self.propose(record, evidence)
+                    let mut proposal = self.propose(record, evidence.clone());
+                    Box::pin(self.warn_of_repeat(&mut proposal, &evidence)).await;
+                    proposal
                 }
                 Err(why) => {
                     self.gaps
@@ -209,6 +219,56 @@ impl<'a> PlanningJob<'a> {
             self.proposals.push(proposal);
         }
         Some(results)
+    }
+
+    /// Warns if the provider shows that the customer has bought the same again. Rows that name the payer show that themselves.
+    async fn warn_of_repeat(&mut self, proposal: &mut ProposedRecoveryStep, evidence: &Evidence) {
+        if self.session.store.knows_payers()
+            || self.payers_read == MAX_PAYERS_READ
+            || proposal.step.resume_kind() != Some(ResumeKind::Adopt)
+        {
+            return;
+        }
+        let (Some(id), Some(assumptions)) = (&proposal.charge, &mut proposal.assumptions) else {
+            return;
+        };
+        let charge = evidence
+            .charges()
+            .iter()
+            .find(|charge| charge.is_known_by_id(id) && charge.details.customer.is_some());
+        let account = self
+            .session
+            .providers
+            .iter()
+            .find(|account| *account.name() == evidence.provider);
+        let (Some(charge), Some(account)) = (charge, account) else {
+            return;
+        };
+        self.payers_read += 1;
+        if let Some(again) = payer::find_repeat(account, charge).await {
+            let warning = format!(
+                "The customer of {id} has paid the same amount again with {again}. Ask whether both purchases are wanted."
+            );
+            assumptions.warning = Some(match assumptions.warning.take() {
+                Some(other) => format!("{warning} {other}"),
+                None => warning,
+            });
+        }
+    }
+
+    /// A second charge is looked up for its events. If a payment of the plan stores it, that one stands for it.
+    fn drop_charges_with_rows(&mut self) {
+        let rows = self
+            .proposals
+            .iter()
+            .map(|proposal| &proposal.record)
+            .filter(|record| record.id.as_charge().is_none());
+        let stored: BTreeSet<RecordId> = rows
+            .filter_map(|record| record.provider_ref.as_ref())
+            .map(RecordId::of_charge)
+            .collect();
+        self.proposals
+            .retain(|proposal| !stored.contains(&proposal.record.id));
     }
 
     /// Adds a gap for a payment without an answer. A provider that is down gets one gap for all of its payments.
@@ -245,6 +305,7 @@ impl<'a> PlanningJob<'a> {
     /// Returns the proposed steps. A retry is planned only if it was asked for. `compared` has the findings
     /// of a comparison that was made for this plan.
     pub async fn into_proposals(mut self, compared: Option<Vec<KnownFinding>>) -> BulkProposals {
+        self.drop_charges_with_rows();
         let selection = select_bulk_steps(self.proposals, self.proving.map(|proving| proving.step));
         let mut rowless = Vec::new();
         let counting = async {
@@ -253,7 +314,7 @@ impl<'a> PlanningJob<'a> {
                 None => self.session.unplanned_saved_findings(&selection).await?,
             };
             for known in selection.uncovered(&findings) {
-                if !known.is_acknowledged && known.finding.rowless_operation().is_some() {
+                if !known.is_acknowledged && known.finding.record.is_none() {
                     rowless.push(known.finding.clone());
                 }
             }

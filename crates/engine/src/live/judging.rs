@@ -23,6 +23,9 @@ pub(super) async fn read_purchases(
     let rows = databases
         .rows_matching_shared_charges(account.provider(), &state.tracked_charges())
         .await;
+    if account.provider().has_checkout_prices() {
+        Box::pin(read_prices(account, state, &rows)).await;
+    }
     let wanted = state.foreign_charges_to_read(&account.scope, &rows);
     for peer in &account.peers {
         if !peer.can_fetch_charge_by_id() {
@@ -54,6 +57,30 @@ pub(super) async fn read_purchases(
         }
     }
     rows
+}
+
+/// Reads the checkouts of the charges whose amount is not the shop's price.
+async fn read_prices(
+    account: &ProviderAccountContext,
+    state: &mut ReconciliationState,
+    rows: &[Option<DatabaseRowMatches>],
+) {
+    for batch in state
+        .charges_with_unexplained_amount(rows)
+        .chunks(READS_AT_ONCE)
+    {
+        let mut readings = Vec::new();
+        for charge in batch {
+            readings.push(
+                account
+                    .provider()
+                    .read_subtotal(&charge.id, charge.account.as_ref()),
+            );
+        }
+        for (charge, reading) in batch.iter().zip(join_all(readings).await) {
+            state.note_subtotal(&charge.id, reading.unwrap_or_default());
+        }
+    }
 }
 
 pub(super) async fn save_choices(

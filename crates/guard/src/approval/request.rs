@@ -72,6 +72,9 @@ pub fn approval_needed(
         ApprovalRule::ByRisk if let Some(why) = doubt_about_application_step(change, record) => {
             ApprovalRequirement::Yes(why)
         }
+        ApprovalRule::ByRisk if may_serve_again(change, record) => {
+            always("The order no longer waits and may have been served by hand")
+        }
         ApprovalRule::ByRisk if uses_charge_matched_by_order(change, record) => {
             always("This uses a charge that names the order but not this payment")
         }
@@ -191,6 +194,14 @@ fn doubt_about_application_step(
         doubts.push("The order has expired and the handler may revive it, so the approver has to check that it can still be served.");
     }
     (!doubts.is_empty()).then(|| doubts.join(" "))
+}
+
+/// A worker that dies between two writes leaves a paid order too, so row writes need an approver only for a later status.
+fn may_serve_again(change: &GuardedChange, record: &RecordWithHistory) -> bool {
+    matches!(change, GuardedChange::Adopt { .. })
+        && record.order_served_without_event().is_some_and(|order| {
+            order.standing != OrderStatusCategory::Paid || record.detail.resends_to().is_some()
+        })
 }
 
 fn repeating_payment<'r>(

@@ -754,7 +754,14 @@ fn describe_assumptions(
         warning: if retries_by_command(promises) {
             Some(retry_warning(record_facts))
         } else {
-            webhook_warning(change, record_facts)
+            let warnings = [
+                served_order_warning(change, record_facts),
+                webhook_warning(change, record_facts),
+            ];
+            warnings
+                .into_iter()
+                .flatten()
+                .reduce(|first, second| format!("{first} {second}"))
         },
     }
 }
@@ -767,6 +774,16 @@ fn retry_warning(record: &RecordWithHistory) -> String {
         None if record.detail.record.payment.is_none() => "The customer will be CHARGED. Without a payment row, it is NOT KNOWN whether they have bought the same again.".to_owned(),
         None => "The customer will be CHARGED, and only a refund undoes that.".to_owned(),
     }
+}
+
+fn served_order_warning(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
+    if !matches!(change, GuardedChange::Adopt { .. }) {
+        return None;
+    }
+    let status = record.order_served_without_event()?.status_label();
+    Some(format!(
+        "The order is {status} already. The event of this payment may serve it again, or set it back."
+    ))
 }
 
 fn webhook_warning(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {

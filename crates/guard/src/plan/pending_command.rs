@@ -44,7 +44,7 @@ pub fn planned_external_command(promises: &[PlanLine]) -> Option<&ResumeCommand>
 }
 
 /// Returns the events that these plan lines will have Stripe send again.
-pub(crate) fn planned_resend(promises: &[PlanLine]) -> Option<&ResendCommand> {
+pub fn planned_resend(promises: &[PlanLine]) -> Option<&ResendCommand> {
     match planned_external_command(promises)? {
         ResumeCommand::Resend(resend) => Some(resend),
         ResumeCommand::Team(_) => None,

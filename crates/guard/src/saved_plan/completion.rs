@@ -44,6 +44,21 @@ impl VerifiedPlanStepOutcome {
         }
     }
 
+    /// Judges a payment that the application has linked to a new record, under which the decision is not stored.
+    pub fn of_relinked_payment(after: &RecordWithHistory) -> Self {
+        let rows = RecordedPaidState::from_record_detail(&after.detail);
+        let text = format!(
+            "{} Your application has linked it to the record {}",
+            rows.describe(),
+            after.detail.record.id
+        );
+        if rows.is_recorded_as_paid() {
+            Self::Done(text)
+        } else {
+            Self::WaitingForService(format!("{text}."))
+        }
+    }
+
     fn verify(promises: &[PlanLine], after: &RecordWithHistory) -> Self {
         let mut confirmed = Vec::new();
         let mut contradicted = Vec::new();

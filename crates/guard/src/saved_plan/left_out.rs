@@ -32,6 +32,13 @@ pub struct ChargedLeftOut {
     pub reason: LeftOutReason,
     pub count: usize,
     pub money: Totals,
+    /// How many of them are not among the plan's exceptions, because it has no step at all for them.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub without_step: usize,
+}
+
+fn is_zero<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// A finding of live reconciliation, which may be about a payment that the plan has not looked up.
@@ -100,10 +107,8 @@ impl KnownFinding {
         }
         Some(match rows {
             _ if self.is_acknowledged => LeftOutReason::Acknowledged,
-            _ if self.finding.rowless_operation().is_some() => LeftOutReason::NoRow,
-            _ if !kind.may_be_corrected() || self.finding.record.is_none() => {
-                LeftOutReason::Refused
-            }
+            _ if self.finding.record.is_none() => LeftOutReason::NoRow,
+            _ if !kind.may_be_corrected() => LeftOutReason::Refused,
             Some(rows) if rows.record.status != RecordStatus::Done => LeftOutReason::NotLookedUp,
             Some(rows) if rows.terms.corrections.is_off() => LeftOutReason::CorrectionsOff,
             Some(_) => LeftOutReason::Deferred,
@@ -133,7 +138,7 @@ impl BulkSelection {
                 .as_ref()
                 .is_some_and(|order| orders.contains(order));
             let is_looked_up = seen.contains(&RecordId::of_charge(&known.finding.charge));
-            if !has_order && !is_looked_up && seen.insert(known.finding.record_id()) {
+            if !has_order && !is_looked_up && seen.insert(known.finding.operation()) {
                 uncovered.push(known);
             }
         }
@@ -149,11 +154,13 @@ impl BulkSelection {
         let by_record: BTreeMap<RecordId, &KnownFinding> = findings
             .iter()
             .filter(|known| known.is_about_kept_money())
-            .map(|known| (known.finding.record_id(), known))
+            .map(|known| (known.finding.operation(), known))
             .collect();
         let mut tally = Tally::default();
         for proposal in &self.deferred {
-            tally.add(LeftOutReason::Deferred, proposal.record.money.as_ref());
+            tally
+                .add(LeftOutReason::Deferred, proposal.record.money.as_ref())
+                .without_step += 1;
         }
         for proposal in &self.steps {
             if let Some(reason) =
@@ -163,8 +170,8 @@ impl BulkSelection {
             }
         }
         for known in self.uncovered(findings) {
-            if let Some(reason) = known.reason(rows.get(&known.finding.record_id())) {
-                tally.add(reason, known.finding.money.as_ref());
+            if let Some(reason) = known.reason(rows.get(&known.finding.operation())) {
+                tally.add(reason, known.finding.money.as_ref()).without_step += 1;
             }
         }
         tally.0.into_values().collect()
@@ -198,15 +205,17 @@ fn reason_of_proposal(
 struct Tally(BTreeMap<LeftOutReason, ChargedLeftOut>);
 
 impl Tally {
-    fn add(&mut self, reason: LeftOutReason, money: Option<&Money>) {
+    fn add(&mut self, reason: LeftOutReason, money: Option<&Money>) -> &mut ChargedLeftOut {
         let sum = self.0.entry(reason).or_insert_with(|| ChargedLeftOut {
             reason,
             count: 0,
+            without_step: 0,
             money: Totals::default(),
         });
         sum.count += 1;
         if let Some(money) = money {
             sum.money.add(money);
         }
+        sum
     }
 }

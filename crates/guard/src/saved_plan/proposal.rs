@@ -159,6 +159,10 @@ impl ProposedRecoveryStep {
                 (NextStep::Nothing, agreement.describe().to_owned())
             }
             RecoveryStep::NothingToDo => (NextStep::Nothing, refused),
+            RecoveryStep::Refuse(_) if chosen == NextStep::Nothing => (
+                chosen,
+                "The charge was refunded, so no row has to record it.".to_owned(),
+            ),
             // Waiting does not help here, because the next plan would make a first lookup again.
             RecoveryStep::Wait { why, .. }
                 if record

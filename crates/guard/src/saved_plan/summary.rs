@@ -221,6 +221,17 @@ impl PlanSummary {
         merged.into_values().collect()
     }
 
+    /// Returns the row that completes the exceptions, so that they add up to all that the plan leaves out.
+    pub fn row_of_other_findings(&self) -> Option<String> {
+        let count: usize = self
+            .charged_left_out
+            .iter()
+            .map(|group| group.without_step)
+            .sum();
+        (count > 0 && !self.exceptions.is_empty())
+            .then(|| format!("{count:>6}  with other findings"))
+    }
+
     /// Returns the number of planned recovery steps and the total amount of their payments.
     pub fn planned_count_and_amount(&self) -> (usize, Totals) {
         sum_subtotals(&self.planned)

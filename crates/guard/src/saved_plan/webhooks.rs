@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::ProposedRecoveryStep;
-use crate::payment_state::PaymentState;
 use crate::plan::planned_resend;
 use crate::plan_line::PlanLine;
 use crate::record_history::RecordWithHistory;
+use payments::balance::Role;
 use payments::terms::OrderStatusCategory;
 
 /// The undelivered events of a purchase that must not be served. Stripe's own retries do not know that.
@@ -21,33 +21,39 @@ pub struct UnwantedRetry {
 
 impl UnwantedRetry {
     pub(super) fn find(record: &RecordWithHistory) -> Option<Self> {
-        let charges = record.newest_provider_look_up()?.charges();
-        let mut events = Vec::new();
-        let mut is_refunded = false;
-        for charge in charges {
+        let mut charges = record.newest_provider_look_up()?.charges().iter();
+        if charges.all(|charge| charge.details.event.is_none()) {
+            return None;
+        }
+        let balance = record.balance()?;
+        let order = record.detail.terms.rows.order.as_ref();
+        let mut unwanted = None;
+        for entry in balance.counted() {
+            let charge = &entry.charge;
+            let reason = if charge.is_fully_refunded() || charge.is_being_refunded_in_full() {
+                "refunded"
+            } else if entry.role == Role::Extra {
+                "charged twice"
+            } else if order.is_some_and(|order| order.standing == OrderStatusCategory::Cancelled) {
+                "cancelled"
+            } else if balance.is_acknowledged {
+                "acknowledged"
+            } else {
+                continue;
+            };
             if let Some(found) = &charge.details.event
                 && found.may_arrive_until(record.at).is_some()
             {
-                events.extend(found.ids_to_send().into_iter().map(str::to_owned));
-                is_refunded |= charge.is_fully_refunded() || charge.is_being_refunded_in_full();
+                let retry = unwanted.get_or_insert(Self {
+                    reason,
+                    events: Vec::new(),
+                });
+                retry
+                    .events
+                    .extend(found.undelivered_ids().into_iter().map(str::to_owned));
             }
         }
-        if events.is_empty() {
-            return None;
-        }
-        let order = record.detail.terms.rows.order.as_ref();
-        let reason = if is_refunded {
-            "refunded"
-        } else if PaymentState::from_newest_look_up(record) == Some(PaymentState::ChargedTwice) {
-            "charged twice"
-        } else if order.is_some_and(|order| order.standing == OrderStatusCategory::Cancelled) {
-            "cancelled"
-        } else if record.is_acknowledged() {
-            "acknowledged"
-        } else {
-            return None;
-        };
-        Some(Self { reason, events })
+        unwanted
     }
 }
 
@@ -78,6 +84,11 @@ impl WebhookNotes {
                     proposal.payment_label()
                 ));
             }
+        }
+        // The payments of a purchase share these events, and the one that is kept must not give them its name.
+        let mut sorted = Vec::from_iter(proposals);
+        sorted.sort_by_key(|proposal| proposal.step.marks_paid());
+        for proposal in sorted {
             if let Some(retry) = &proposal.unwanted_retry
                 && listed.insert(retry.events.iter().min())
             {

@@ -64,10 +64,17 @@ pub(super) fn parse_finish_config_section(
             timeout,
             &[Placeholder::Ref, Placeholder::Event],
         ),
-        send: if fenced_send.is_some_and(toml::Spanned::into_inner) {
-            SendFence::Declared
-        } else {
-            SendFence::Undeclared
+        send: match fenced_send.map(toml::Spanned::into_inner) {
+            Some(true)
+                if mapping
+                    .not_confirmed
+                    .iter()
+                    .any(|role| role == "idempotency_keys.points") =>
+            {
+                SendFence::OnGuessedPoints
+            }
+            Some(true) => SendFence::Declared,
+            Some(false) | None => SendFence::Undeclared,
         },
         requested: None,
     };

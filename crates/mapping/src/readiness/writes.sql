@@ -92,39 +92,43 @@ calls AS (
   FROM calls c, regexp_matches(c.source, '(\w+)"?\s*\(', 'g') AS m (word), functions f
   WHERE f.proname IN (m.word[1]::name, lower(m.word[1])::name)
 ),
-mentions AS MATERIALIZED (
-  SELECT DISTINCT c.root, c.role, c.path, k.privilege, n.name,
-    CASE WHEN starts_with(m.part[1], '"') THEN btrim(m.part[1], '"') ELSE lower(m.part[1]) END AS schema
-  FROM calls c,
-    (VALUES ('INSERT', '\minsert\s+into\s+', ''), ('UPDATE', '\mupdate\s+(?:only\s+)?', ''), ('DELETE', '\mdelete\s+from\s+(?:only\s+)?', ''),
-      ('SELECT', '\m(?:from|join)\s+', ''), ('EXECUTE', '', '\s*\('), ('USAGE', '\mnextval ', ''),
-      ('type', '::\s*', ''), ('type', '', '%rowtype')) AS k (privilege, before, after),
-    regexp_matches(c.source, k.before || '(?:(\w+|"[^"]+")\.)?(\w+|"[^"]+")' || k.after, 'gi') AS m (part),
-    LATERAL (SELECT (CASE WHEN starts_with(m.part[2], '"') THEN btrim(m.part[2], '"') ELSE lower(m.part[2]) END)::name) AS n (name)
+-- A function that lacks rights or a search path of its own runs differently for a resume than for the service.
+dependent AS MATERIALIZED (
+  SELECT c.* FROM writer w, calls c WHERE c.role = w.id OR c.path = '{}'
 ),
--- A name is unusable if objects have it, and the role can reach none of them.
+-- Its source is not parsed. Any name in it may be an object, and may need any privilege whose keyword the source has.
+mentions AS MATERIALIZED (
+  SELECT DISTINCT c.root, c.role, c.path, n.name,
+    CASE WHEN starts_with(m.part[1], '"') THEN btrim(m.part[1], '"') ELSE lower(m.part[1]) END AS schema,
+    ARRAY(SELECT k.privilege FROM (VALUES ('INSERT', 'insert'), ('UPDATE', 'update|share|lock|refresh'), ('DELETE', 'delete|truncate'),
+      ('SELECT', 'from|where|returning|conflict')) AS k (privilege, words) WHERE c.source ~* ('\m(' || k.words || ')\M')) AS privileges
+  FROM dependent c, regexp_matches(regexp_replace(c.source, '\.\w+%type', '', 'gi'), '(?:(\w+|"[^"]+")\.)?(\w+|"[^"]+")', 'g') AS m (part),
+    LATERAL (SELECT (CASE WHEN starts_with(m.part[2], '"') THEN btrim(m.part[2], '"') ELSE lower(m.part[2]) END)::name) AS n (name)
+  WHERE m.part[1] IS NOT NULL OR lower(m.part[2]) NOT IN ('order', 'user', 'group')
+),
+-- A name is unusable if objects have it, and the role can reach none of them. Dynamic SQL may use any.
 unusable AS (
   SELECT m.root, m.name, pg_get_userbyid(m.role) AS role, min(quote_ident(n.nspname)) AS schema, bool_or(v.is_found) AS is_found
   FROM mentions m
   CROSS JOIN LATERAL (
-    SELECT c.relnamespace AS home,
-      CASE m.privilege WHEN 'DELETE' THEN has_table_privilege(m.role, c.oid, m.privilege) ELSE has_any_column_privilege(m.role, c.oid, m.privilege) END
-      AND (m.privilege <> 'INSERT' OR NOT EXISTS (SELECT 1 FROM sequences q WHERE q.owner = c.oid AND NOT has_sequence_privilege(m.role, q.id, 'USAGE, UPDATE')))
-      AS is_allowed
-    FROM pg_catalog.pg_class c WHERE m.privilege NOT IN ('EXECUTE', 'USAGE', 'type') AND c.relname = m.name AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
+    SELECT c.relnamespace AS home, CASE c.relkind WHEN 'S' THEN has_sequence_privilege(m.role, c.oid, 'USAGE, UPDATE') ELSE
+      NOT EXISTS (SELECT 1 FROM unnest(m.privileges) AS p (name) WHERE NOT has_table_privilege(m.role, c.oid, p.name))
+      AND ('INSERT' <> ALL (m.privileges)
+        OR NOT EXISTS (SELECT 1 FROM sequences q WHERE q.owner = c.oid AND NOT has_sequence_privilege(m.role, q.id, 'USAGE, UPDATE'))) END AS is_allowed
+    FROM pg_catalog.pg_class c WHERE c.relname = m.name AND c.relkind NOT IN ('i', 'I')
     UNION ALL
-    SELECT f.pronamespace, has_function_privilege(m.role, f.oid, 'EXECUTE') FROM pg_catalog.pg_proc f WHERE m.privilege = 'EXECUTE' AND f.proname = m.name
+    SELECT f.pronamespace, has_function_privilege(m.role, f.oid, 'EXECUTE') FROM pg_catalog.pg_proc f WHERE f.proname = m.name
     UNION ALL
-    SELECT t.typnamespace, true FROM pg_catalog.pg_type t WHERE m.privilege = 'type' AND t.typname = m.name
-    UNION ALL
-    SELECT c.relnamespace, has_sequence_privilege(m.role, c.oid, 'USAGE, UPDATE')
-    FROM pg_catalog.pg_class c WHERE m.privilege = 'USAGE' AND c.relname = m.name AND c.relkind = 'S'
+    SELECT t.typnamespace, true FROM pg_catalog.pg_type t WHERE t.typname = m.name AND t.typrelid = 0
   ) o
   JOIN pg_catalog.pg_namespace n ON n.oid = o.home AND n.nspname = coalesce(m.schema, n.nspname) AND n.nspname NOT IN ('unstuck', 'information_schema')
   CROSS JOIN LATERAL (SELECT m.schema IS NOT NULL OR n.nspname = 'pg_catalog'
     OR n.nspname = ANY (array_replace(m.path, '$user', pg_get_userbyid(m.role)::text))) AS v (is_found)
-  GROUP BY m.root, m.role, m.path, m.privilege, m.schema, m.name
+  GROUP BY m.root, m.role, m.path, m.privileges, m.schema, m.name
   HAVING NOT bool_or(v.is_found AND o.is_allowed AND has_schema_privilege(m.role, n.oid, 'USAGE'))
+  UNION
+  SELECT c.root, 'whatever its dynamic SQL names', pg_get_userbyid(c.role), f.pronamespace::regnamespace::text, c.path <> '{}'
+  FROM dependent c JOIN pg_catalog.pg_proc f ON f.oid = c.root WHERE c.source ~* '\mexecute\M'
 ),
 -- The settings that only the service's own sessions have. A function that sets one or catches errors is left out.
 settings AS (

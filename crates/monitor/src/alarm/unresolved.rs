@@ -29,6 +29,8 @@ pub(super) fn unresolved_payments_alarm(
     );
     let (n, state) = match (stuck_count.lower_bound(), unknown_count.lower_bound()) {
         (_, 0) => (stuck_count, "stuck"),
+        // Without idempotency records, the Stuck tile counts the late payments.
+        (0, _) if snapshot.signals_off.contains_key(&Signal::Stuck) => (unknown_count, "stuck"),
         (0, _) => (unknown_count, UNKNOWN_OUTCOME_SUFFIX),
         (stuck, unknown) => {
             let most = stuck.max(unknown);

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use payments::balance::FindingKind;
 use payments::ids::{OrderId, RecordId};
 use payments::live::{
-    LiveReconciliationStatus, LiveReconciliationSummary, MoneyRule, ReconciliationFinding,
-    VIOLATION_OPENING_PERIOD, is_live_reconciliation_rule,
+    LiveReconciliationStatus, LiveReconciliationSummary, MoneyRule, PurchaseName,
+    ReconciliationFinding, VIOLATION_OPENING_PERIOD, is_live_reconciliation_rule,
 };
 use payments::record::Record;
 use payments::rule::{LOOK_ALIKE_RULE_ID, RuleReport};
@@ -17,6 +17,7 @@ use payments::time::{Instant, format_timestamp};
 
 use super::IncidentReport;
 use crate::alarm::{Alarm, AlarmThresholds, Level, compute_alarms_for_snapshot};
+use crate::incident::Incident;
 use crate::snapshot::{Signal, Snapshot};
 use guard::acknowledgement::{FindingToAcknowledge, violation_name};
 
@@ -55,9 +56,13 @@ impl IncidentReport {
         thresholds: &AlarmThresholds,
         unresolved: &[Record],
     ) {
+        self.open_purchases = Incident::of_findings(snapshot);
         self.list_acknowledged_apart(snapshot);
         self.add_findings(snapshot, unresolved);
         for alarm in compute_alarms_for_snapshot(snapshot, thresholds).alarms {
+            if alarm.error_status().is_some() {
+                self.rate_alarms.push(alarm.what.clone());
+            }
             if !alarm.keeps_incident_open() {
                 continue;
             }
@@ -101,7 +106,8 @@ impl IncidentReport {
         }
     }
 
-    fn add_problem(&mut self, at: Option<Instant>, sentence: String) {
+    /// Adds something that keeps the incident open, unless it lies outside the given period.
+    pub fn add_problem(&mut self, at: Option<Instant>, sentence: String) {
         if at.is_none_or(|at| self.given.contains(at)) {
             self.problems.push(sentence);
         } else {
@@ -123,15 +129,15 @@ impl IncidentReport {
             .collect();
         open.extend(owing.into_iter().cloned());
         let mut listed = open.clone();
-        for finding in open_findings(snapshot) {
+        for finding in snapshot.open_findings() {
             let is_refund_listed = finding.kind == FindingKind::ChargedTwice
                 && finding
                     .order
                     .as_ref()
                     .is_some_and(|order| owing_orders.contains(order));
-            if !is_refund_listed && !open.contains(&finding.record_id()) {
+            if !is_refund_listed && !open.contains(&finding.operation()) {
                 self.add_problem(Some(finding.at), finding.sentence());
-                listed.insert(finding.record_id());
+                listed.insert(finding.operation());
             }
         }
         for record in unresolved
@@ -155,7 +161,8 @@ impl IncidentReport {
         if is_live_reconciliation_rule(rule) {
             return;
         }
-        let found: BTreeSet<_> = open_findings(snapshot)
+        let found: BTreeSet<_> = snapshot
+            .open_findings()
             .filter(|finding| self.given.contains(finding.at))
             .filter_map(|finding| finding.payment.as_ref())
             .collect();
@@ -241,7 +248,8 @@ impl IncidentReport {
             for payment in &mut self.payments {
                 if is_about_purchase(finding, &payment.record) {
                     is_listed = true;
-                    payment.is_acknowledged = !open_findings(snapshot)
+                    payment.is_acknowledged = !snapshot
+                        .open_findings()
                         .any(|open| is_about_purchase(open, &payment.record));
                 }
             }
@@ -259,11 +267,7 @@ impl IncidentReport {
     }
 }
 
-fn open_findings(snapshot: &Snapshot) -> impl Iterator<Item = &ReconciliationFinding> {
-    snapshot.live.iter().flat_map(|summary| &summary.findings)
-}
-
 fn is_about_purchase(finding: &ReconciliationFinding, record: &Record) -> bool {
-    finding.record.as_ref() == Some(&record.id)
-        || (finding.record.is_some() && finding.order.is_some() && finding.order == record.order)
+    finding.operation() == record.id
+        || Some(finding.purchase()) == record.order.clone().map(PurchaseName::Order)
 }

@@ -10,8 +10,11 @@ use payments::money::{Money, Totals};
 use payments::next_step::ResumeKind;
 use payments::time::{age, format_duration_for_prose, format_timestamp};
 
-use super::{AffectedPayment, AffectedPaymentOutcome, IncidentReport, is_resume_attempt};
-use crate::cause::Cause;
+use super::{
+    AffectedPayment, AffectedPaymentOutcome, IncidentReport, is_resume_attempt,
+    widen_period_by_margin,
+};
+use crate::cause::{Cause, is_worker_exit};
 
 /// The most causes that the summary names.
 const MAX_CAUSES: usize = 2;
@@ -30,7 +33,12 @@ pub struct IncidentSummary {
 impl IncidentReport {
     pub fn summary(&self) -> IncidentSummary {
         IncidentSummary {
-            what: what_happened(self),
+            what: self
+                .rate_alarms
+                .iter()
+                .fold(what_happened(self), |text, alarm| {
+                    format!("{text} {alarm}.")
+                }),
             when: when(self),
             affected: customers_and_money(self),
             cause: cause(self),
@@ -240,6 +248,14 @@ fn cause(report: &IncidentReport) -> String {
     sentences.extend(
         reason.map(|reason| format!("An operator gave this reason for a resume: \"{reason}\".")),
     );
+    let period = report.incident_period().map(widen_period_by_margin);
+    let exits = report.changes.iter().filter(|change| {
+        is_worker_exit(change)
+            && period.is_some_and(|period| (period.from..=period.to).contains(&change.at))
+    });
+    for exit in exits.take(MAX_CAUSES) {
+        sentences.push(format!("At {}, {}.", format_timestamp(exit.at), exit.what));
+    }
     let start = report.incident_period().map(|period| period.from);
     let before = report
         .changes
@@ -289,14 +305,10 @@ fn still_open(report: &IncidentReport) -> String {
         ),
     ]);
     let status = report.status_sentence();
-    match (
-        report.is_closed() && report.outside.is_empty(),
-        apart.is_empty(),
-    ) {
-        (true, true) => format!("Nothing. {status}"),
-        (false, true) => status,
-        (_, false) => format!("{status} Not counted as open: {apart}."),
+    if apart.is_empty() {
+        return status;
     }
+    format!("{status} Not counted as open: {apart}.")
 }
 
 fn count(number: usize, noun: &str) -> String {
@@ -344,7 +356,7 @@ mod tests {
     use payments::samples::{sample_now, seconds_before_sample_now, stuck_record_detail};
 
     use super::*;
-    use crate::report::{GivenPeriod, RefundOwed, group_operator_actions};
+    use crate::report::{RefundOwed, group_operator_actions};
     use crate::snapshot::{ChangeEvent, Snapshot};
 
     /// Returns a payment that is charged but not recorded.
@@ -369,30 +381,17 @@ mod tests {
     }
 
     fn incident() -> IncidentReport {
+        let range = TimeWindow {
+            from: seconds_before_sample_now(86_400),
+            to: sample_now(),
+        };
         IncidentReport {
-            environment: "production".to_owned(),
-            ticket: None,
-            range: TimeWindow {
-                from: seconds_before_sample_now(86_400),
-                to: sample_now(),
-            },
-            made_at: sample_now(),
             payments: vec![
                 stuck("a", 3_000, Money::new(1_000, "EUR")),
                 stuck("b", 2_000, Money::new(2_500, "EUR")),
                 stuck("c", 1_800, Money::new(900, "JPY")),
             ],
-            causes: Vec::new(),
-            are_changes_known: true,
-            changes: Vec::new(),
-            work: Vec::new(),
-            refunds: Vec::new(),
-            refunded: Vec::new(),
-            problems: Vec::new(),
-            outside: Vec::new(),
-            given: GivenPeriod::default(),
-            acknowledged: Vec::new(),
-            limits: Vec::new(),
+            ..IncidentReport::new("production".to_owned(), range, sample_now())
         }
     }
 
@@ -460,7 +459,7 @@ mod tests {
             summary.when.ends_with("40 min after the start."),
             "{summary:?}"
         );
-        assert_eq!(summary.open, "Nothing. Closed.");
+        assert_eq!(summary.open, "Closed.");
 
         report.payments.push(AffectedPayment {
             outcome: AffectedPaymentOutcome::Open(PaymentState::Declined),

@@ -39,7 +39,7 @@ pub struct ChargeEvents {
     /// The provider adapter's instructions on how to resend a webhook event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub how: Option<String>,
-    /// The undelivered success events, oldest first. If there are none, these are the delivered ones.
+    /// The events to send, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<WebhookEvent>,
     /// It is read only for `[finish] resend`.
@@ -107,6 +107,14 @@ impl ChargeEvents {
         Vec::from_iter(self.likeliest_id())
     }
 
+    pub fn undelivered_ids(&self) -> Vec<&str> {
+        let undelivered = self
+            .events
+            .iter()
+            .filter(|event| event.delivery == Delivery::Undelivered);
+        undelivered.map(|event| event.id.as_str()).collect()
+    }
+
     /// Returns the time until which Stripe may still deliver one of the events by itself.
     pub fn may_arrive_until(&self, now: Instant) -> Option<Instant> {
         let until = self
@@ -120,7 +128,7 @@ impl ChargeEvents {
     /// Returns a sentence about Stripe's own retry, if one can still come.
     pub fn describe_late_retry(&self, now: Instant) -> Option<String> {
         let until = format_retry_end(self.may_arrive_until(now)?);
-        let ids = self.ids_to_send().join(" and ");
+        let ids = self.undelivered_ids().join(" and ");
         Some(format!(
             "Stripe has not delivered {ids}, and may retry until {until}."
         ))

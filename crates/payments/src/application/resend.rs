@@ -31,6 +31,9 @@ pub struct WebhookEndpoint {
     pub is_enabled: bool,
     /// The types that it subscribes to, of those that announce a success.
     pub success_types: Vec<String>,
+    /// The types that it subscribes to, of those that may lead up to a success.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_types: Vec<String>,
 }
 
 /// Whether the endpoint of `[finish] resend` can be sent an event.
@@ -124,19 +127,31 @@ impl ResendCommand {
         })
     }
 
+    /// Returns a command that only reads an event, in the mode and account in which it would be resent.
+    pub fn line_to_read(&self, event: &str) -> ExternalResumeCommand {
+        self.line(
+            vec!["events".to_owned(), "retrieve".to_owned(), event.to_owned()],
+            "--stripe-account",
+        )
+    }
+
     pub fn line_for(&self, event: &str) -> ExternalResumeCommand {
-        let mut arguments = vec![
+        let arguments = vec![
             "events".to_owned(),
             "resend".to_owned(),
             event.to_owned(),
             format!("--webhook-endpoint={}", self.endpoint),
             "--confirm".to_owned(),
         ];
+        self.line(arguments, "--account")
+    }
+
+    fn line(&self, mut arguments: Vec<String>, account_option: &str) -> ExternalResumeCommand {
         if self.mode == Some(LiveOrTestMode::Live) {
             arguments.push("--live".to_owned());
         }
         if let Some(account) = &self.account {
-            arguments.push(format!("--account={account}"));
+            arguments.push(format!("{account_option}={account}"));
         }
         if let Some(address) = &self.api_base {
             arguments.push(format!("--api-base={address}"));

@@ -212,6 +212,11 @@ impl Count {
                 "whose each charge is. Several payments in our database have the same id",
             );
         }
+        if relation.charged.is_twice() && purchase.is_unknown_to_database() {
+            relation.charged = Charged::Unclear(
+                "whose each charge is. Our database does not have the order that they name",
+            );
+        }
         let indexes = kept.iter().map(|entry| entry.index);
         for (position, index) in indexes.clone().enumerate() {
             let is_extra = relation.charged.is_twice() && !relation.paying.contains(&position);

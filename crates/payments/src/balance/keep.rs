@@ -7,18 +7,31 @@ use super::pairing::pair_charges_with_rows;
 use super::{
     Entry, FindingKind, PaymentRowState, Purchase, Readers, RecordState, Row, RowReading, RowSource,
 };
+use crate::evidence::ObservedCharge;
 use crate::ids::ProviderRef;
 
 /// Orders charges by which to keep: the one that was named before, else that of the oldest paid row, else a row's own
 /// with the row's amount, else the oldest. A charge that is still whole comes before one whose refund has begun.
 pub(super) fn preference_to_keep(purchase: &Purchase, entry: &Entry) -> impl Ord + use<> {
     let charge = &entry.charge;
-    let row = entry.row.and_then(|index| purchase.rows.get(index));
+    // Only some readers have a stand-in for a charge without a row, so it must not sway the choice.
+    let row = entry
+        .row
+        .and_then(|index| purchase.rows.get(index))
+        .filter(|row| !row.is_only_a_charge());
     let paid = row.filter(|row| entry.booked_by.is_some() && row.state == PaymentRowState::Paid);
-    let has_amount = |row: &Row| row.money.is_some() && row.amount_after_refunds() == charge.kept();
+
     let has_price = match row {
-        Some(row) => has_amount(row),
-        None => purchase.rows.iter().take(20).any(has_amount),
+        // A part may have gone back for a returned item. Refunding the rest would take that refund back.
+        Some(row) => {
+            has_amount_of(row, charge)
+                || (paid.is_some() && row.money.is_some() && row.money == charge.captured())
+        }
+        None => purchase
+            .rows
+            .iter()
+            .take(20)
+            .any(|row| has_amount_of(row, charge)),
     };
     (
         charge.is_being_refunded_in_full(),
@@ -30,10 +43,14 @@ pub(super) fn preference_to_keep(purchase: &Purchase, entry: &Entry) -> impl Ord
         paid.is_none(),
         !has_price,
         paid.map(|row| (row.created_at.is_none(), row.created_at)),
-        (row.is_none(), !entry.is_stored()),
+        (row.is_none(), row.is_none() || !entry.is_stored()),
         (charge.made_at().is_none(), charge.made_at()),
         charge.provider_ref.clone(),
     )
+}
+
+fn has_amount_of(row: &Row, charge: &ObservedCharge) -> bool {
+    !row.is_only_a_charge() && row.money.is_some() && row.amount_after_refunds() == charge.kept()
 }
 
 /// Whether the payment rows alone lead to the same choice among the charges that hold money.

@@ -178,6 +178,10 @@ fn stand_in_for_own(detail: &RecordDetail) -> StoredRow {
     {
         row.order_state = order.standing.into();
     }
+    if detail.terms.rows.is_rowless_charge && detail.siblings.is_empty() {
+        let order = detail.terms.rows.order.as_ref();
+        row.order_state = order.map_or(OrderState::Missing, |order| order.standing.into());
+    }
     row.changed_at = Some(record.changed_at);
     row.books.order_total = detail.terms.rows.order_total;
     row

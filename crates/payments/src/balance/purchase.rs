@@ -26,6 +26,13 @@ pub struct Purchase {
     pub coverage: Coverage,
 }
 
+impl Purchase {
+    /// Whether only its charges name the order. Such an id may be another application's, or be shared by strangers.
+    pub(super) fn is_unknown_to_database(&self) -> bool {
+        self.order_state == OrderState::Missing && self.rows.iter().all(Row::is_only_a_charge)
+    }
+}
+
 /// What our database says about an order, the most serious last.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -83,6 +90,13 @@ impl Row {
             self.state,
             PaymentRowState::Unfinished | PaymentRowState::Unrecognised
         )
+    }
+
+    /// Whether the row only stands in for the one that a charge lacks.
+    pub fn is_only_a_charge(&self) -> bool {
+        self.payment.is_none()
+            && self.provider_ref.is_some()
+            && self.operation.as_ref().and_then(RecordId::as_charge) == self.provider_ref
     }
 
     /// Whether the row only stands in for a finished idempotency record.

@@ -41,6 +41,9 @@ impl Discrepancy {
 impl Row {
     /// Begins a clause about a row that the provider contradicts.
     pub(super) fn says(&self) -> String {
+        if self.is_only_a_charge() {
+            return "the purchase has no payment row".to_owned();
+        }
         let state = match self.state {
             PaymentRowState::Paid => "paid",
             PaymentRowState::Refunded => "refunded",
@@ -196,6 +199,9 @@ impl<'a> Ledger<'a> {
         let detail = match self.row(entry.row).or_else(nearest) {
             Some(row) if row.was_paid() => {
                 format!("{} is paid, but not by this charge", row.name())
+            }
+            Some(row) if row.is_only_a_charge() => {
+                "no payment in our database has this charge's id, reference or order".to_owned()
             }
             Some(row) => format!("{} is not paid in our database", row.name()),
             None => "our database has no payment for this charge".to_owned(),

@@ -58,6 +58,27 @@ pub struct StoredRow {
 }
 
 impl StoredRow {
+    /// Returns the pending row that a charge would have, had the shop written one before it.
+    pub(crate) fn of_charge(
+        charge: &ObservedCharge,
+        order_state: OrderState,
+        total: Option<i64>,
+    ) -> Self {
+        let mut row = Self::of_record(
+            RecordId::of_charge(&charge.provider_ref),
+            PaymentRowState::Unfinished,
+        );
+        let price = total.map(|minor| Money::new(minor, &charge.money.currency));
+        row.money = price
+            .filter(|price| charge.is_for_price(price))
+            .or_else(|| charge.requested());
+        row.order.clone_from(&charge.order);
+        row.provider_ref = Some(charge.provider_ref.clone());
+        row.order_state = order_state;
+        row.books.order_total = total;
+        row
+    }
+
     /// Returns the stand-in for an operation whose payment row does not exist yet. No other table can refer to it.
     pub fn of_record(operation: RecordId, state: PaymentRowState) -> Self {
         Self {
@@ -169,7 +190,10 @@ impl Purchase {
         } = read;
         let is_paid_once = terms.payments_per_order == PaymentsPerOrder::Once;
         let order_state = order_state(&rows);
-        let rows: Vec<Row> = rows.into_iter().map(Row::from).collect();
+        let mut rows: Vec<Row> = rows.into_iter().map(Row::from).collect();
+        for row in rows.iter_mut().filter(|row| row.is_only_a_charge()) {
+            row.end_with_refund(&charges);
+        }
         if is_paid_once && rows.iter().any(|row| row.books.is_order_cut) {
             let why = "The order has too many payments to read them all.";
             coverage
@@ -186,6 +210,22 @@ impl Purchase {
             key_owners,
             terms,
             coverage,
+        }
+    }
+}
+
+impl Row {
+    /// A charge without a row leaves nothing to finish once it is refunded.
+    fn end_with_refund(&mut self, charges: &[ObservedCharge]) {
+        let Some(id) = &self.provider_ref else {
+            return;
+        };
+        if charges
+            .iter()
+            .any(|charge| charge.is_known_by_id(id) && charge.is_fully_refunded())
+        {
+            self.state = PaymentRowState::Failed;
+            self.record = RecordState::Closed;
         }
     }
 }

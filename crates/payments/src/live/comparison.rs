@@ -6,15 +6,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::capabilities::ListingCapabilities;
 use super::finding::ReconciliationFinding;
 use super::foreign::ForeignCharges;
-use super::purchases::{ChargeAttribution, MatchedPurchase, in_our_ids, match_to_purchases};
+use super::purchases::{
+    ChargeAttribution, MatchedPurchase, NamedOrder, in_our_ids, judge_without_rows,
+    match_to_purchases,
+};
 use super::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentRow, RowMatchStrength};
 use super::rule_candidates::MoneyRule;
 use super::tracked::{
     ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, PurchaseKey, TrackedCharge,
 };
 use crate::balance::{
-    Balance, Choice, Discrepancy, Entry, FindingKind, OpenEnd, OrderState, PaymentRowState,
-    RowReading,
+    Balance, Choice, Decisions, Discrepancy, Entry, FindingKind, OpenEnd, OrderState,
+    PaymentRowState, RowReading,
 };
 use crate::evidence::{ChargeStatusClass, ObservedCharge, REUSED_ID};
 use crate::ids::{PaymentId, ProviderName, ProviderRef};
@@ -49,6 +52,13 @@ pub(super) struct ChargeComparisonResults {
     pub choices: BTreeMap<usize, Vec<Choice>>,
 }
 
+impl ChargeComparisonResults {
+    fn add_choices(&mut self, database: usize, mut choices: Vec<Choice>, stored: &Decisions) {
+        choices.retain(|choice| !stored.keep.contains(&choice.keep));
+        self.choices.entry(database).or_default().extend(choices);
+    }
+}
+
 pub(super) struct ChargeComparer<'j> {
     pub provider: &'j ProviderName,
     /// A function that returns true if a payment row's method belongs to the provider that is being reconciled.
@@ -75,6 +85,11 @@ struct ChargeWithMatchingRows<'m> {
     best: &'m ChargeRowMatch,
 }
 
+struct ChargeWithoutRow<'m> {
+    index: usize,
+    charge: &'m TrackedCharge,
+}
+
 impl ChargeComparer<'_> {
     pub fn compare_charges_with_rows(
         &self,
@@ -84,6 +99,7 @@ impl ChargeComparer<'_> {
         let mut judgement = ChargeComparisonResults::default();
         let mut purchases: BTreeMap<PurchaseKey, MatchedPurchase<'_>> = BTreeMap::new();
         let mut members: BTreeMap<PurchaseKey, Vec<ChargeWithMatchingRows<'_>>> = BTreeMap::new();
+        let mut without_rows: BTreeMap<PurchaseKey, Vec<ChargeWithoutRow<'_>>> = BTreeMap::new();
         let owners = match_to_purchases(charges.len(), databases);
         for (index, (charge, owner)) in charges.iter().zip(owners).enumerate() {
             let outcome = match owner {
@@ -97,12 +113,19 @@ impl ChargeComparer<'_> {
                 {
                     ChargeComparisonOutcome::Agrees
                 }
+                ChargeAttribution::Nobody if !self.matters_without_row(charge) => {
+                    ChargeComparisonOutcome::Agrees
+                }
                 ChargeAttribution::Nobody => {
-                    let has_reused_id = databases
-                        .iter()
-                        .flatten()
-                        .any(|matches| matches.with_reused_id.contains(&index));
-                    self.evaluate_unattributed(charge, has_reused_id)
+                    let member = ChargeWithoutRow { index, charge };
+                    match NamedOrder::of_charge(index, databases) {
+                        Some(named) => without_rows
+                            .entry(named.purchase())
+                            .or_default()
+                            .push(member),
+                        None => self.compare_without_rows(&[member], databases, &mut judgement),
+                    }
+                    continue;
                 }
                 ChargeAttribution::Purchase(owned) => {
                     let best = owned.best;
@@ -123,6 +146,9 @@ impl ChargeComparer<'_> {
             };
             judgement.outcomes.insert(index, outcome);
         }
+        for members in without_rows.values() {
+            self.compare_without_rows(members, databases, &mut judgement);
+        }
         let at_hand: BTreeSet<&ProviderRef> = charges
             .iter()
             .flat_map(|one| one.charge.aliases.iter().chain([one.id()]))
@@ -141,46 +167,68 @@ impl ChargeComparer<'_> {
             > self.now
     }
 
-    /// Evaluates a charge that matches no order. Such a charge is never reported as a double
-    /// charge.
-    fn evaluate_unattributed(
+    fn matters_without_row(&self, charge: &TrackedCharge) -> bool {
+        let is_open = charge.has_unrefunded_amount() || charge.may_still_take_money();
+        let is_recent = charge.made_at() >= self.since || charge.finding.is_some();
+        charge.presence == ChargePresenceAtProvider::Found
+            && ((is_open && is_recent) || charge.has_watched_refund())
+    }
+
+    /// Compares the charges of one order that has no payment row, or one charge that names no order of ours.
+    fn compare_without_rows(
         &self,
-        charge: &TrackedCharge,
-        has_reused_id: bool,
-    ) -> ChargeComparisonOutcome {
-        let is_relevant = charge.presence == ChargePresenceAtProvider::Found
-            && (charge.has_unrefunded_amount() || charge.may_still_take_money())
-            && (charge.made_at() >= self.since || charge.finding.is_some());
-        if !is_relevant {
-            return ChargeComparisonOutcome::Agrees;
-        }
-        let waits =
-            self.is_within_grace(charge) || (self.unread_ids > 0 && charge.finding.is_none());
-        let finding = (charge.has_unrefunded_amount() && !waits).then(|| {
-            let detail = "no payment in our database has this charge's id, reference or order";
-            let what = Discrepancy {
-                kind: FindingKind::NotRecorded,
-                entry: None,
-                row: None,
-                money: charge.charge.captured(),
-                detail: detail.to_owned(),
-            };
-            let finding = self.finding(charge, None, &what);
-            if !has_reused_id {
-                return finding;
+        members: &[ChargeWithoutRow<'_>],
+        databases: &[Option<DatabaseRowMatches>],
+        judgement: &mut ChargeComparisonResults,
+    ) {
+        let named = members
+            .first()
+            .and_then(|first| NamedOrder::of_charge(first.index, databases));
+        let charges = members.iter().map(|member| member.charge.charge.to_inner());
+        let balance = judge_without_rows(charges.collect(), named.as_ref(), self.now);
+        for (at, &ChargeWithoutRow { index, charge }) in members.iter().enumerate() {
+            let waits =
+                self.is_within_grace(charge) || (self.unread_ids > 0 && charge.finding.is_none());
+            let own = balance
+                .discrepancies
+                .iter()
+                .filter(|what| what.entry == Some(at));
+            // A dispute must not lower the alarm of a charge that nothing records.
+            let what = own.min_by_key(|what| what.kind);
+            let mut finding = None;
+            if let Some(what) = what
+                && charge.has_unrefunded_amount()
+                && !waits
+            {
+                let mut found = self.finding(charge, None, what);
+                if let Some(named) = &named {
+                    found.database = Some(named.database);
+                    found.order = Some(named.order.id.clone());
+                    if found.kind == FindingKind::ChargedTwice {
+                        judgement.add_choices(
+                            named.database,
+                            balance.choices(named.order.id.as_str()),
+                            named.decisions,
+                        );
+                    }
+                } else if databases
+                    .iter()
+                    .flatten()
+                    .any(|matches| matches.with_reused_id.contains(&index))
+                {
+                    // The order with that id would name another customer as the payer.
+                    found.order = None;
+                    found.detail = format!("it {REUSED_ID}");
+                }
+                finding = Some(charge.share(found));
             }
-            // The order with that id would name another customer as the payer.
-            Shared::from(ReconciliationFinding {
-                order: None,
-                detail: format!("it {REUSED_ID}"),
-                ..finding.to_inner()
-            })
-        });
-        ChargeComparisonOutcome::Kept {
-            purchase: None,
-            finding,
-            may_pay: Vec::new(),
-            is_awaited: false,
+            let outcome = ChargeComparisonOutcome::Kept {
+                purchase: named.as_ref().map(NamedOrder::purchase),
+                finding,
+                may_pay: Vec::new(),
+                is_awaited: false,
+            };
+            judgement.outcomes.insert(index, outcome);
         }
     }
 
@@ -226,7 +274,8 @@ impl ChargeComparer<'_> {
                     .row
                     .and_then(|index| rows.get(index))
                     .unwrap_or(&one.best);
-                self.finding(one.charge, Some((database, &hit.row)), what)
+                one.charge
+                    .share(self.finding(one.charge, Some((database, &hit.row)), what))
             });
             let may_pay = match entry {
                 Some(entry) => open_rows_it_may_pay(one.charge, entry, rows),
@@ -240,13 +289,11 @@ impl ChargeComparer<'_> {
                 .as_ref()
                 .is_some_and(|finding| finding.kind == FindingKind::ChargedTwice)
             {
-                let mut choices = balance.choices(one.best.row.purchase_id());
-                choices.retain(|choice| !matched.decisions.keep.contains(&choice.keep));
-                judgement
-                    .choices
-                    .entry(database)
-                    .or_default()
-                    .extend(choices);
+                judgement.add_choices(
+                    database,
+                    balance.choices(one.best.row.purchase_id()),
+                    matched.decisions,
+                );
             }
             is_watched |= finding.is_some()
                 || one.charge.has_watched_refund()
@@ -390,8 +437,8 @@ impl ChargeComparer<'_> {
         charge: &TrackedCharge,
         row: Option<(usize, &PaymentRow)>,
         what: &Discrepancy,
-    ) -> Shared<ReconciliationFinding> {
-        let finding = ReconciliationFinding {
+    ) -> ReconciliationFinding {
+        ReconciliationFinding {
             kind: what.kind,
             provider: self.provider.clone(),
             charge: charge.id().clone(),
@@ -408,10 +455,6 @@ impl ChargeComparer<'_> {
                 _ => charge.made_at(),
             },
             detail: what.detail.clone(),
-        };
-        match &charge.finding {
-            Some(earlier) if **earlier == finding => earlier.clone(),
-            Some(_) | None => finding.into(),
         }
     }
 }

@@ -5,8 +5,9 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::balance::FindingKind;
-use crate::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId};
+use crate::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Version};
 use crate::money::Money;
+use crate::record::{Lease, Record, RecordStatus};
 use crate::rule::RuleViolation;
 use crate::settlement::SettlementBreak;
 use crate::time::Instant;
@@ -18,6 +19,18 @@ use crate::time::Instant;
 pub struct FindingAcknowledgementKey(String);
 
 impl FindingAcknowledgementKey {
+    pub fn for_charge(
+        provider: &ProviderName,
+        kind: FindingKind,
+        charge: &ProviderRef,
+        money: Option<&Money>,
+    ) -> Self {
+        Self(format!(
+            "{provider}:{kind}:{charge}:{}",
+            money.map_or(0, |money| money.minor)
+        ))
+    }
+
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
     }
@@ -44,8 +57,7 @@ pub struct ReconciliationFinding {
     pub kind: FindingKind,
     pub provider: ProviderName,
     pub charge: ProviderRef,
-    /// The index of the database that has the payment row. A finding about a charge without a payment row is shown for
-    /// every database.
+    /// The index of the database that has the payment row or the order. Any other finding is shown for every database.
     pub database: Option<usize>,
     pub record: Option<RecordId>,
     pub payment: Option<PaymentId>,
@@ -59,26 +71,38 @@ pub struct ReconciliationFinding {
     pub dashboard: Option<String>,
 }
 
+/// What the findings of one purchase have in common.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum PurchaseName {
+    Order(OrderId),
+    Operation(RecordId),
+}
+
 impl ReconciliationFinding {
     pub fn acknowledgement_key(&self) -> FindingAcknowledgementKey {
-        let minor = self.money.as_ref().map_or(0, |money| money.minor);
-        FindingAcknowledgementKey(format!(
-            "{}:{}:{}:{minor}",
-            self.provider, self.kind, self.charge
-        ))
+        FindingAcknowledgementKey::for_charge(
+            &self.provider,
+            self.kind,
+            &self.charge,
+            self.money.as_ref(),
+        )
     }
 
-    /// Returns the id of the idempotency record that the mismatch concerns. A charge without a payment row is
-    /// identified by its provider and its own id.
-    pub fn record_id(&self) -> RecordId {
-        let of_charge = || RecordId::new(self.provider.as_str(), self.charge.as_str());
-        self.record.clone().unwrap_or_else(of_charge)
+    /// Returns the operation that the mismatch concerns, which is the charge itself if it has no row.
+    pub fn operation(&self) -> RecordId {
+        self.record
+            .clone()
+            .unwrap_or_else(|| RecordId::of_charge(&self.charge))
     }
 
-    /// Returns the operation of a kept charge that has no payment row.
-    pub fn rowless_operation(&self) -> Option<RecordId> {
-        let is_rowless = self.kind == FindingKind::NotRecorded && self.record.is_none();
-        is_rowless.then(|| RecordId::of_charge(&self.charge))
+    pub fn purchase(&self) -> PurchaseName {
+        match &self.order {
+            // An order that no database has may be shared by strangers.
+            Some(order) if self.record.is_some() || self.database.is_some() => {
+                PurchaseName::Order(order.clone())
+            }
+            Some(_) | None => PurchaseName::Operation(self.operation()),
+        }
     }
 
     pub fn sentence(&self) -> String {
@@ -88,9 +112,31 @@ impl ReconciliationFinding {
         )
     }
 
+    /// Returns what a list can show of the finding's operation without reading it. It has no version, so no plan accepts it.
+    pub fn to_listed_record(&self) -> Record {
+        Record {
+            id: self.operation(),
+            order: self.order.clone(),
+            payment: self.payment.clone(),
+            status: RecordStatus::Processing,
+            payment_status: None,
+            recovery_point: None,
+            lease: Lease::default(),
+            attempt: None,
+            provider: Some(self.provider.clone()),
+            provider_ref: Some(self.charge.clone()),
+            money: self.money.clone(),
+            first_key_use: None,
+            created_at: self.at,
+            changed_at: self.at,
+            owner: None,
+            version: Version::new(""),
+        }
+    }
+
     /// Converts the reconciliation finding into a rule violation.
     pub fn to_rule_violation(&self) -> RuleViolation {
-        let id = self.record_id();
+        let id = self.operation();
         RuleViolation {
             scope: Some(id.scope),
             key: Some(id.key),

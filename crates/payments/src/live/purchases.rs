@@ -1,12 +1,13 @@
 //! Finds the purchase that each listed charge has to be judged with.
 
-use super::rows::{ChargeRowMatch, DatabaseRowMatches, RowMatchStrength};
+use super::rows::{ChargeRowMatch, DatabaseRowMatches, OrderWithoutPayment, RowMatchStrength};
 use super::tracked::{PurchaseKey, TrackedCharge};
 use crate::balance::{
     Balance, Basis, Coverage, Decisions, OrderState, PaymentRowState, PaymentsPerOrder, Purchase,
     ReadCharges, ReadRow, RecordState, Relevance, RowReading, RowSource, State, StoredRow, Terms,
 };
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::ids::OrderId;
 use crate::time::Instant;
 
 /// Says which of our purchases, if any, a provider's charge belongs to, according to the ids on the charge.
@@ -168,21 +169,91 @@ impl MatchedPurchase<'_> {
             provider_key: None,
             ref_owner: None,
         });
-        let read = ReadCharges {
-            order: self.purchase.order().cloned(),
+        judge_listed(
+            rows.collect(),
             charges,
-            key_owners: Vec::new(),
-            coverage: Coverage {
-                basis: Some(Basis::Comparison),
-                doubts: Vec::new(),
-            },
-        };
-        let terms = Terms::mapped(match self.purchase {
-            PurchaseKey::Order(..) => PaymentsPerOrder::Once,
-            PurchaseKey::Payment(..) => PaymentsPerOrder::Several,
-        });
-        Purchase::new(rows.collect(), read, self.decisions, terms).judge(Some(now))
+            self.purchase.order(),
+            self.decisions,
+            now,
+        )
     }
+}
+
+/// The order that a charge without a row names, if exactly one database has it.
+pub(super) struct NamedOrder<'m> {
+    pub database: usize,
+    pub order: &'m OrderWithoutPayment,
+    pub decisions: &'m Decisions,
+}
+
+impl<'m> NamedOrder<'m> {
+    pub fn of_charge(index: usize, databases: &'m [Option<DatabaseRowMatches>]) -> Option<Self> {
+        let mut named = databases
+            .iter()
+            .enumerate()
+            .filter_map(|(database, matches)| {
+                let matches = matches.as_ref()?;
+                Some(Self {
+                    database,
+                    order: matches.orders.get(&index)?,
+                    decisions: &matches.decisions,
+                })
+            });
+        let first = named.next()?;
+        named.next().is_none().then_some(first)
+    }
+
+    pub fn purchase(&self) -> PurchaseKey {
+        PurchaseKey::Order(
+            self.database,
+            self.order.id.clone(),
+            self.order.tenant.clone(),
+        )
+    }
+}
+
+/// Judges charges that have no row as if each had a pending one.
+pub(super) fn judge_without_rows(
+    mut charges: Vec<ObservedCharge>,
+    named: Option<&NamedOrder<'_>>,
+    now: Instant,
+) -> Balance {
+    let order = named.map(|named| named.order);
+    let mut rows = Vec::new();
+    for charge in &mut charges {
+        charge.order = order.map(|order| order.id.clone());
+        rows.push(ReadRow::unread(match order {
+            Some(order) => StoredRow::of_charge(charge, order.state, order.total),
+            None => StoredRow::of_charge(charge, OrderState::Missing, None),
+        }));
+    }
+    match named {
+        Some(named) => judge_listed(rows, charges, Some(&named.order.id), named.decisions, now),
+        None => judge_listed(rows, charges, None, &Decisions::default(), now),
+    }
+}
+
+fn judge_listed(
+    rows: Vec<ReadRow>,
+    charges: Vec<ObservedCharge>,
+    order: Option<&OrderId>,
+    decisions: &Decisions,
+    now: Instant,
+) -> Balance {
+    let read = ReadCharges {
+        order: order.cloned(),
+        charges,
+        key_owners: Vec::new(),
+        coverage: Coverage {
+            basis: Some(Basis::Comparison),
+            doubts: Vec::new(),
+        },
+    };
+    let terms = Terms::mapped(match order {
+        Some(_) => PaymentsPerOrder::Once,
+        None => PaymentsPerOrder::Several,
+    });
+    Purchase::new(rows, read, decisions, terms).judge(Some(now))
 }
 
 /// Returns a charge with the ids by which the database has matched it, in place of the values that were sent.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::balance::{Decisions, PaymentRowState, StoredPurchases, StoredRow};
+use crate::balance::{Decisions, OrderState, PaymentRowState, StoredPurchases, StoredRow};
 use crate::evidence::{NamedRow, ObservedCharge, SerialIds};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId, Tenant};
 use crate::money::Money;
@@ -88,6 +88,17 @@ pub struct ChargeTie {
     tenant: Option<Tenant>,
 }
 
+/// An order that a charge names, and that has no payment row.
+#[derive(Debug, Clone, Deserialize)]
+pub struct OrderWithoutPayment {
+    pub id: OrderId,
+    pub tenant: Option<Tenant>,
+    pub state: OrderState,
+    /// The total in minor units of the charge's currency.
+    pub total: Option<i64>,
+    created_at: Option<Instant>,
+}
+
 /// A payment for which the shop has booked a refund, and the time of its newest one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BookedRefund {
@@ -109,6 +120,8 @@ pub struct BookedRefundSelection {
 #[derive(Debug, Clone, Default)]
 pub struct DatabaseRowMatches {
     pub rows: Vec<ChargeRowMatch>,
+    /// The orders of the charges that match no row, by the charge's index.
+    pub orders: BTreeMap<usize, OrderWithoutPayment>,
     /// Whether each order is paid only once, so that a second charge is a duplicate.
     pub paid_once: bool,
     pub decisions: Decisions,
@@ -199,6 +212,9 @@ impl DatabaseRowMatches {
         self.decisions.merge(batch.decisions);
         self.with_reused_id
             .extend(batch.with_reused_id.iter().map(|charge| charge + first));
+        for (charge, order) in batch.orders {
+            self.orders.insert(charge + first, order);
+        }
         for mut hit in batch.rows {
             hit.charge += first;
             self.rows.push(hit);
@@ -242,6 +258,20 @@ impl DatabaseRowMatches {
                 .is_some_and(|charge| serial_ids.are_reused(charge, order, payment))
         });
         purchases.into_keys().collect()
+    }
+
+    /// Drops the orders without a payment that a charge names by a reused id.
+    pub fn untie_reused_orders(&mut self, charges: &[ObservedCharge], serial_ids: &SerialIds) {
+        let reused = self.orders.extract_if(.., |index, order| {
+            let named = order.created_at.map(|began_at| NamedRow {
+                id: order.id.as_str(),
+                began_at,
+            });
+            charges
+                .get(*index)
+                .is_some_and(|charge| serial_ids.are_reused(charge, named, None))
+        });
+        self.with_reused_id.extend(reused.map(|(index, _)| index));
     }
 
     /// Drops the matches that [`Self::named_by_reused_ids`] has returned.

@@ -23,6 +23,7 @@ use super::capabilities::{ListingCapabilities, ReconciliationBlindSpot};
 use super::charge_evidence::ProviderChargeCache;
 use super::comparison::{ChargeComparer, ChargeComparisonOutcome};
 use super::coverage::CoveredTimeIntervals;
+use super::ended::EndedFindings;
 use super::filter::ChargeFilter;
 use super::finding::{FindingAcknowledgementKey, ReconciliationFinding};
 use super::foreign::ForeignCharges;
@@ -264,6 +265,8 @@ pub struct ReconciliationState {
     pub(super) candidates: BTreeMap<usize, CandidateProgress>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) foreign: ForeignCharges,
+    #[serde(default, skip_serializing_if = "EndedFindings::is_empty")]
+    pub(super) ended: EndedFindings,
     #[serde(default, skip_serializing_if = "UndeliveredWebhooks::is_empty")]
     pub webhooks: UndeliveredWebhooks,
 }
@@ -520,6 +523,7 @@ impl ReconciliationState {
             }
             match outcome {
                 Some(ChargeComparisonOutcome::Agrees) => {
+                    self.ended.add(one, &self.webhooks, now);
                     items::close(&mut self.items, one, now);
                     return false;
                 }
@@ -530,6 +534,9 @@ impl ReconciliationState {
                     may_pay,
                     is_awaited,
                 }) => {
+                    if finding.is_none() {
+                        self.ended.add(one, &self.webhooks, now);
+                    }
                     let judged = TrackedCharge {
                         purchase,
                         finding,
@@ -543,6 +550,7 @@ impl ReconciliationState {
             true
         });
         self.record_items(now);
+        self.ended.forget_oldest(now);
         for (rule, database, payment) in judgement.judged {
             let progress = self.candidates.entry(database).or_default();
             progress.note_judged(rule, payment, now);

@@ -1,8 +1,6 @@
 //! The summary of a comparison for the console and `check`, and the rules P1 to P7 that report its
 //! findings.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::capabilities::ReconciliationBlindSpot;
@@ -123,13 +121,6 @@ impl LiveReconciliationSummary {
             self.provider,
             self.describe_compared_period(now)?
         );
-        let mut counts = BTreeMap::<_, usize>::new();
-        for finding in &self.findings {
-            *counts.entry(finding.kind).or_default() += 1;
-        }
-        for (kind, count) in counts {
-            sentence = format!("{sentence}, {count} {}", kind.label());
-        }
         if self.acknowledged > 0 {
             sentence = format!("{sentence}, {} acknowledged", self.acknowledged);
         }

@@ -186,6 +186,12 @@ impl TrackedCharge {
                 merged.aliases.push(id.clone());
             }
         }
+        // A subtotal that equals the amount may only stand for a checkout that could not be read.
+        let subtotal = old
+            .details
+            .subtotal
+            .filter(|minor| *minor != old.money.amount);
+        merged.details.subtotal = merged.details.subtotal.or(subtotal);
         merged.order = merged.order.or_else(|| old.order.clone());
         merged.reference = merged.reference.or_else(|| old.reference.clone());
         if self.presence == ChargePresenceAtProvider::UnknownId || merged.created_at.is_none() {
@@ -222,6 +228,14 @@ impl TrackedCharge {
         self.refunded_double
             .as_ref()
             .is_some_and(|refunded| self.read_at < REFUND_WATCH.after(refunded.seen_at))
+    }
+
+    /// Returns a finding about this charge, in the memory of the earlier one if nothing has changed.
+    pub(super) fn share(&self, finding: ReconciliationFinding) -> Shared<ReconciliationFinding> {
+        match &self.finding {
+            Some(earlier) if **earlier == finding => earlier.clone(),
+            Some(_) | None => finding.into(),
+        }
     }
 
     /// Says why this charge cannot be compared with our rows, if it cannot.

@@ -6,8 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::tracked::PurchaseKey;
 use super::{FindingAcknowledgementKey, ReconciliationFinding, ReconciliationState};
-use crate::application::{STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, format_retry_end};
+use crate::application::{
+    EndpointState, STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, format_retry_end,
+};
 use crate::balance::FindingKind;
 use crate::evidence::ObservedCharge;
 use crate::ids::{ProviderAccount, ProviderRef};
@@ -29,6 +32,25 @@ pub struct UndeliveredWebhooks {
     pub disabled_endpoint: Option<String>,
     /// Charges without a row that must not be recorded, and whose success Stripe may still announce.
     pub unwanted: Vec<ProviderRef>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<EndpointReading>,
+}
+
+/// The state of the endpoint of `[finish] resend`, which is read in a healthy shop too.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EndpointReading {
+    pub id: String,
+    pub state: EndpointState,
+    pub at: Instant,
+}
+
+impl EndpointReading {
+    /// A working endpoint is read rarely, because Stripe allows a small shop few requests.
+    const READY_FOR: Seconds = Seconds(6 * 3_600);
+
+    pub fn shows_ready(&self, id: &str, now: Instant) -> bool {
+        self.id == id && self.state == EndpointState::Ready && Self::READY_FOR.after(self.at) > now
+    }
 }
 
 /// A charge, and the connected account on which it was made.
@@ -47,7 +69,7 @@ pub struct WebhookCause<'f> {
 
 impl UndeliveredWebhooks {
     pub fn is_empty(&self) -> bool {
-        self.read_at.is_none()
+        self.read_at.is_none() && self.endpoint.is_none()
     }
 
     pub fn is_current(&self, charges: &[AccountCharge], now: Instant) -> bool {
@@ -100,6 +122,11 @@ impl UndeliveredWebhooks {
         Some(WebhookCause { why, findings })
     }
 
+    pub(super) fn explains(&self, finding: &ReconciliationFinding) -> bool {
+        finding.kind == FindingKind::NotRecorded
+            && (self.disabled_endpoint.is_some() || !self.event_times(finding).is_empty())
+    }
+
     fn event_times(&self, finding: &ReconciliationFinding) -> &[Instant] {
         self.events.get(&finding.charge).map_or(&[], Vec::as_slice)
     }
@@ -130,8 +157,13 @@ impl ReconciliationState {
 
     pub fn tracked_charge(&self, id: &ProviderRef) -> Option<AccountCharge> {
         let tracked = self.tracked.get(id)?;
+        let mut charge = tracked.charge.to_inner();
+        // The charge may carry the order's code, and the comparison has found its id.
+        if let Some(order) = tracked.purchase.as_ref().and_then(PurchaseKey::order) {
+            charge.order = Some(order.clone());
+        }
         Some(AccountCharge {
-            charge: tracked.charge.to_inner(),
+            charge,
             account: tracked.account.clone(),
         })
     }

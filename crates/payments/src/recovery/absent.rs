@@ -143,6 +143,9 @@ impl RecoveryInputs<'_> {
         {
             return Some("a call that timed out can still become one".to_owned());
         }
+        if terms.uncharged.send == SendFence::OnGuessedPoints {
+            return Some("fenced_send does not count while idempotency_keys.points is listed under not_confirmed".to_owned());
+        }
         if terms.uncharged.send == SendFence::Undeclared {
             return Some("[finish] lacks fenced_send = true, which declares that nothing is sent at this recovery point".to_owned());
         }

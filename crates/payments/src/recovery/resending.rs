@@ -2,7 +2,9 @@
 //!
 //! A handler trusts its event, so nothing is sent that it could apply twice, unless a person has declared it idempotent.
 
-use super::{Decision, PROVIDER_RETRY_DELAY_SECONDS, RecoveryInputs, RecoveryStep, StepRefusal};
+use super::{
+    Correction, Decision, PROVIDER_RETRY_DELAY_SECONDS, RecoveryInputs, RecoveryStep, StepRefusal,
+};
 use crate::application::{
     ChargeEvents, EndpointState, EventSearch, ResendCommand, STRIPE_KEEPS_EVENTS_FOR,
     SecondDelivery,
@@ -46,13 +48,23 @@ impl RecoveryInputs<'_> {
         if !self.detail.terms.rows.is_rowless_charge {
             return decision;
         }
+        let records_it = decision.step.marks_paid();
         match decision.step {
-            RecoveryStep::Adopt { .. } if self.detail.resends_to().is_none() => Decision::refuse(
+            _ if records_it && self.detail.terms.resend_endpoint().is_none() => Decision::refuse(
+                decision.row,
+                "No row stores this charge, and [finish] has no `resend` with which your handler could insert one.",
+                BY_HAND,
+            ),
+            _ if records_it && self.detail.resends_to().is_none() => Decision::refuse(
                 decision.row,
                 "No row stores this charge, and your application ignores the events of such a charge.",
                 BY_HAND,
             ),
             RecoveryStep::Adopt { .. }
+            | RecoveryStep::Correct {
+                correction: Correction::RefundedDouble,
+                ..
+            }
             | RecoveryStep::Refuse(_)
             | RecoveryStep::NothingToDo
             | RecoveryStep::LookUpFirst { .. }

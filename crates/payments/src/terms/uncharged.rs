@@ -25,6 +25,8 @@ pub enum SendFence {
     /// A worker commits the next recovery point before it calls the provider, and cannot do so once the record is
     /// finished.
     Declared,
+    /// It is declared, but which recovery points come before the call is still a guess of `init`.
+    OnGuessedPoints,
 }
 
 impl UnchargedTerms {

@@ -180,6 +180,9 @@ fn an_unsent_record_ends_early_only_behind_a_fence() {
         ("no declaration", |case| {
             case.detail.terms.uncharged.send = SendFence::Undeclared;
         }),
+        ("guessed points", |case| {
+            case.detail.terms.uncharged.send = SendFence::OnGuessedPoints;
+        }),
         ("a later point", |case| {
             case.detail.record.recovery_point = Some(RecoveryPoint::ProviderCalled);
         }),

@@ -79,6 +79,7 @@ fn parse_endpoint(item: &Json, success_types: &[String]) -> Option<WebhookEndpoi
             format!("{}{}", url.origin().ascii_serialization(), url.path())
         }),
         is_enabled: item.member_text("status") == Some("enabled"),
+        earlier_types: super::stage::earlier_types(&subscribed, &success_types),
         success_types,
     })
 }

@@ -1,7 +1,7 @@
 //! Searches the provider's events for those of many charges at once.
 //!
 //! The undelivered events are listed first, because that list is short and has what the application has missed. Only
-//! the charges without one are searched for among all events.
+//! the charges that may need more are searched for among all events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,10 +14,11 @@ use payments::live::AccountCharge;
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
 
-use super::{EventListSettings, ListNotRead, text_at, with_parameter};
+use super::stage::Stage;
+use super::{EventListSettings, ListNotRead, creation_time, text_at, with_parameter};
 use crate::clock;
 use crate::http::HttpProvider;
-use crate::json::{Json, JsonPointer};
+use crate::json::Json;
 
 /// The events of one success are created within this time of each other, and normally of the charge.
 const EVENT_DELAY: Seconds = Seconds(60);
@@ -30,6 +31,8 @@ pub enum EventsWanted {
     Undelivered,
     /// The undelivered events of a charge, or else its delivered ones.
     Any,
+    /// The delivered ones as well, because the endpoint that has failed may be another.
+    All,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -45,14 +48,22 @@ pub struct EventQuery<'a> {
 struct Sought<'a> {
     charge: &'a ObservedCharge,
     account: Option<&'a ProviderAccount>,
-    events: Vec<WebhookEvent>,
+    /// The events in the order of the lists, which begin with the newest.
+    events: Vec<StagedEvent>,
     failure: Option<ListNotRead>,
+}
+
+#[derive(Clone)]
+struct StagedEvent {
+    event: WebhookEvent,
+    stage: Stage,
 }
 
 struct Search<'a> {
     provider: &'a HttpProvider,
     settings: &'a EventListSettings,
     types: &'a [String],
+    earlier_types: &'a [String],
     query: EventQuery<'a>,
     account: Option<&'a ProviderAccount>,
 }
@@ -104,11 +115,15 @@ impl HttpProvider {
             return Vec::new();
         }
         let mut types = settings.success_types(query.only_type);
+        let mut earlier_types = Vec::new();
         let mut endpoint = None;
         if let Some(id) = query.endpoint {
             endpoint = Some(match self.ready_endpoint(id, query.only_type).await {
                 Ok(ready) => {
                     types = ready.success_types;
+                    if query.only_type.is_none() {
+                        earlier_types = ready.earlier_types;
+                    }
                     EndpointState::Ready
                 }
                 Err(state) => state,
@@ -121,6 +136,7 @@ impl HttpProvider {
                 provider: self,
                 settings,
                 types: &types,
+                earlier_types: &earlier_types,
                 query,
                 account,
             };
@@ -139,7 +155,7 @@ impl HttpProvider {
             });
             results.push(ChargeEvents {
                 route,
-                ..sought.into_result(settings, &types)
+                ..sought.into_result(settings, &types, query.wanted)
             });
         }
         results
@@ -167,29 +183,60 @@ impl<'a> Sought<'a> {
     /// Whether the charge needs no list beyond `end`. An event just before that may have companions just after it.
     fn is_settled_by(&self, end: Instant) -> bool {
         let is_whole = self
-            .events
-            .iter()
+            .successes()
             .all(|event| event.created_at <= Some(EVENT_DELAY.before(end)));
-        self.failure.is_some() || (!self.events.is_empty() && is_whole)
+        self.failure.is_some() || (self.has_success() && is_whole)
     }
 
-    fn into_result(self, settings: &EventListSettings, types: &[String]) -> ChargeEvents {
-        let mut events = if self.failure.is_some() {
-            Vec::new()
-        } else {
-            self.events
-        };
-        if events
+    fn successes(&self) -> impl Iterator<Item = &WebhookEvent> {
+        let successes = self
+            .events
             .iter()
+            .filter(|found| found.stage == Stage::Success);
+        successes.map(|found| &found.event)
+    }
+
+    fn has_success(&self) -> bool {
+        self.successes().next().is_some()
+    }
+
+    fn has_undelivered_success(&self) -> bool {
+        self.successes()
             .any(|event| event.delivery == Delivery::Undelivered)
-        {
-            events.retain(|event| event.delivery == Delivery::Undelivered);
+    }
+
+    /// Returns the events that the handler needs, oldest first and ending with the last success.
+    fn events_to_send(&self, wanted: EventsWanted) -> Vec<WebhookEvent> {
+        if self.failure.is_some() {
+            return Vec::new();
         }
-        // Lists begin with the newest event, which also orders the events of one second.
-        events.reverse();
-        events.sort_by_key(|event| event.created_at);
+        let mut all = self.events.clone();
+        if wanted != EventsWanted::All {
+            let delivery = if self.has_undelivered_success() {
+                Delivery::Undelivered
+            } else {
+                Delivery::Delivered
+            };
+            all.retain(|found| found.event.delivery == delivery);
+        }
+        // The order of the list also orders the events of one second.
+        all.reverse();
+        all.sort_by_key(|found| found.event.created_at);
+        let last = all.iter().rposition(|found| found.stage == Stage::Success);
+        all.truncate(last.map_or(0, |last| last + 1));
+        all.into_iter().map(|found| found.event).collect()
+    }
+
+    fn into_result(
+        self,
+        settings: &EventListSettings,
+        types: &[String],
+        wanted: EventsWanted,
+    ) -> ChargeEvents {
+        let events = self.events_to_send(wanted);
         let likeliest = events
             .iter()
+            .filter(|event| types.contains(&event.kind))
             .min_by_key(|event| settings.rank(&event.kind, self.charge));
         let likeliest_type = types
             .iter()
@@ -220,9 +267,9 @@ impl Search<'_> {
         if self.provider.is_stripe() {
             self.search_groups(vec![&mut open], EventsWanted::Undelivered)
                 .await;
-            open.retain(|sought| sought.events.is_empty() && sought.failure.is_none());
+            open.retain(|sought| sought.failure.is_none() && self.needs_delivered_events(sought));
         }
-        if self.query.wanted == EventsWanted::Any {
+        if self.query.wanted != EventsWanted::Undelivered {
             let groups = open
                 .chunk_by_mut(|earlier, later| {
                     later.paid_at() <= earlier.paid_at().map(|at| SHARED_LIST_GAP.after(at))
@@ -230,6 +277,14 @@ impl Search<'_> {
                 .collect();
             self.search_groups(groups, EventsWanted::Any).await;
         }
+    }
+
+    fn needs_delivered_events(&self, sought: &Sought<'_>) -> bool {
+        let has_each_type = self
+            .types
+            .iter()
+            .all(|kind| sought.events.iter().any(|found| found.event.kind == *kind));
+        !sought.has_success() || (self.query.wanted == EventsWanted::All && !has_each_type)
     }
 
     /// Lists the period of each group of charges. For those without a result it then lists all the time since, because
@@ -265,7 +320,10 @@ impl Search<'_> {
     ) {
         if let Err(failure) = self.try_list(period, wanted, charges).await {
             for sought in charges {
-                sought.failure = Some(failure);
+                // The list of all events may be too long, and the undelivered ones are still worth sending.
+                if wanted == EventsWanted::Undelivered || !sought.has_undelivered_success() {
+                    sought.failure = Some(failure);
+                }
             }
         }
     }
@@ -284,7 +342,12 @@ impl Search<'_> {
         if wanted == EventsWanted::Undelivered {
             target = with_parameter(&target, "delivery_success", "false");
         }
-        for kind in self.types {
+        let earlier = if wanted == EventsWanted::Undelivered {
+            self.earlier_types
+        } else {
+            &[]
+        };
+        for kind in self.types.iter().chain(earlier) {
             target = with_parameter(&target, &settings.type_parameter, kind);
         }
         // Two payments of one order have each other's charges in their lookups.
@@ -295,15 +358,18 @@ impl Search<'_> {
             }
         }
         let take = |item: &Json| {
-            let Some(event) = self.parse_success_event(item, wanted) else {
+            let Some(found) = self.parse_event(item, wanted) else {
                 return;
             };
             let names = settings.charge.iter().filter_map(|at| text_at(item, at));
             for position in names.filter_map(|name| positions.get(name)).flatten() {
                 if let Some(sought) = charges.get_mut(*position)
-                    && sought.events.iter().all(|known| known.id != event.id)
+                    && sought
+                        .events
+                        .iter()
+                        .all(|known| known.event.id != found.event.id)
                 {
-                    sought.events.push(event.clone());
+                    sought.events.push(found.clone());
                 }
             }
         };
@@ -312,15 +378,19 @@ impl Search<'_> {
             .await
     }
 
-    fn parse_success_event(&self, item: &Json, listed_as: EventsWanted) -> Option<WebhookEvent> {
+    fn parse_event(&self, item: &Json, listed_as: EventsWanted) -> Option<StagedEvent> {
         let settings = self.settings;
         let kind = text_at(item, &settings.kind)?.to_owned();
-        // A Checkout Session with a bank debit completes unpaid, days before the money arrives.
-        let is_unpaid = text_at(
-            item,
-            &JsonPointer::from_dotted("data.object.payment_status"),
-        ) == Some("unpaid");
-        if !self.types.contains(&kind) || (is_unpaid && self.query.only_type.is_none()) {
+        let stage = match self.query.only_type {
+            Some(_) => Stage::Success,
+            None => Stage::of(item, &kind, self.types),
+        };
+        let is_wanted = match stage {
+            Stage::Declined => false,
+            Stage::Earlier => self.query.endpoint.is_some(),
+            Stage::Success => true,
+        };
+        if !is_wanted || !(self.types.contains(&kind) || self.earlier_types.contains(&kind)) {
             return None;
         }
         let pending = settings
@@ -331,12 +401,9 @@ impl Search<'_> {
             || matches!(pending, Some(Json::Number(count)) if count != "0");
         let mut created_at = None;
         if self.provider.is_stripe() {
-            let seconds = item
-                .value_at(&JsonPointer::from_dotted("created"))?
-                .scalar_text()?;
-            created_at = Some(Instant::from_timestamp(seconds.parse().ok()?, 0)?);
+            created_at = Some(creation_time(item)?);
         }
-        Some(WebhookEvent {
+        let event = WebhookEvent {
             id: text_at(item, &settings.id)?.to_owned(),
             kind,
             created_at,
@@ -345,7 +412,8 @@ impl Search<'_> {
             } else {
                 Delivery::Delivered
             },
-        })
+        };
+        Some(StagedEvent { event, stage })
     }
 }
 

@@ -1,8 +1,12 @@
 //! Adds to a live case what the database holds besides the payments that it shows.
 
-use super::{Payment, SupportCase};
+use std::collections::BTreeMap;
+
+use super::{IdempotencyKeyRecord, Payment, SupportCase};
 use payments::balance::{ReadRow, StoredPurchases, StoredRow};
-use payments::record::RecordDetail;
+use payments::evidence::ObservedCharge;
+use payments::ids::{OrderId, RecordId};
+use payments::record::{RecordDetail, RecordStatus};
 use payments::terms::ProviderIdempotencyKeyOwner;
 
 /// What ties a provider's idempotency keys to our rows. A bundle has none of it, so its keys are matched as text.
@@ -11,11 +15,22 @@ pub struct Operations {
     /// Each operation's own row, with the key that it sent to the provider.
     pub(crate) rows: Vec<ReadRow>,
     pub(crate) key_owners: Vec<ProviderIdempotencyKeyOwner>,
+    /// The numbers that customers quote, of the orders that have no payment row.
+    pub(crate) order_codes: BTreeMap<OrderId, OrderId>,
+}
+
+impl IdempotencyKeyRecord {
+    /// Whether this is no record of the service, and only stands in for the row that a charge lacks.
+    pub(crate) fn is_only_a_charge(&self) -> bool {
+        self.provider_ref.is_some()
+            && self.record_id().and_then(|id| id.as_charge()) == self.provider_ref
+    }
 }
 
 impl Operations {
     pub(super) fn merge(&mut self, other: Self) {
         self.rows.extend(other.rows);
+        self.order_codes.extend(other.order_codes);
         self.key_owners.extend(other.key_owners);
     }
 }
@@ -28,7 +43,36 @@ impl SupportCase {
         self.add_other_scope_rows(&purchases.rows);
     }
 
+    /// Adds the operation that a charge without a row stands for, so that it is looked up and judged like any other.
+    pub fn add_charge_without_row(&mut self, charge: &ObservedCharge) {
+        let id = RecordId::of_charge(&charge.provider_ref);
+        self.records
+            .get_or_insert_default()
+            .push(IdempotencyKeyRecord {
+                scope: Some(id.scope),
+                key: Some(id.key),
+                order: charge.order.clone(),
+                status: Some(RecordStatus::Processing.to_string()),
+                provider_ref: Some(charge.provider_ref.clone()),
+                created_at: charge.made_at(),
+                ..IdempotencyKeyRecord::default()
+            });
+    }
+
     pub(crate) fn add_operation(&mut self, detail: &RecordDetail) {
+        if detail.terms.rows.is_rowless_charge {
+            self.decisions
+                .merge(detail.terms.rows.purchases.decisions.clone());
+            let code = detail
+                .terms
+                .step_facts
+                .order_code
+                .as_deref()
+                .map(OrderId::new);
+            self.operations
+                .order_codes
+                .extend(detail.record.order.clone().zip(code));
+        }
         self.add_other_scope_rows(&detail.terms.rows.purchases.rows);
         for record in self.records.iter_mut().flatten() {
             if record.order.is_none() && record.belongs_to_record(&detail.record.id) {

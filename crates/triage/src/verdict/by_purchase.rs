@@ -65,7 +65,9 @@ impl<'a> LinkedCharge<'a> {
 
     /// Returns the charge's idempotency key, unless it is only the placeholder for a payment that has no key.
     pub(super) fn idempotency_key(&self) -> Option<&RecordId> {
-        self.key.as_ref().filter(|key| !key.is_keyless_payment())
+        self.key
+            .as_ref()
+            .filter(|key| !key.is_keyless_payment() && key.as_charge().is_none())
     }
 }
 
@@ -257,6 +259,11 @@ fn group_rows<'a>(
         purchase.set_idempotency_scope(record.scope.as_ref());
         purchase.keys.insert(id);
         purchase.records.push(record);
+        let code = record
+            .order
+            .as_ref()
+            .and_then(|order| case.operations.order_codes.get(order));
+        purchase.order_code = purchase.order_code.or(code);
     }
     for purchase in purchases.values_mut() {
         purchase

@@ -1,10 +1,10 @@
 //! Adds the provider's caveats to a verdict, and lowers its confidence where they matter.
 
 use super::conclude::Ticket;
-use super::next::Need;
 use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
 use payments::evidence::ChargeStatusClass;
+use payments::next_step::NextStep;
 
 pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     // "Charged once" stays true after a refund, but these two verdicts claim that the merchant still has the money.
@@ -26,7 +26,8 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             all.extend(is_hidden.then(|| Remark::silent().at_most(Confidence::Medium)));
         } else if was_reversed_by_provider {
             // The merchant may still have a part of such a charge.
-            let to_check = |remark: Remark| remark.needs(Need::Person).at_most(Confidence::Medium);
+            let to_check =
+                |remark: Remark| remark.needs(NextStep::Escalate).at_most(Confidence::Medium);
             all.extend(caveats.map(to_check));
         }
     }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use super::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::conclude::{self, PurchaseVerdict};
-use super::next::{Need, next};
 use super::remark::Remark;
 use super::selection::{SelectedCasePurchases, select_purchases_named_in_case};
 use super::to_refund::charges_to_refund;
@@ -15,6 +14,7 @@ use super::{
 use crate::case::LoggedApiRequest;
 use payments::calibration::LookUpCalibrationResult;
 use payments::money::Totals;
+use payments::next_step::NextStep;
 use payments::time::{Seconds, age};
 
 /// Two orders this close together may be one purchase that was sent twice.
@@ -108,7 +108,7 @@ fn several_paid_purchases(paid: &[&Purchase<'_>], each: PurchaseVerdict) -> Purc
     }
     let duplicate = explain_possible_duplicate_order(paid).map(|why| {
         Remark::lead(why)
-            .needs(Need::Person)
+            .needs(NextStep::Escalate)
             .at_most(Confidence::Medium)
             .only_about(LooseEnd::RepeatedOrder)
     });
@@ -130,7 +130,7 @@ fn case_verdict_from_purchase_verdict(
     orders: Vec<OrderVerdict>,
     too_much: Totals,
 ) -> SupportCaseVerdict {
-    let (next, confidence) = (next(&one.needs()), one.confidence());
+    let (next, confidence) = (one.next(), one.confidence());
     let loose_end = one.loose_end();
     let mut because = one.because();
     because.truncate(MAX_REASON_SENTENCES);
@@ -154,7 +154,7 @@ fn case_verdict_from_purchase_verdict(
 }
 
 fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) -> OrderVerdict {
-    let next = next(&judged.needs());
+    let next = judged.next();
     let listed = purchase.charges.iter().filter_map(|one| one.seen.row);
     let refunded = listed.filter_map(|row| {
         let money = &row.observed.money;
@@ -204,6 +204,7 @@ fn merge_equal_verdicts(all: Vec<PurchaseVerdict>) -> PurchaseVerdict {
     };
     for other in all {
         first.remarks.extend(other.remarks);
+        first.set_by_money.extend(other.set_by_money);
         first.charges.extend(other.charges);
         first.cause = first
             .cause
@@ -229,7 +230,7 @@ fn judge_case_without_purchase(case_facts: &EvidenceByPurchase<'_>) -> PurchaseV
         let charges = case.unattributed.iter().take(MAX_REASON_SENTENCES);
         let remark = |charge| {
             let text = unattributed::describe(charge);
-            (Remark::detail(text).needs(Need::Person)).at_most(Confidence::Medium)
+            (Remark::detail(text).needs(NextStep::Escalate)).at_most(Confidence::Medium)
         };
         PurchaseVerdict::new(DoubleChargeVerdict::NotKnown, charges.map(remark).collect())
     } else if case.charges.is_some() && case.payments.is_some() {

@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 
 use super::by_purchase::{EvidenceByPurchase, Purchase};
 use super::cause::{self, DoubleChargedPurchase};
-use super::next::Need;
 use super::remark::{Place, Remark, sentence};
 use super::{
-    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, caveats, exits,
-    findings, labels, note, order, other_method, proof, unattributed,
+    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, SupportNextStep,
+    caveats, exits, findings, labels, note, order, other_method, proof, unattributed,
 };
 use payments::balance::{Balance, Charged, DoubtKind, FindingKind, OpenEnd, Role};
 use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
+use payments::next_step::NextStep;
 
 #[derive(Debug, Clone)]
 pub(super) struct PurchaseVerdict {
@@ -23,6 +23,8 @@ pub(super) struct PurchaseVerdict {
     /// The charges that were captured and are not refunded.
     pub charges: Vec<ProviderRef>,
     pub remarks: Vec<Remark>,
+    /// The steps that the balances call for, which no remark overrides.
+    pub set_by_money: Vec<NextStep>,
 }
 
 impl PurchaseVerdict {
@@ -34,11 +36,12 @@ impl PurchaseVerdict {
             story: None,
             charges: Vec::new(),
             remarks,
+            set_by_money: Vec::new(),
         }
     }
 
     pub(super) fn not_known(why: String) -> Self {
-        let remark = Remark::lead(why).needs(Need::Person);
+        let remark = Remark::lead(why).needs(NextStep::Escalate);
         Self::new(
             DoubleChargeVerdict::NotKnown,
             vec![remark.at_most(Confidence::Low)],
@@ -50,15 +53,20 @@ impl PurchaseVerdict {
         limits.max().unwrap_or(Confidence::High)
     }
 
-    pub(super) fn needs(&self) -> BTreeSet<Need> {
-        self.remarks
+    pub(super) fn next(&self) -> SupportNextStep {
+        let others: Vec<NextStep> = self
+            .remarks
             .iter()
             .filter_map(|remark| remark.need)
-            .collect()
+            .collect();
+        NextStep::of_purchases(&self.set_by_money, &others).into()
     }
 
     /// Returns the loose end that every need and every limit on the confidence is about, if there is one.
     pub(super) fn loose_end(&self) -> Option<LooseEnd> {
+        if !self.set_by_money.is_empty() {
+            return None;
+        }
         let mut open = (self.remarks.iter())
             .filter(|remark| remark.need.is_some() || remark.confidence != Confidence::High);
         let first = open.next()?.loose_end;
@@ -133,6 +141,7 @@ pub(super) fn judge_purchase(
             .map(|one| one.seen.charge.provider_ref.clone())
             .collect(),
         remarks: remarks.concat(),
+        set_by_money: Vec::from_iter(NextStep::set_by_money(balance)),
     }
 }
 

@@ -3,7 +3,6 @@
 use super::charge_state::ChargeStateSource;
 use super::conclude::Ticket;
 use super::doubts::{self, MAX_FRESH_LOOKUP_AGE};
-use super::next::Need;
 use super::remark::Remark;
 use super::{
     Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportNextStep, contradictions, declined,
@@ -14,6 +13,7 @@ use payments::balance::{
     Charged, OpenEnd, PaymentRowState, RefundObstacle, Role, UnpaidAttemptState,
 };
 use payments::evidence::ChargeStatusClass;
+use payments::next_step::{NextStep, ResumeKind};
 use payments::time::{age, format_time_of_day};
 
 /// Whether an open end of a purchase without money is settled by waiting.
@@ -49,7 +49,8 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) 
     // The recovery table knows better than the rows whether to look up, wait or resume.
     let has_step = ticket.steps().any(|step| step.next.is_some());
     let unless_decided = |remark: Remark| {
-        let need = (remark.need).filter(|need| !has_step || *need < Need::Lookup);
+        let need = (remark.need)
+            .filter(|need| !has_step || matches!(need, NextStep::Refund | NextStep::Escalate));
         remark.needs(need)
     };
     let steps = ticket
@@ -67,7 +68,7 @@ fn acknowledgement(ticket: Ticket<'_, '_>) -> Option<Remark> {
         return None;
     }
     let text = "Somebody has acknowledged this purchase. Read the reason in the audit log before you act on it.";
-    Some(Remark::lead(text).needs(Need::Person))
+    Some(Remark::lead(text).needs(NextStep::Escalate))
 }
 
 impl<'t> Ticket<'t, '_> {
@@ -76,15 +77,21 @@ impl<'t> Ticket<'t, '_> {
     pub(super) fn steps(self) -> impl Iterator<Item = &'t RecommendedRecoveryStep> {
         let is_paid = self.purchase.unrefunded_charges().next().is_some();
         (self.purchase.recovery_steps(self.evidence.case))
+            .filter(move |step| !self.is_about_refunded_charge_alone(step))
             .filter(move |step| !(is_paid && step.attempt == Some(UnpaidAttemptState::Payable)))
     }
 
+    fn is_about_refunded_charge_alone(self, step: &RecommendedRecoveryStep) -> bool {
+        self.balance.is_refunded_charge_alone()
+            && step.record_id().is_some_and(|id| id.as_charge().is_some())
+    }
+
     /// Asks for a person, unless the recovery table has a step that ends the matter.
-    pub(super) fn person_unless_resumable(self) -> Option<Need> {
+    pub(super) fn person_unless_resumable(self) -> Option<NextStep> {
         let can_resume = self
             .steps()
             .any(|step| step.next == Some(SupportNextStep::Resume) || step.being_finished);
-        (!can_resume).then_some(Need::Person)
+        (!can_resume).then_some(NextStep::Escalate)
     }
 
     fn has_unconfirmed_charge(self) -> bool {
@@ -110,11 +117,12 @@ fn double_charge(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Ve
     let refund = match ticket.balance.refund_obstacle {
         // The provider has to confirm the charges before anything is refunded.
         Some(_) if ticket.has_unconfirmed_charge() || is_stale => {
-            Remark::silent().needs(Need::Lookup)
+            Remark::silent().needs(NextStep::LookUp)
         }
-        None | Some(RefundObstacle::NotRead) => Remark::silent().needs(Need::RefundOne),
+        None => Remark::silent(),
+        Some(RefundObstacle::NotRead) => Remark::silent().needs(NextStep::Refund),
         Some(RefundObstacle::RefundPending | RefundObstacle::Dispute | RefundObstacle::Doubt) => {
-            Remark::silent().needs(Need::Person)
+            Remark::silent().needs(NextStep::Escalate)
         }
         Some(
             obstacle @ (RefundObstacle::Payout
@@ -129,7 +137,7 @@ fn double_charge(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Ve
             Remark::lead(format!(
                 "A person has to decide what to refund, because {why}."
             ))
-            .needs(Need::Person)
+            .needs(NextStep::Escalate)
         }
     };
     let likely = (ticket.balance.charged == Charged::ProbablyTwice).then(|| {
@@ -151,7 +159,11 @@ fn double_charge(ticket: Ticket<'_, '_>, cause: Option<DoubleChargeCause>) -> Ve
 fn latent_double(ticket: Ticket<'_, '_>) -> Remark {
     let mut ends = ticket.balance.open_ends.iter();
     let is_pending = ends.any(|end| matches!(end, OpenEnd::Processing(_) | OpenEnd::Checkout(_)));
-    let need = if is_pending { Need::Time } else { Need::Lookup };
+    let need = if is_pending {
+        NextStep::Wait
+    } else {
+        NextStep::LookUp
+    };
     Remark::silent().needs(need).at_most(Confidence::Medium)
 }
 
@@ -159,17 +171,17 @@ fn in_doubt(ticket: Ticket<'_, '_>) -> Remark {
     let balance = ticket.balance;
     let waits = || balance.open_ends.iter().filter(|end| ends_with_time(end));
     if waits().any(|end| !matches!(end, OpenEnd::Worker(_))) {
-        return Remark::silent().needs(Need::Time);
+        return Remark::silent().needs(NextStep::Wait);
     }
     let statuses = || balance.counted().map(|one| one.charge.status());
     let need = if waits().next().is_some() {
-        Need::Time
+        NextStep::Wait
     } else if statuses().next().is_some() && statuses().all(|one| one == ChargeStatusClass::Failed)
     {
         // Every charge was declined, and only our database is out of date.
-        Need::Recovery
+        NextStep::Resume(ResumeKind::Fail)
     } else {
-        Need::Lookup
+        NextStep::LookUp
     };
     Remark::silent().needs(need).at_most(Confidence::Medium)
 }
@@ -192,12 +204,12 @@ fn not_recorded(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         charge.payment.is_some() && row.is_some_and(|row| row.state == PaymentRowState::Unfinished);
     let exit = match contradictions::describe_amount_mismatch(charge) {
         Some(what) => Remark::lead(what)
-            .needs(Need::Person)
+            .needs(NextStep::Escalate)
             .at_most(Confidence::Medium),
         None if ticket.has_unconfirmed_charge() && evidence.case.charges.is_some() => {
-            Remark::silent().needs(Need::Lookup)
+            Remark::silent().needs(NextStep::LookUp)
         }
-        None if is_open => Remark::silent().needs(Need::Recovery),
+        None if is_open => Remark::silent().needs(NextStep::Resume(ResumeKind::Adopt)),
         None => Remark::silent().needs(ticket.person_unless_resumable()),
     };
     // Where an order is paid several times, a charge that was not recorded may be a retry of another.
@@ -219,11 +231,13 @@ fn how_often(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             );
             return vec![
                 Remark::lead(text)
-                    .needs(Need::Person)
+                    .needs(NextStep::Escalate)
                     .at_most(Confidence::Low),
             ];
         }
-        _ if ticket.found == DoubleChargeVerdict::NotKnown => Remark::silent().needs(Need::Lookup),
+        _ if ticket.found == DoubleChargeVerdict::NotKnown => {
+            Remark::silent().needs(NextStep::LookUp)
+        }
         Charged::InParts(total) if ticket.balance.total.is_some() => {
             return vec![Remark::detail(format!(
                 "The charges are parts of the order's total of {total}."
@@ -245,11 +259,11 @@ fn how_often(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             let is_recent = (changed.zip(evidence.case.now))
                 .is_some_and(|(at, now)| age(at, now) <= MAX_FRESH_LOOKUP_AGE);
             Remark::detail("Another attempt was marked failed after a timeout. The provider lists no charge for it.")
-                .needs(is_recent.then_some(Need::Lookup))
+                .needs(is_recent.then_some(NextStep::LookUp))
         }
         Charged::Never | Charged::Once | Charged::ProbablyTwice | Charged::Twice => {
             match doubts::shared_charge(evidence, purchase) {
-                Some(shared) => Remark::lead(shared.sentence).needs(Need::Person),
+                Some(shared) => Remark::lead(shared.sentence).needs(NextStep::Escalate),
                 None => return Vec::new(),
             }
         }
@@ -259,10 +273,11 @@ fn how_often(ticket: Ticket<'_, '_>) -> Vec<Remark> {
 
 fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Option<Remark> {
     let need = match step.next? {
-        SupportNextStep::Lookup => Need::Lookup,
-        SupportNextStep::Wait => Need::Time,
-        SupportNextStep::Resume => Need::Recovery,
-        SupportNextStep::Escalate | SupportNextStep::RefundOne => Need::Person,
+        SupportNextStep::Lookup => NextStep::LookUp,
+        SupportNextStep::Wait => NextStep::Wait,
+        // The released form does not say which resume it is, and neither does the answer.
+        SupportNextStep::Resume => NextStep::Resume(ResumeKind::Adopt),
+        SupportNextStep::Escalate | SupportNextStep::RefundOne => NextStep::Escalate,
         SupportNextStep::TellCustomer => return None,
     };
     if step.being_finished {
@@ -271,7 +286,7 @@ fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Opti
         return Some(Remark::lead(sentences.join(" ")).needs(need));
     }
     let is_ahead =
-        |at: &_| need == Need::Time && ticket.evidence.case.now.is_some_and(|now| *at > now);
+        |at: &_| need == NextStep::Wait && ticket.evidence.case.now.is_some_and(|now| *at > now);
     let text = match (
         &step.why,
         step.look_again.filter(is_ahead).map(format_time_of_day),
@@ -281,15 +296,15 @@ fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Opti
     };
     let remark = Remark::lead(text).needs(need);
     // Any other wait or refusal after a decline is about an attempt that may not be visible yet.
-    let after_decline = if need == Need::Recovery || step.attempt.is_some() {
+    let after_decline = if need.resume_kind().is_some() || step.attempt.is_some() {
         declined::loose_end(ticket)
     } else {
         None
     };
     // While a worker is running or a lookup is needed, the state may change at any moment.
-    Some(if need == Need::Lookup {
+    Some(if need == NextStep::LookUp {
         remark.at_most(Confidence::Medium)
-    } else if need == Need::Time {
+    } else if need == NextStep::Wait {
         remark.at_most(Confidence::Medium).only_about(after_decline)
     } else {
         remark.only_about(findings::unbooked_refund(ticket).or(after_decline))

@@ -4,13 +4,13 @@ use super::by_purchase::{EvidenceByPurchase, LinkedCharge};
 use super::cause::format_optional_time;
 use super::charge_state::ChargeStateSource;
 use super::conclude::Ticket;
-use super::next::Need;
 use super::remark::{Place, Remark, sentence};
 use super::{Confidence, DoubleChargeVerdict, LooseEnd, contradictions};
 use crate::case::Payment;
 use payments::balance::{Charged, Discrepancy, FindingKind, OpenEnd, Role};
 use payments::evidence::{ChargeStatusClass, DisputeState, ObservedCharge, Refund, RefundState};
 use payments::money::Money;
+use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::time::{Seconds, age, format_time_of_day, format_timestamp};
 
@@ -79,7 +79,7 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             );
             all.push(
                 Remark::detail(text)
-                    .needs(Need::Person)
+                    .needs(NextStep::Escalate)
                     .at_most(Confidence::Medium),
             );
         }
@@ -102,20 +102,19 @@ fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> 
         Some(Remark::lead(text).at_most(Confidence::Medium))
     };
     Some(match discrepancy.kind {
-        FindingKind::Disputed | FindingKind::ChargedBack => Remark::silent().needs(Need::Disputed),
         FindingKind::OtherAmount => match charge.and_then(contradictions::describe_amount_mismatch)
         {
             Some(what) if ticket.found == DoubleChargeVerdict::ChargedOnce => Remark::lead(what)
-                .needs(Need::Person)
+                .needs(NextStep::Escalate)
                 .at_most(Confidence::Low),
-            Some(_) | None => said.needs(Need::Person),
+            Some(_) | None => said.needs(NextStep::Escalate),
         },
         FindingKind::NotCharged | FindingKind::UnknownId if charge.is_none() => {
-            said.needs(Need::Person)
+            said.needs(NextStep::Escalate)
         }
-        FindingKind::NotRefunded | FindingKind::OtherCharge => said.needs(Need::Person),
+        FindingKind::NotRefunded | FindingKind::OtherCharge => said.needs(NextStep::Escalate),
         FindingKind::Refunded => not_shown()?
-            .needs(Need::Person)
+            .needs(NextStep::Escalate)
             .only_about(unbooked_refund(ticket)),
         FindingKind::RefundedStillOpen if has_no_money => not_shown()?
             .needs(ticket.person_unless_resumable())
@@ -125,13 +124,15 @@ fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> 
              for it. Someone has to collect the money or cancel the order.",
             ticket.purchase.name
         ))
-        .needs(Need::Person),
+        .needs(NextStep::Escalate),
         FindingKind::HoldLeftBehind => {
             let text = format!("{} Capture or release it in your application.", said.text);
-            Remark::detail(text).needs(has_no_money.then_some(Need::Person))
+            Remark::detail(text).needs(has_no_money.then_some(NextStep::Escalate))
         }
         // The verdict, or another remark, says these.
         FindingKind::NotRecorded
+        | FindingKind::Disputed
+        | FindingKind::ChargedBack
         | FindingKind::ChargedTwice
         | FindingKind::NotCharged
         | FindingKind::UnknownId
@@ -165,7 +166,6 @@ pub(super) fn unbooked_refund(ticket: Ticket<'_, '_>) -> Option<LooseEnd> {
 
 fn explain_open_end(ticket: Ticket<'_, '_>, end: OpenEnd) -> Option<Remark> {
     match end {
-        OpenEnd::Refund(_) => Some(Remark::silent().needs(Need::RefundOnItsWay)),
         OpenEnd::BookedRefund(due) => {
             let text = format!(
                 "Our database shows a refund that the provider does not have yet. Check again at {}.",
@@ -173,7 +173,7 @@ fn explain_open_end(ticket: Ticket<'_, '_>, end: OpenEnd) -> Option<Remark> {
             );
             Some(
                 Remark::lead(text)
-                    .needs(Need::Time)
+                    .needs(NextStep::Wait)
                     .at_most(Confidence::Medium),
             )
         }
@@ -189,7 +189,8 @@ fn explain_open_end(ticket: Ticket<'_, '_>, end: OpenEnd) -> Option<Remark> {
                     .only_about(unbooked_refund(ticket).filter(|_| has_ended)),
             )
         }
-        OpenEnd::Processing(_)
+        OpenEnd::Refund(_)
+        | OpenEnd::Processing(_)
         | OpenEnd::Hold(_)
         | OpenEnd::PlacedHold(_)
         | OpenEnd::Checkout(_)
@@ -212,23 +213,23 @@ fn paid_without_capture(charge: &ObservedCharge, row: &Payment) -> Remark {
     let (finding, need) = if charge.status() == ChargeStatusClass::Authorised {
         (
             format!("{name} is only an authorisation hold. Nothing was captured"),
-            Need::Person,
+            NextStep::Escalate,
         )
     } else if charge.is_declined() {
         let finding = format!(
             "no money was received: {name} failed, bounced or expired{reason}. The order is \
              not paid"
         );
-        (finding, Need::Person)
+        (finding, NextStep::Escalate)
     } else if charge.is_unpaid() {
         (
             format!("the customer never completed {name}. No money was received"),
-            Need::Person,
+            NextStep::Escalate,
         )
     } else {
         (
             format!("the provider is still processing {name}, and it can still fail"),
-            Need::Time,
+            NextStep::Wait,
         )
     };
     let payment = row.id_for_display();
@@ -277,13 +278,13 @@ fn charge_details(charge: &ObservedCharge) -> Vec<Remark> {
         .partition(|refund| refund.state == RefundState::Failed);
     let was_made_again = |failed: &&Refund| made.iter().any(|other| other.amount == failed.amount);
     if charge.holds_money() && !failed.iter().all(was_made_again) {
-        all.push(Remark::silent().needs(Need::Person));
+        all.push(Remark::silent().needs(NextStep::Escalate));
     }
     if has_repeated_refund(&made) {
         let text = format!(
             "{name} has two refunds of the same amount within minutes. One refund may have been sent twice."
         );
-        all.push(Remark::detail(text).needs(Need::Person));
+        all.push(Remark::detail(text).needs(NextStep::Escalate));
     }
     all
 }

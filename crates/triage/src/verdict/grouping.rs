@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use super::charge_state::MergedCharge;
 use super::names::{ChargeAliases, non_empty_provider_ref};
 use super::owners::CaseOwner;
+use crate::bundle::key_text;
 use crate::case::{Payment, SupportCase};
 use payments::ids::{Key, OrderId, ProviderRef, RecordId, Scope, Tenant};
 use payments::payment::PaymentStatus;
@@ -379,30 +380,8 @@ impl<'a> CaseRowIndex<'a> {
         (sure, at(unknown()))
     }
 
-    /// Returns our idempotency key that is contained in the key sent to the provider. The sent key may have the form
-    /// `pay:{scope}:{key}`, equal our key, or be any other text that includes it.
     pub(super) fn extract_our_idempotency_key(&self, sent: &str) -> Option<RecordId> {
-        let whole = |part: &str| {
-            let ids = self.keys.get(part)?;
-            // A key that exists in two scopes is ambiguous, unless the provider key contains the
-            // scope too.
-            let mut reported = ids.iter().filter(|id| {
-                ids.len() == 1
-                    || substrings_between_separators(sent)
-                        .any(|(_, piece)| piece == id.scope.as_str())
-            });
-            match (reported.next(), reported.next()) {
-                (Some(id), None) => Some(id.clone()),
-                _ => None,
-            }
-        };
-        let mut parts: Vec<(bool, &str)> = substrings_between_separators(sent).collect();
-        parts.sort_by_key(|(_, part)| std::cmp::Reverse(part.len()));
-        // A key as short as `1` matches too easily, so it has to be at the end, after a colon.
-        parts
-            .into_iter()
-            .filter(|(last, part)| *last || part.len() >= 3)
-            .find_map(|(_, part)| whole(part))
+        key_text::find_our_key(sent, &self.keys)
     }
 }
 
@@ -414,32 +393,6 @@ fn charge_provider_key<'a>(seen: &MergedCharge<'a>) -> Option<&'a str> {
         .as_ref()
         .map(payments::ids::ProviderKey::as_str)
         .filter(|sent| !sent.is_empty())
-}
-
-/// The maximum number of positions at each end of a provider key at which it is split to find our idempotency key. Our
-/// key is always near an end.
-const MAX_KEY_SPLIT_POINTS: usize = 8;
-
-/// Returns the substrings of `text` that begin and end at a non-alphanumeric character or at an end of the text. Each
-/// comes with a flag that is true if it is the whole text, or everything after a colon.
-fn substrings_between_separators(text: &str) -> impl Iterator<Item = (bool, &str)> {
-    let signs = || {
-        text.char_indices()
-            .filter(|(_, sign)| !sign.is_alphanumeric())
-    };
-    let starts: Vec<(usize, bool)> = [(0, true)]
-        .into_iter()
-        .chain(signs().map(|(at, sign)| (at.saturating_add(sign.len_utf8()), sign == ':')))
-        .take(MAX_KEY_SPLIT_POINTS)
-        .collect();
-    let mut ends: Vec<usize> = signs().map(|(at, _)| at).chain([text.len()]).collect();
-    let ends = ends.split_off(ends.len().saturating_sub(MAX_KEY_SPLIT_POINTS));
-    starts.into_iter().flat_map(move |(start, colon)| {
-        ends.clone().into_iter().filter_map(move |end| {
-            let piece = text.get(start..end).filter(|piece| !piece.is_empty())?;
-            Some((colon && end == text.len(), piece))
-        })
-    })
 }
 
 /// An order as one row names it.

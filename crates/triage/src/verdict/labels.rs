@@ -46,7 +46,7 @@ pub(super) fn describe_charge(one: &LinkedCharge<'_>) -> String {
         .payment_in_any_scope()
         .and_then(|payment| payment.id())
         .map(|id| format!("payment {id}; "))
-        .or_else(|| one.key.as_ref().map(|key| format!("key {key}; ")))
+        .or_else(|| one.idempotency_key().map(|key| format!("key {key}; ")))
         .unwrap_or_default();
     format!(
         "Charge {} of {amount} at {} {became} ({belongs}source: {says}).",

@@ -4,11 +4,11 @@
 
 use super::cause::format_optional_time;
 use super::conclude::PurchaseVerdict;
-use super::next::Need;
 use super::remark::Remark;
 use super::{ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd};
 use crate::case::{NearbyCustomerOrder, SupportCase};
 use payments::ids::{PaymentId, ProviderRef};
+use payments::next_step::NextStep;
 
 pub(super) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> {
     let mut orders: Vec<&NearbyCustomerOrder> = case.nearby.iter().collect();
@@ -52,15 +52,15 @@ pub(super) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> 
                     charges.join(", "),
                     verdict.as_str().replace('_', " ")
                 ),
-                Some(Need::Person),
+                Some(NextStep::Escalate),
             ),
             Some(_) => (
                 format!("It is not known whether that {unit} was charged."),
-                Some(Need::Person),
+                Some(NextStep::Escalate),
             ),
             None => (
                 format!("That {unit} was not looked up at the provider."),
-                Some(Need::Lookup),
+                Some(NextStep::LookUp),
             ),
         };
         let sentence = format!("{opening} {finding}");

@@ -1,12 +1,12 @@
 //! Says what became of an order that is not paid although its payment has succeeded.
 
 use super::conclude::Ticket;
-use super::next::Need;
 use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
 use crate::case::{OrderStateAfterSuccessfulPayment, Payment};
 use payments::balance::{FindingKind, OpenEnd, Role};
 use payments::evidence::ChargeStatusClass;
+use payments::next_step::NextStep;
 use payments::time::format_time_of_day;
 
 pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
@@ -33,7 +33,7 @@ pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             format!("{finding} Your application may still be updating it. Check again at {end}.");
         return vec![
             Remark::lead(text)
-                .needs(Need::Time)
+                .needs(NextStep::Wait)
                 .at_most(Confidence::Medium),
         ];
     }

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use super::by_purchase::{Purchase, group_into_purchases};
 use super::conclude::{PurchaseVerdict, judge_purchase};
-use super::next::Need;
 use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
 use crate::case::{Charge, PayerCharges, SupportCase};
 use payments::balance::{Charged, Role, look_alikes};
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderRef;
+use payments::next_step::NextStep;
 use payments::time::format_timestamp;
 
 /// The most charges that are listed only for information.
@@ -29,7 +29,7 @@ pub(super) fn remarks(
         verdict,
         DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders
     );
-    let doubt = |text: String, need: Need| {
+    let doubt = |text: String, need: NextStep| {
         if is_all_clear {
             Remark::lead(text).needs(need).at_most(Confidence::Medium)
         } else {
@@ -51,7 +51,7 @@ pub(super) fn remarks(
                     describe(other),
                     own.provider_ref
                 );
-                all.push(doubt(text, Need::Person));
+                all.push(doubt(text, NextStep::Escalate));
             }
         }
     }
@@ -72,7 +72,7 @@ pub(super) fn remarks(
     }));
     all.extend(payer.unanswered.iter().map(|why| {
         let text = format!("The customer's other charges could not be listed: {why}.");
-        doubt(text, Need::Lookup)
+        doubt(text, NextStep::LookUp)
     }));
     all
 }

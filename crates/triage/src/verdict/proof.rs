@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::conclude::Ticket;
-use super::next::Need;
 use super::remark::{Place, Remark};
 use super::{Confidence, DoubleChargeVerdict, SupportNextStep, doubts};
 use payments::balance::{Basis, Doubt, DoubtKind};
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::OrderChargeSearchCoverage;
 use payments::ids::RecordId;
+use payments::next_step::NextStep;
 use payments::time::{format_time_of_day, format_timestamp};
 
 pub(super) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
@@ -35,15 +35,15 @@ fn explain(ticket: Ticket<'_, '_>, doubt: &Doubt) -> Remark {
     );
     match doubt.kind {
         DoubtKind::Foreign | DoubtKind::Contradiction => Remark::lead(&doubt.why)
-            .needs(Need::Person)
+            .needs(NextStep::Escalate)
             .at_most(Confidence::Low),
         // Two charges that were found are a double charge, whatever else there may be.
         DoubtKind::Blind if ticket.verdict == DoubleChargeVerdict::ChargedTwice => remark,
         DoubtKind::Blind => remark
-            .needs(decides.then_some(Need::Person))
+            .needs(decides.then_some(NextStep::Escalate))
             .at_most(Confidence::Medium),
         DoubtKind::Unsearched => {
-            let need = (decides && !doubt.why.is_empty()).then_some(Need::Lookup);
+            let need = (decides && !doubt.why.is_empty()).then_some(NextStep::LookUp);
             remark.needs(need).at_most(Confidence::Medium)
         }
         DoubtKind::UnsafeToRefund => remark,
@@ -68,7 +68,7 @@ fn unasked_keys(ticket: Ticket<'_, '_>) -> Option<Remark> {
         | DoubleChargeVerdict::LatentDouble
         | DoubleChargeVerdict::NotKnown => false,
     };
-    (is_needed && unasked().next().is_some()).then(|| Remark::silent().needs(Need::Lookup))
+    (is_needed && unasked().next().is_some()).then(|| Remark::silent().needs(NextStep::LookUp))
 }
 
 fn absence_without_proof(ticket: Ticket<'_, '_>) -> Option<Remark> {
@@ -86,7 +86,11 @@ fn absence_without_proof(ticket: Ticket<'_, '_>) -> Option<Remark> {
         "The provider found no charge, but that is not proof{}, because one may still appear.",
         until.unwrap_or_default()
     );
-    Some(Remark::detail(text).needs(if waits { Need::Time } else { Need::Lookup }))
+    Some(Remark::detail(text).needs(if waits {
+        NextStep::Wait
+    } else {
+        NextStep::LookUp
+    }))
 }
 
 fn unanswered_look_ups(ticket: Ticket<'_, '_>) -> Vec<Remark> {
@@ -98,7 +102,7 @@ fn unanswered_look_ups(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             "The provider did not respond: {}. Run `unstuck doctor` to check its API key and address.",
             why.trim_end_matches('.')
         ))
-        .needs(Need::Lookup)
+        .needs(NextStep::LookUp)
     };
     silent
         .filter_map(|step| step.unanswered.as_ref())
@@ -141,7 +145,12 @@ fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         "No order is linked to this payment, so another payment for the same purchase would not be \
          seen. Map `order_id` on the payments.",
     );
-    let weak = untested.into_iter().chain(limited).chain(unlinked);
+    let foreign = ticket.balance.is_unknown_to_database.then_some("Our database has no row and no order for this charge, so it may belong to another application.");
+    let weak = untested
+        .into_iter()
+        .chain(limited)
+        .chain(unlinked)
+        .chain(foreign);
     (weak.map(|text| Remark::detail(text).at_most(Confidence::Medium)))
         .chain(lagging)
         .collect()
@@ -169,14 +178,14 @@ fn uncertain_charges(ticket: Ticket<'_, '_>) -> Vec<Remark> {
              provider first.",
                 event.kind.as_deref().unwrap_or("an event")
             ))
-            .needs(Need::Person)
+            .needs(NextStep::Escalate)
         });
     let stale = doubts::stale_look_up(evidence.case, purchase).map(|at| {
         let at = format_time_of_day(at);
         Remark::detail(format!(
             "The last lookup was at {at}. Look the payment up again to be sure."
         ))
-        .needs(Need::Lookup)
+        .needs(NextStep::LookUp)
     });
     let all = loose.into_iter().chain(warnings).chain(stale);
     all.map(|remark| remark.at_most(Confidence::Medium))

@@ -1,7 +1,7 @@
 //! One thing that a ticket has to say or ask for, besides its verdict.
 
-use super::next::Need;
 use super::{Confidence, LooseEnd};
+use payments::next_step::NextStep;
 
 /// A sentence, a need, a limit on the confidence, or several of these. A remark never changes the verdict.
 #[derive(Debug, Clone)]
@@ -9,7 +9,7 @@ pub(super) struct Remark {
     pub place: Place,
     /// The sentences, which may be empty.
     pub text: String,
-    pub need: Option<Need>,
+    pub need: Option<NextStep>,
     pub confidence: Confidence,
     /// What the need and the limit are about, if they cast no doubt on the charges.
     pub loose_end: Option<LooseEnd>,
@@ -47,7 +47,7 @@ impl Remark {
         Self::detail("")
     }
 
-    pub(super) fn needs(self, need: impl Into<Option<Need>>) -> Self {
+    pub(super) fn needs(self, need: impl Into<Option<NextStep>>) -> Self {
         Self {
             need: need.into(),
             ..self

@@ -2,17 +2,17 @@
 
 use super::next_step::provider_of_open_payments;
 use crate::data::ConsoleData;
-use crate::data::checklist::{Checklist, Queue};
-use crate::data::signals::{Reading, RecordListKind};
 use crate::screen::style_for_alarm_level;
 use crate::ui::{Line, StyleRole};
 use guard::payment_state::PaymentState;
 use monitor::alarm::{Alarm, AlarmAssessment, Consequence, Level};
+use monitor::incident::{Incident, Queue, Subject};
 use monitor::outcomes::RecentOutcomes;
 use monitor::remark::Remark;
 use monitor::responses::ResponseSample;
 use monitor::snapshot::{Signal, Snapshot};
 use monitor::trend::SignalCountHistory;
+use payments::money::Totals;
 use payments::next_step::NextStep;
 use payments::time::{self, Instant, Now, Seconds, age, format_duration_for_prose};
 
@@ -32,7 +32,7 @@ pub struct Headline<'d> {
 }
 
 /// Returns the alarms in the Overview's order. A rule that could not be checked comes after payments that are open.
-pub fn ranked_alarms<'a>(assessment: &'a AlarmAssessment, list: &Checklist) -> Vec<&'a Alarm> {
+pub fn ranked_alarms<'a>(assessment: &'a AlarmAssessment, list: &Incident) -> Vec<&'a Alarm> {
     let mut alarms = assessment.alarms_to_show();
     if !list.lines.is_empty()
         || alarms
@@ -45,7 +45,7 @@ pub fn ranked_alarms<'a>(assessment: &'a AlarmAssessment, list: &Checklist) -> V
 }
 
 impl<'d> Headline<'d> {
-    pub fn new(data: &'d ConsoleData, list: &Checklist, now: Now) -> Self {
+    pub fn new(data: &'d ConsoleData, list: &Incident, now: Now) -> Self {
         let Some((snapshot, assessment)) = data.snapshot_with_alarms() else {
             let title = if data.awaits_first_poll() {
                 "Checking"
@@ -89,7 +89,7 @@ impl<'d> Headline<'d> {
         data: &ConsoleData,
         snapshot: &Snapshot,
         assessment: &AlarmAssessment,
-        list: &Checklist,
+        list: &Incident,
     ) -> Self {
         if let Some(failures) = snapshot
             .outcomes
@@ -142,20 +142,15 @@ impl<'d> Headline<'d> {
         data: &ConsoleData,
         assessment: &AlarmAssessment,
         alarm: &'d Alarm,
-        list: &Checklist,
+        list: &Incident,
         now: Now,
     ) -> Self {
         let is_current = !data.data_freshness(now).is_outdated();
         let is_about_open = assessment.waiting.is_some();
         let mut told = alarm.clone();
-        if is_about_open && list.has_state(PaymentState::is_charged) {
+        let is_confirmed = is_about_open && list.has_state(PaymentState::is_charged);
+        if is_confirmed {
             told.consequence = told.consequence.map(Consequence::with_confirmed_charge);
-        }
-        if is_about_open
-            && !data.has_idempotency_table()
-            && let Reading::Known(_, stuck) = data.payment_signal(RecordListKind::Stuck)
-        {
-            told.what = format!("{} stuck", stuck.label());
         }
         let mut headline = if is_current && is_about_open && is_asking_first(data, list) {
             Self::plain(
@@ -173,7 +168,9 @@ impl<'d> Headline<'d> {
             let consequence = told.consequence.as_ref().map(ToString::to_string);
             Self::plain(told.level, told.what, consequence.unwrap_or_default())
         };
-        let money = if is_about_open {
+        let money = if is_confirmed {
+            charged_money(list)
+        } else if is_about_open {
             assessment.at_risk.to_string()
         } else {
             alarm.money.to_string()
@@ -223,6 +220,26 @@ impl<'d> Headline<'d> {
     }
 }
 
+/// Sums the lines whose customers were charged. Those that are not checked yet may add to it.
+fn charged_money(list: &Incident) -> String {
+    let charged = list
+        .lines
+        .iter()
+        .filter(|(key, _)| key.subject.is_charged());
+    let money: Totals = charged.flat_map(|(_, line)| line.money.iter()).collect();
+    let may_be_more = list.lines.keys().any(|key| {
+        matches!(
+            key.subject,
+            Subject::Unasked | Subject::Unlisted | Subject::Payment(PaymentState::NotKnown)
+        )
+    });
+    if may_be_more && !money.is_empty() {
+        format!("at least {money}")
+    } else {
+        money.to_string()
+    }
+}
+
 fn describe_start(alarm: &Alarm, at: Instant) -> Option<String> {
     let since = alarm.since?;
     Some(format!(
@@ -233,7 +250,7 @@ fn describe_start(alarm: &Alarm, at: Instant) -> Option<String> {
 }
 
 /// Whether the provider is being asked, and has not answered about any payment yet.
-fn is_asking_first(data: &ConsoleData, list: &Checklist) -> bool {
+fn is_asking_first(data: &ConsoleData, list: &Incident) -> bool {
     data.asks_in_background()
         && list.count(|step| step == NextStep::LookUp) > 0
         && list.count(|step| step != NextStep::LookUp) == 0

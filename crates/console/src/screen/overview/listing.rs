@@ -63,22 +63,7 @@ fn titled(title: &str, rows: usize, area: Rect) -> Panel {
 }
 
 fn payment_cells(data: &ConsoleData, id: &RecordId, at: Instant) -> Option<Vec<Span>> {
-    let Some(record) = data.latest_poll.find_listed_record(id) else {
-        let mut findings = data
-            .snapshot()?
-            .live
-            .iter()
-            .flat_map(|summary| &summary.findings);
-        let finding = findings.find(|finding| finding.record.as_ref() == Some(id))?;
-        let mut cells = first_cells(
-            data.order_number(finding.order.as_ref()),
-            id,
-            format_duration(age(finding.at, at)),
-            finding.money.as_ref(),
-        );
-        cells.extend([plain("-"), plain(finding.kind.label())]);
-        return Some(cells);
-    };
+    let record = data.row_of(id)?;
     let mut cells = first_cells(
         data.order_number_of_record(record),
         id,
@@ -92,7 +77,8 @@ fn payment_cells(data: &ConsoleData, id: &RecordId, at: Instant) -> Option<Vec<S
     });
     cells.push(span_or_placeholder(
         data.payment_state_at_provider(record)
-            .map(PaymentState::label),
+            .map(PaymentState::label)
+            .or_else(|| Some(data.findings_of_unlisted(id)?.subject().label())),
         "not checked",
     ));
     Some(cells)

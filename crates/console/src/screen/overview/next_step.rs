@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use super::OverviewLinkTarget;
 use super::headline::ranked_alarms;
 use super::summary::{beyond_checklist, link_target_for_alarm};
-use crate::data::checklist::{Checklist, Queue};
 use crate::data::{ConsoleData, WriteMode};
 use crate::dialog::acknowledge::leftover_violations;
 use crate::msg::ReportStatus;
@@ -14,6 +13,8 @@ use crate::ui::{Line, StyleRole};
 use guard::approval::ApprovalRequest;
 use monitor::alarm::Alarm;
 use monitor::approvals::{describe_requested_action, group_plan_id};
+use monitor::cause::Cause;
+use monitor::incident::{Incident, Queue};
 use monitor::plans::{OpenPlan, open_plans};
 use monitor::snapshot::Snapshot;
 use payments::ids::ProviderName;
@@ -63,7 +64,7 @@ impl SuggestedAction {
 }
 
 /// Returns the action that the Overview suggests to the operator, or `None` if there is nothing to do.
-pub fn suggest_next_action(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+pub fn suggest_next_action(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
     let (snapshot, assessment) = data.snapshot_with_alarms()?;
     let alarms = ranked_alarms(assessment, list);
     let other_alarm = || {
@@ -81,13 +82,13 @@ pub fn suggest_next_action(data: &ConsoleData, list: &Checklist) -> Option<Sugge
         .or_else(|| first_own_step(data, list))
         .or_else(|| write_report(data, snapshot, list))
         .or_else(other_alarm)
-        .or_else(|| wait(list))
+        .or_else(|| wait(data, list))
 }
 
 fn follow_plans(
     data: &ConsoleData,
     snapshot: &Snapshot,
-    list: &Checklist,
+    list: &Incident,
 ) -> Option<SuggestedAction> {
     let is_own = |request: &ApprovalRequest| request.is_from_current_operator(&data.setup.context);
     let plans = open_plans(snapshot);
@@ -187,7 +188,7 @@ pub(super) fn is_plan_under_way(data: &ConsoleData) -> bool {
 
 /// Returns the first step that needs the operator. Corrections wait for the refunds of a written sheet, because those
 /// payments then need one too, and one plan with one approval can do both.
-fn first_own_step(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+fn first_own_step(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
     let doubles = list.to_refund();
     let refund = list.with_step(|step| step == NextStep::Refund).next();
     let refund = refund.map(|(key, _)| OverviewLinkTarget::Line(*key));
@@ -228,7 +229,7 @@ fn first_own_step(data: &ConsoleData, list: &Checklist) -> Option<SuggestedActio
 
 fn resume(
     data: &ConsoleData,
-    list: &Checklist,
+    list: &Incident,
     is_wanted: fn(NextStep) -> bool,
 ) -> Option<SuggestedAction> {
     let mut marks: BTreeMap<NextStep, usize> = BTreeMap::new();
@@ -249,7 +250,7 @@ fn resume(
     (count > 0).then(|| SuggestedAction::press("F", what, plan_note(data)))
 }
 
-fn end_uncharged(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+fn end_uncharged(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
     let (key, all) = list.with_step(|step| step.uncharged().is_some()).next()?;
     let what = format!("resume {}: {}", all.count, key.step.label());
     Some(SuggestedAction {
@@ -265,29 +266,25 @@ fn plan_note(data: &ConsoleData) -> &'static str {
     }
 }
 
-fn decide(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+fn decide(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
     let (key, all) = list.with_step(|step| step == NextStep::Escalate).next()?;
     let more = match list.count(|step| step == NextStep::Escalate) - 1 {
         0 => String::new(),
         more => format!(" ({more} more after it)"),
     };
     let state = key.subject.label();
-    Some(match all.ids.first() {
-        Some(id) => SuggestedAction::open(
-            OverviewLinkTarget::Payment(id.clone()),
-            format!(
-                "decide on {}: {state}{more}",
-                data.payment_display_label(id)
-            ),
-        ),
-        None => SuggestedAction::open(
-            OverviewLinkTarget::Line(*key),
-            format!("decide on a charge without a payment row{more}"),
-        ),
-    })
+    let id = all.ids.first()?;
+    let what = format!(
+        "decide on {}: {state}{more}",
+        data.payment_display_label(id)
+    );
+    Some(SuggestedAction::open(
+        OverviewLinkTarget::Payment(id.clone()),
+        what,
+    ))
 }
 
-fn ask(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
+fn ask(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
     let provider = provider_of_open_payments(data);
     let about = match list.count(|step| step == NextStep::LookUp) {
         0 => return None,
@@ -313,7 +310,7 @@ fn ask(data: &ConsoleData, list: &Checklist) -> Option<SuggestedAction> {
 fn write_report(
     data: &ConsoleData,
     snapshot: &Snapshot,
-    list: &Checklist,
+    list: &Incident,
 ) -> Option<SuggestedAction> {
     let mut work = snapshot.details.work.of_last_day(snapshot.db_now);
     let written = data
@@ -348,8 +345,18 @@ fn answer_alarm(alarm: &Alarm, snapshot: &Snapshot) -> SuggestedAction {
     }
 }
 
-fn wait(list: &Checklist) -> Option<SuggestedAction> {
-    let what = if list.count(|step| step == NextStep::Wait) > 0 {
+fn wait(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
+    let misses_webhooks = data
+        .payments_grouped_by_cause()
+        .iter()
+        .any(|group| matches!(group.cause, Cause::UndeliveredWebhook(_)));
+    let mut waiting = list
+        .with_step(|step| step == NextStep::Wait)
+        .filter(|(key, _)| key.subject.is_charged())
+        .flat_map(|(_, line)| &line.ids);
+    let what = if misses_webhooks && waiting.any(|id| !data.is_left_to_service(id)) {
+        "repair the webhook endpoint, so that Stripe's retries arrive"
+    } else if list.count(|step| step == NextStep::Wait) > 0 {
         "wait: unstuck keeps checking the payments that are not final"
     } else {
         "nothing here: the rest is escalated"

@@ -4,7 +4,6 @@ use super::headline::Headline;
 use super::next_step::suggest_next_action;
 use super::{OverviewLinkTarget, OverviewRow};
 use crate::data::ConsoleData;
-use crate::data::checklist::Checklist;
 use crate::data::latest_poll::DataFreshness;
 use crate::data::open_payments::OverviewPaymentGroup;
 use crate::msg::ReportStatus;
@@ -15,10 +14,12 @@ use monitor::alarm::{self, Alarm, AlarmAssessment};
 use monitor::approvals::pending_approvals_sentence;
 use monitor::approvals::pending_resume_decisions;
 use monitor::cause::{self, RecordsWithSameCause};
+use monitor::incident::Incident;
 use monitor::outcomes::RecentOutcomes;
 use monitor::responses::ErrorStatus;
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
+use payments::balance::FindingKind;
 use payments::rule::RuleReport;
 use payments::text::glyphs::Charset;
 use payments::time::{
@@ -42,7 +43,7 @@ const LABEL_WIDTH: usize = 14;
 const MAX_DATABASE_TEXT_CHARS: usize = 160;
 
 /// Returns everything that Enter can open from the Overview, in screen order.
-pub fn overview_link_targets(data: &ConsoleData, list: &Checklist) -> Vec<OverviewLinkTarget> {
+pub fn overview_link_targets(data: &ConsoleData, list: &Incident) -> Vec<OverviewLinkTarget> {
     let Some(snapshot) = data.snapshot() else {
         return vec![];
     };
@@ -86,7 +87,7 @@ pub(super) fn link_target_for_alarm(alarm: &Alarm) -> Option<OverviewLinkTarget>
 /// Returns all rows of the Overview's summary, wrapped to `width`.
 pub fn rows(
     data: &ConsoleData,
-    list: &Checklist,
+    list: &Incident,
     headline: &Headline<'_>,
     width: usize,
     now: Now,
@@ -142,7 +143,13 @@ pub fn rows(
         story.add_labelled_line("", Line::new(StyleRole::Heading, text), None);
     }
     match headline.alarm {
-        Some(_) if assessment.waiting.is_some() => story.add_causes_section(data, snapshot, at),
+        Some(first)
+            if assessment.waiting.is_some()
+                || (first.rule.as_deref() == Some(FindingKind::NotRecorded.rule_id())
+                    && !data.payments_grouped_by_cause().is_empty()) =>
+        {
+            story.add_causes_section(data, snapshot, at);
+        }
         Some(first) if !first.is_waiting_for_service() => {
             story.add_change_events_before_alarm(first, snapshot, list);
         }
@@ -303,7 +310,7 @@ impl SummaryBuilder {
         &mut self,
         first: &Alarm,
         snapshot: &Snapshot,
-        list: &Checklist,
+        list: &Incident,
     ) {
         let Some(since) = first.since else { return };
         let changes = cause::change_events_before_incident(

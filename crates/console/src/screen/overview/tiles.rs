@@ -254,6 +254,10 @@ impl Tiles<'_> {
                 ),
             }
         }
+        if let Some(paged) = self.paging_violations() {
+            lines.truncate(1);
+            lines.push(Line::plain(paged));
+        }
         let rules = self
             .data
             .snapshot()
@@ -276,6 +280,19 @@ impl Tiles<'_> {
             ));
         }
         lines
+    }
+
+    /// Repeats the number with which `check` begins, if that counts the violations of a rule.
+    fn paging_violations(&self) -> Option<String> {
+        let (_, assessment) = self.data.snapshot_with_alarms()?;
+        let first = *assessment.alarms_to_show().first()?;
+        let words = match first.rule.as_deref()? {
+            "P1" => "not recorded",
+            "P2" if first.count == 1 => "extra charge",
+            "P2" => "extra charges",
+            _ => return None,
+        };
+        Some(format!("{} {words}", first.what.split(' ').next()?))
     }
 
     /// Returns a sparkline, in which the values in the upper half of an alarm have its colour.

@@ -8,7 +8,6 @@ use super::{
     OverviewLinkTarget, OverviewRow, OverviewScreenState, activity, listing, lost, sources, summary,
 };
 use crate::data::ConsoleData;
-use crate::data::checklist::Checklist;
 use crate::data::latest_poll::DataFreshness;
 use crate::data::open_payments::OverviewPaymentGroup;
 use crate::screen::time_axis::TimeAxis;
@@ -19,6 +18,7 @@ use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::table::selection_marker;
 use crate::ui::{Canvas, Line, StyleRole};
 use monitor::alarm::Level;
+use monitor::incident::Incident;
 use monitor::responses::ErrorStatus;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
@@ -38,7 +38,7 @@ const CONNECTION_ROWS: usize = 5;
 pub struct Dashboard<'d> {
     screen: &'d OverviewScreenState,
     data: &'d ConsoleData,
-    list: Checklist,
+    list: Incident,
     axis: TimeAxis,
     /// The status that the chart shows in place of the payments, because it is the incident.
     status: Option<ErrorStatus>,

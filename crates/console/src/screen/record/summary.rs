@@ -503,6 +503,12 @@ fn recovery_step_instruction_lines(
 /// Returns the preview of a record, for the narrow column beside a list.
 pub(crate) fn record_preview_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(record) = data.newest_known_record(id) else {
+        if let Some(findings) = data.findings_of_unlisted(id) {
+            return findings
+                .all()
+                .map(|finding| Line::plain(finding.sentence()))
+                .collect();
+        }
         return vec![
             Line::new(StyleRole::Unknown, " ? NOT KNOWN").append_plain("  not in the latest poll"),
         ];

@@ -11,6 +11,7 @@ use crate::ui::widgets::rows::span_or_placeholder;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Span, StyleRole};
 use guard::payment_state::PaymentState;
+use monitor::incident::Desk as _;
 use payments::ids::RecordId;
 use payments::next_step::NextStep;
 use payments::record::Record;
@@ -25,7 +26,10 @@ pub fn record_list_columns(
     data: &ConsoleData,
     ids: &[RecordId],
 ) -> (Vec<Column>, Vec<CellBuilder>) {
-    let records = || ids.iter().filter_map(|id| data.newest_known_record(id));
+    let records = || {
+        ids.iter()
+            .filter_map(|id| data.newest_known_record(id).or_else(|| data.row_of(id)))
+    };
     let is_decided = ids
         .iter()
         .any(|id| decision::pending_resume_decision(data, id).is_some());
@@ -151,7 +155,7 @@ pub fn record_row_cells(
     now: Now,
 ) -> Vec<Span> {
     let mark = marking::marked_record_symbol(data, id);
-    let Some(record) = data.latest_poll.find_listed_record(id) else {
+    let Some(record) = data.row_of(id) else {
         return vec![
             Span {
                 role: StyleRole::Unknown,
@@ -213,7 +217,7 @@ pub fn records_export_sheet(
         name,
         heads,
         ids.iter()
-            .filter_map(|id| data.newest_known_record(id))
+            .filter_map(|id| data.newest_known_record(id).or_else(|| data.row_of(id)))
             .map(row),
     )
 }
@@ -240,6 +244,9 @@ fn next_step_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
 }
 
 fn listed_next_step(data: &ConsoleData, record: &Record, now: Now) -> NextStep {
+    if let Some(findings) = data.findings_of_unlisted(&record.id) {
+        return data.line_of_findings(findings).step;
+    }
     let has_look_up = data
         .records
         .get(&record.id)

@@ -24,9 +24,12 @@ pub(super) const RESEND_BATCH_SIZE: usize = 5 * CONCURRENT_RESENDS;
 /// Once a slow handler has let a batch's lookups grow this old, each payment is checked with the provider again.
 const MAX_LOOKUP_AGE: Duration = Duration::from_secs(10);
 
+/// After this time the rest of a batch is planned again, because the guard would soon refuse its changes as stale.
+const MAX_PLAN_AGE: Duration = Duration::from_secs(25);
+
 const WITHOUT_EFFECT: StopMessages = StopMessages {
     after_first: "The first webhook was resent and its payment is still not recorded, so the run stopped. \
-        Stripe's Dashboard shows the endpoint's response.",
+        Stripe's Dashboard shows the endpoint's response. If your handler queues its work, wait for it with resume --watch.",
     after_several: "Several webhooks in a row were resent without effect, so the run stopped. \
         Stripe's Dashboard shows the endpoint's responses.",
 };
@@ -40,7 +43,7 @@ impl<'a> ApplyPlanJob<'a> {
         let at_once = self.session.store.resend_at_once();
         let mut rest = changes.into_iter();
         let mut sent = Vec::new();
-        while self.halted.is_none() && rest.len() > 0 {
+        while self.halted.is_none() && !self.is_postponed && rest.len() > 0 {
             let (size, tolerated) = match self.trial {
                 Trial::Untried => (1, 0),
                 // A straggler does not hold up the next payments.
@@ -57,7 +60,7 @@ impl<'a> ApplyPlanJob<'a> {
             let (mut slots, armed): (Vec<_>, Vec<_>) = rest.by_ref().take(size).unzip();
             let borrowed = slots.iter_mut().map(|slot| &mut **slot).collect();
             self.execute_and_verify(borrowed, armed, check).await;
-            self.wait_for_service(&mut slots, WAIT_FOR_HANDLER, tolerated)
+            self.wait_for_service(&mut slots, self.wait_for_handler, tolerated)
                 .await;
             if self.session.is_interrupted() {
                 self.halt(INTERRUPTED_MESSAGE);
@@ -67,9 +70,34 @@ impl<'a> ApplyPlanJob<'a> {
             }
             sent.append(&mut slots);
             self.watcher.report_sent_count(sent.len());
+            self.is_postponed = lookup_age() > MAX_PLAN_AGE;
         }
         if self.halted.is_none() {
-            self.wait_for_service(&mut sent, WAIT_FOR_HANDLER, 0).await;
+            self.wait_for_service(&mut sent, self.wait_for_handler, 0)
+                .await;
+            self.is_postponed = lookup_age() > MAX_PLAN_AGE;
+        }
+    }
+
+    pub(super) async fn run_postponed(&mut self, slots: &mut [PlanStepWithResult<'a>]) {
+        while std::mem::take(&mut self.is_postponed) && self.halted.is_none() {
+            let open: Vec<_> = slots
+                .iter_mut()
+                .filter(|slot| slot.result.is_none())
+                .collect();
+            let mut again: Vec<_> = open
+                .iter()
+                .map(|slot| PlanStepWithResult {
+                    step: slot.step,
+                    result: None,
+                })
+                .collect();
+            if !again.is_empty() {
+                Box::pin(self.run_batch(&mut again)).await;
+            }
+            for (slot, repeated) in open.into_iter().zip(again) {
+                slot.result = repeated.result;
+            }
         }
     }
 

@@ -59,10 +59,16 @@ impl ReconciliationState {
         });
         for (id, item) in &newer.entries {
             let id = ProviderRef::new(id.as_str());
-            let own = self
-                .tracked
-                .remove(&id)
-                .filter(|own| own.read_at > item.read_at);
+            let own = self.tracked.remove(&id);
+            if let Some(own) = &own
+                && item
+                    .content
+                    .as_ref()
+                    .is_none_or(|stored| stored.finding.is_none())
+            {
+                self.ended.add(own, &self.webhooks, item.judged_at);
+            }
+            let own = own.filter(|own| own.read_at > item.read_at);
             let kept = match (own, &item.content) {
                 (Some(own), None) => own,
                 (None, None) => continue,

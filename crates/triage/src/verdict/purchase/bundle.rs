@@ -6,8 +6,8 @@ use crate::case::{Charge, IdempotencyKeyRecord, Payment, SupportCase};
 use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use crate::verdict::names::non_empty_provider_ref;
 use payments::balance::{
-    Books, PaymentRowState, ReadRow, Readers, RecordState, RefundBooking, Relevance, RowReading,
-    RowSource, StoredRow,
+    Books, OrderState, PaymentRowState, ReadRow, Readers, RecordState, RefundBooking, Relevance,
+    RowReading, RowSource, StoredRow,
 };
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, ProviderKey, ProviderRef, RecordId};
@@ -170,6 +170,14 @@ fn rows_of_lone_records(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<Read
     let row = |record: &&IdempotencyKeyRecord| {
         let state = record_state(record, case.now);
         let operation = record.record_id()?;
+        let mut stored = StoredRow::of_record(operation.clone(), PaymentRowState::Unfinished);
+        if record.is_only_a_charge() {
+            stored.provider_ref.clone_from(&record.provider_ref);
+            // A bundle does not say whether the database has the order.
+            if keys.is_empty() {
+                stored.order_state = OrderState::Missing;
+            }
+        }
         (state != RecordState::Closed && !keys.contains(&record.key)).then(|| ReadRow {
             provider_key: Some(provider_key(&operation)),
             record: state,
@@ -178,7 +186,7 @@ fn rows_of_lone_records(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<Read
             ref_owner: None,
             source: RowSource::Record,
             relevance: Relevance::Required,
-            stored: StoredRow::of_record(operation, PaymentRowState::Unfinished),
+            stored,
         })
     };
     purchase.records.iter().filter_map(row).collect()

@@ -5,7 +5,7 @@ use super::{Input, record_state, with_attempt};
 use crate::case::{IdempotencyKeyRecord, Payment, SupportCase};
 use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use payments::balance::{
-    self, Coverage, Decisions, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow,
+    self, Coverage, Decisions, OrderState, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow,
     RecordState, Relevance, RowReading, RowSource, StoredRow, Terms,
 };
 use payments::evidence::ObservedCharge;
@@ -133,6 +133,12 @@ impl<'a> LiveRows<'a> {
             if self.stored().all(|row| row.provider_ref != *id) {
                 stored.provider_ref.clone_from(id);
             }
+            if record.is_only_a_charge() {
+                stored.order.clone_from(&record.order);
+                if self.rows.is_empty() {
+                    stored.order_state = OrderState::Missing;
+                }
+            }
             self.push(stored, Shown::Record(record));
         }
     }
@@ -223,6 +229,9 @@ impl LiveRow<'_> {
         self.read.provider_key.clone_from(&operation.provider_key);
         self.read.ref_owner.clone_from(&operation.ref_owner);
         let stored = &mut self.read.stored;
+        if matches!(self.shown, Shown::Record(record) if record.is_only_a_charge()) {
+            return stored.clone_from(&operation.stored);
+        }
         // A lookup may have led to the order's payments since the case was read, and those then book the money.
         if stored.payment.is_none()
             && operation.stored.payment.is_none()

@@ -6,10 +6,10 @@ use super::super::OverviewLinkTarget;
 use super::super::next_step::is_plan_under_way;
 use super::SummaryBuilder;
 use crate::data::ConsoleData;
-use crate::data::checklist::{Checklist, LineKey, Purchases, Queue, Subject};
 use crate::data::open_payments::OverviewPaymentGroup;
 use crate::ui::{Line, StyleRole};
 use guard::payment_state::PaymentState;
+use monitor::incident::{Incident, LineKey, Purchases, Queue, Subject};
 use monitor::snapshot::Snapshot;
 use payments::next_step::NextStep;
 
@@ -17,7 +17,7 @@ use payments::next_step::NextStep;
 const OTHER_COLUMNS_WIDTH: usize = 35;
 
 impl SummaryBuilder {
-    pub(super) fn add_checklist(&mut self, data: &ConsoleData, list: &Checklist) {
+    pub(super) fn add_checklist(&mut self, data: &ConsoleData, list: &Incident) {
         if list.lines.is_empty() {
             return;
         }
@@ -57,7 +57,7 @@ impl SummaryBuilder {
     }
 
     /// Adds the open payments that put no money at risk, apart from those that the checklist counts.
-    pub(super) fn add_payments_not_at_risk(&mut self, snapshot: &Snapshot, list: &Checklist) {
+    pub(super) fn add_payments_not_at_risk(&mut self, snapshot: &Snapshot, list: &Incident) {
         let Some(set_aside) = &snapshot.set_aside else {
             return;
         };
@@ -87,7 +87,7 @@ impl SummaryBuilder {
 }
 
 /// Says why the lines add up to more than the headline, which counts only what is stuck or unknown.
-fn beyond_headline(data: &ConsoleData, list: &Checklist) -> Option<Line> {
+fn beyond_headline(data: &ConsoleData, list: &Incident) -> Option<Line> {
     let (_, assessment) = data.snapshot_with_alarms()?;
     if assessment.waiting.is_none() || list.queued(Queue::Later) > 0 {
         return None;
@@ -126,7 +126,7 @@ fn money_rows(all: &Purchases, room: usize) -> Vec<String> {
 /// Returns the key of a line's next step, if it has one, and what it does.
 fn step_words(
     data: &ConsoleData,
-    list: &Checklist,
+    list: &Incident,
     key: LineKey,
     all: &Purchases,
 ) -> (&'static str, &'static str) {
@@ -140,7 +140,19 @@ fn step_words(
         }
         NextStep::Correct(_) if has_ordinary_steps => ("F", "in a second plan"),
         NextStep::Resume(_) | NextStep::Correct(_) if is_plan_under_way(data) => {
-            ("", "a plan is under way")
+            // Two lines of one state differ only by their steps.
+            let is_alone = list
+                .lines
+                .keys()
+                .all(|other| *other == key || other.subject != key.subject);
+            (
+                "",
+                if is_alone {
+                    "a plan is under way"
+                } else {
+                    key.step.label()
+                },
+            )
         }
         NextStep::Resume(kind) if !kind.records_a_charge() => ("Enter", key.step.label()),
         NextStep::Resume(_) | NextStep::Correct(_) => ("F", key.step.label()),

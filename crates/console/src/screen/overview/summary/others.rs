@@ -2,11 +2,11 @@
 
 use super::{SummaryBuilder, link_target_for_alarm};
 use crate::data::ConsoleData;
-use crate::data::checklist::Checklist;
 use crate::screen::overview::headline::{Headline, ranked_alarms};
 use crate::screen::style_for_alarm_level;
 use crate::ui::{Line, StyleRole};
 use monitor::alarm::{self, Alarm, AlarmAssessment};
+use monitor::incident::Incident;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
 use payments::live::is_live_reconciliation_rule;
@@ -24,7 +24,7 @@ impl SummaryBuilder {
         &mut self,
         snapshot: &Snapshot,
         assessment: &AlarmAssessment,
-        list: &Checklist,
+        list: &Incident,
         headline: &Headline<'_>,
     ) {
         let others = ranked_alarms(assessment, list)
@@ -60,7 +60,7 @@ impl SummaryBuilder {
         &mut self,
         data: &ConsoleData,
         snapshot: &Snapshot,
-        list: &Checklist,
+        list: &Incident,
         at: Instant,
     ) {
         let live = snapshot.rules.iter().filter(|report| {
@@ -99,7 +99,7 @@ impl SummaryBuilder {
 pub(in crate::screen::overview) fn beyond_checklist(
     alarm: &Alarm,
     snapshot: &Snapshot,
-    list: &Checklist,
+    list: &Incident,
 ) -> Option<Alarm> {
     if snapshot.is_about_first_read(alarm) {
         return None;

@@ -1,0 +1,134 @@
+//! Groups the open findings of live reconciliation by purchase.
+
+use std::collections::{BTreeMap, HashMap};
+
+use super::{Desk, LineKey, Subject};
+use crate::lookup_summary::PaymentLookupSummary;
+use crate::snapshot::Snapshot;
+use guard::payment_state::PaymentState;
+use payments::balance::FindingKind;
+use payments::ids::RecordId;
+use payments::live::ReconciliationFinding;
+use payments::money::Money;
+use payments::next_step::{NextStep, ResumeKind};
+use payments::record::Record;
+
+#[derive(Debug, Clone)]
+pub struct PurchaseFindings {
+    pub most_urgent: ReconciliationFinding,
+    others: Vec<ReconciliationFinding>,
+    /// Stands for the purchase in a list, if no open payment does.
+    pub row: Record,
+}
+
+impl PurchaseFindings {
+    pub fn all(&self) -> impl Iterator<Item = &ReconciliationFinding> {
+        std::iter::once(&self.most_urgent).chain(&self.others)
+    }
+
+    pub fn subject(&self) -> Subject {
+        Subject::of_finding(&self.most_urgent)
+    }
+
+    pub(super) fn money(&self) -> impl Iterator<Item = &Money> {
+        self.all()
+            .filter(|finding| finding.kind == self.most_urgent.kind)
+            .filter_map(|finding| finding.money.as_ref())
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct FindingsByPurchase {
+    purchases: Vec<PurchaseFindings>,
+    positions: HashMap<RecordId, usize>,
+}
+
+impl FindingsByPurchase {
+    pub fn new(snapshot: &Snapshot) -> Self {
+        let mut grouped: BTreeMap<_, Vec<ReconciliationFinding>> = BTreeMap::new();
+        for finding in snapshot.open_findings() {
+            grouped
+                .entry(finding.purchase())
+                .or_default()
+                .push(finding.clone());
+        }
+        let mut all = Self::default();
+        for mut others in grouped.into_values() {
+            all.positions.extend(
+                others
+                    .iter()
+                    .map(|finding| (finding.operation(), all.purchases.len())),
+            );
+            others.sort_by_key(|finding| finding.kind.state().urgency());
+            let most_urgent = others.remove(0);
+            let mut purchase = PurchaseFindings {
+                row: most_urgent.to_listed_record(),
+                most_urgent,
+                others,
+            };
+            purchase.row.money = purchase
+                .money()
+                .cloned()
+                .reduce(|sum, more| sum.checked_add(&more).unwrap_or(sum));
+            all.purchases.push(purchase);
+        }
+        all
+    }
+
+    pub(super) fn purchases(&self) -> &[PurchaseFindings] {
+        &self.purchases
+    }
+
+    pub fn of_operation(&self, id: &RecordId) -> Option<&PurchaseFindings> {
+        self.purchases.get(*self.positions.get(id)?)
+    }
+}
+
+impl Desk for FindingsByPurchase {
+    /// Infers what a lookup would show. The plan may still refuse the step.
+    fn newest_lookup(&self, record: &Record) -> Option<PaymentLookupSummary> {
+        let purchase = self.of_operation(&record.id)?;
+        let is_twice = purchase.most_urgent.kind == FindingKind::ChargedTwice;
+        let mut own = purchase
+            .all()
+            .filter(|finding| is_twice || finding.operation() == record.id);
+        let finding = own.next()?;
+        let state = PaymentState::from_finding_kind(finding.kind)?;
+        let next = if is_twice {
+            NextStep::Refund
+        } else if state == PaymentState::Charged
+            && finding.money == record.money
+            && own.next().is_none()
+        {
+            NextStep::Resume(ResumeKind::Adopt)
+        } else {
+            NextStep::LookUp
+        };
+        Some(PaymentLookupSummary {
+            id: record.id.clone(),
+            version: record.version.clone(),
+            at: finding.at,
+            state,
+            next,
+            in_group: None,
+            too_much: if is_twice {
+                purchase.row.money.clone()
+            } else {
+                None
+            },
+        })
+    }
+
+    fn line_of_open_payment(
+        &self,
+        _: &Record,
+        _: Option<&PaymentLookupSummary>,
+        subject: Subject,
+    ) -> LineKey {
+        LineKey::open(NextStep::LookUp, subject)
+    }
+
+    fn line_of_findings(&self, findings: &PurchaseFindings) -> LineKey {
+        LineKey::open(NextStep::LookUp, findings.subject())
+    }
+}
