@@ -59,3 +59,5 @@ mod simulator;
 mod support;
 #[cfg(test)]
 mod tenants;
+#[cfg(test)]
+mod unindexed;

@@ -475,7 +475,7 @@ BEGIN
     outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
   END IF;
   IF outcome IS NULL THEN
-    SELECT pg_catalog.min(unstuck.service_objection(t, x.id, wanted)) INTO why
+    SELECT pg_catalog.min(unstuck.objection(t, x.id, wanted, o -> 'holders' -> x.id)) INTO why
       FROM pg_catalog.unnest(coalesce(
         (SELECT unstuck.refs(h.one) FROM pg_catalog.jsonb_array_elements(e.observed) AS h(one) WHERE h.one ->> 'ref' = ref LIMIT 1), ARRAY[ref])) AS x(id);
     outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
@@ -549,7 +549,7 @@ BEGIN
         - interval '1 second' * greatest(l.key_margin_s, coalesce(unstuck.number(o ->> 'key_margin_s'), 0)));
     waits := unstuck.given_back(t);
     outcome := 'refused';
-    why := coalesce(unstuck.service_objection(t, NULL, 'succeeded'), CASE WHEN o ? 'command' THEN unstuck.retry_obstacle(o, t) END);
+    why := coalesce(unstuck.service_other_objection(t, NULL, 'succeeded'), CASE WHEN o ? 'command' THEN unstuck.retry_obstacle(o, t) END);
     IF e.provider IS DISTINCT FROM t.provider THEN
       why := pg_catalog.format('The lookup was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
     ELSIF t.record_state = 'done' THEN

@@ -370,8 +370,9 @@ $body$;
 
 -- The wrapper of every action. It locks the rows and then the audit log, checks the call against
 -- its intent, runs `step`, and logs and returns the result. A change that cannot be made leaves
--- only its refusal behind.
-CREATE OR REPLACE FUNCTION unstuck.act(o jsonb, p_action text)
+-- only its refusal behind. `p_holders` is what `service_holders` has returned in this transaction. It
+-- replaces whatever the caller has sent under that name.
+CREATE OR REPLACE FUNCTION unstuck.act_with(o jsonb, p_action text, p_holders jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -394,7 +395,8 @@ BEGIN
     END IF;
     IF outcome IS NULL THEN
       PERFORM unstuck.close_decisions(o ->> 'scope', o ->> 'key');
-      SELECT s.outcome, s.why, s.payment, s.data INTO outcome, why, payment, data FROM unstuck.step(o, p_action) s;
+      SELECT s.outcome, s.why, s.payment, s.data INTO outcome, why, payment, data
+        FROM unstuck.step(o || pg_catalog.jsonb_build_object('holders', p_holders), p_action) s;
     END IF;
     SELECT a.outcome, a.why, a.log_id, a.version, a.read_back INTO outcome, why, log_id, version, read_back
       FROM unstuck.answer(o, fits, outcome, outcome, why, payment, data) a;
@@ -407,6 +409,15 @@ BEGIN
       FROM unstuck.answer_conflict(o, fits, state, broken) a;
   END;
   RETURN NEXT;
+END
+$body$;
+
+CREATE OR REPLACE FUNCTION unstuck.act(o jsonb, p_action text)
+RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+BEGIN
+  RETURN QUERY SELECT r.* FROM unstuck.act_with(o, p_action, NULL) r;
 END
 $body$;
 

@@ -8,7 +8,7 @@ WITH asked AS (
   FROM jsonb_array_elements($1::jsonb) AS c (charge)
 ),
 refs AS (
-  SELECT a.n, r.ref FROM asked a CROSS JOIN LATERAL jsonb_array_elements_text(a.refs) AS r (ref)
+  {asked_refs}
 ),
 asked_orders AS MATERIALIZED (
   SELECT DISTINCT p.order_id_raw, p.order_id, p.order_tenant FROM payments p

@@ -13,7 +13,7 @@ WITH booked AS MATERIALIZED (
 -- end
 -- if payments.refunded, payments.updated_at
     UNION ALL
-    SELECT p.id, p.tenant, p.changed_at FROM payments p WHERE p.is_refunded AND {$1 touched payments.changed_at}
+    SELECT p.id, p.tenant, p.changed_at FROM {payments: changed} p WHERE p.is_refunded AND {$1 touched payments.changed_at}
 -- end
   ) b
   GROUP BY b.id, b.tenant

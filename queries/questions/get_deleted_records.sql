@@ -6,7 +6,7 @@
 -- roles: payments.record_key, payments.unfinished, idempotency_keys.in_progress, not distributed
 WITH lost AS MATERIALIZED (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.changed_at
-  FROM payments p
+  FROM {payments: open} p
   WHERE p.is_unfinished AND p.needs_record
     AND p.created_at_raw < {$1 seconds before payments.created_at} AND p.created_at_raw > {259200 seconds before payments.created_at}
     AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE {idempotency_keys k of p.scope, p.key} OFFSET 0)

@@ -15,13 +15,13 @@ WITH paid AS (
   WHERE p.id_raw = {$1 as payments.id}
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
   UNION ALL
-  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'key' AS why, 3 AS nth FROM payments p
-  WHERE p.idempotency_key_raw = {$1 as payments.idempotency_key}
-  ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
-  UNION ALL
-  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'provider ref' AS why, 4 AS nth FROM payments p
-  WHERE p.provider_ref_raw = {$1 as payments.provider_ref}
-  ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
+  -- Neither column may have an index, so one scan serves both.
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency,
+    CASE WHEN p.idempotency_key_raw = {$1 as payments.idempotency_key} THEN 'key' ELSE 'provider ref' END AS why,
+    CASE WHEN p.idempotency_key_raw = {$1 as payments.idempotency_key} THEN 3 ELSE 4 END AS nth
+  FROM payments p
+  WHERE p.idempotency_key_raw = {$1 as payments.idempotency_key} OR p.provider_ref_raw = {$1 as payments.provider_ref}
+  ORDER BY nth, p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
   UNION ALL
   (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'customer' AS why, 6 AS nth FROM payments p
   WHERE p.customer_id_raw = {$1 as payments.customer_id}
@@ -74,11 +74,10 @@ WITH paid AS (
 ),
 -- Records and calls that carry the id.
 keyed AS MATERIALIZED (
-  SELECT k.scope, k.key, k.order_id, k.payment_id, k.created_at, k.amount, k.currency, 'key' AS why, 3 AS nth
-  FROM idempotency_keys k WHERE k.key_raw = {$1 as idempotency_keys.key}
-  UNION ALL
-  SELECT k.scope, k.key, k.order_id, k.payment_id, k.created_at, k.amount, k.currency, 'provider ref', 5
-  FROM idempotency_keys k WHERE k.provider_ref_raw = {$1 as idempotency_keys.provider_ref}
+  SELECT k.scope, k.key, k.order_id, k.payment_id, k.created_at, k.amount, k.currency,
+    CASE WHEN k.key_raw = {$1 as idempotency_keys.key} THEN 'key' ELSE 'provider ref' END AS why,
+    CASE WHEN k.key_raw = {$1 as idempotency_keys.key} THEN 3 ELSE 5 END AS nth
+  FROM idempotency_keys k WHERE k.key_raw = {$1 as idempotency_keys.key} OR k.provider_ref_raw = {$1 as idempotency_keys.provider_ref}
 -- if provider_calls.record
   UNION ALL
   SELECT c.scope, c.key, NULL, NULL, c.at, NULL, NULL, 'provider ref of a call', 5

@@ -3,7 +3,7 @@
 -- roles: payments.created_at
 WITH latest AS MATERIALIZED (
   SELECT p.scope, p.key, p.id, p.tenant, p.order_id, p.amount, p.currency, p.created_at, p.status_word, p.is_succeeded
-  FROM payments p
+  FROM {payments: created} p
   WHERE p.created_at_raw >= {$1 as payments.created_at} AND p.created_at_raw < {$2 as payments.created_at}
   ORDER BY p.created_at_raw DESC
   LIMIT $3::bigint

@@ -3,7 +3,7 @@
 -- roles: payments.succeeded
 SELECT
 {compared_columns}
-FROM payments p
+FROM {payments: open} p
 WHERE p.is_unfinished AND p.created_at_raw >= {$1 as payments.created_at} AND p.provider_ref IS NOT NULL
 ORDER BY p.created_at_raw DESC
 LIMIT $2::bigint

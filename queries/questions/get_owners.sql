@@ -6,7 +6,7 @@ WITH asked AS MATERIALIZED (
   FROM jsonb_array_elements($1::jsonb) AS c (charge)
 ),
 refs AS MATERIALIZED (
-  SELECT a.n, r.ref FROM asked a CROSS JOIN LATERAL jsonb_array_elements_text(a.refs) AS r (ref)
+  {asked_refs}
 ),
 found AS MATERIALIZED (
   SELECT r.n, 'stored' AS how, p.id AS payment_id, p.order_id, p.tenant, p.purchase_tenant

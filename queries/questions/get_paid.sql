@@ -1,11 +1,20 @@
 -- The newest paid payments of a provider, which calibration looks up.
 -- $1 text: the provider; $2 bigint: the row limit; $3 bigint: their least age in seconds.
-WITH paid AS MATERIALIZED (
+WITH candidates AS NOT MATERIALIZED (
   SELECT p.scope, p.key, p.id, p.tenant, p.reference, p.order_id, p.provider_key, p.provider_ref, p.provider_account, p.amount, p.currency,
-    p.created_at, p.changed_at
+    p.created_at, p.created_at_raw, p.changed_at
   FROM payments p
   WHERE p.is_succeeded AND {p.provider may be $1} AND ($3::bigint = 0 OR p.created_at_raw <= {$3 seconds before payments.created_at})
-  ORDER BY p.created_at_raw DESC
+),
+paid AS MATERIALIZED (
+-- if payments.scanned_for_created
+  -- Sorting all rows takes several times as long as scanning them, so the older ones are read only if these are too few.
+  (SELECT p.* FROM candidates p WHERE p.created_at_raw > (SELECT {1209600 seconds before payments.created_at}) ORDER BY p.created_at_raw DESC LIMIT $2::bigint)
+  UNION ALL
+  (SELECT p.* FROM candidates p WHERE p.created_at_raw <= (SELECT {1209600 seconds before payments.created_at}) ORDER BY p.created_at_raw DESC LIMIT $2::bigint)
+-- else
+  SELECT p.* FROM candidates p ORDER BY p.created_at_raw DESC
+-- end
   LIMIT $2::bigint
 ),
 codes AS MATERIALIZED (

@@ -8,7 +8,7 @@ SELECT width_bucket(p.created_at, (SELECT $3::text[]::timestamptz[]))::bigint AS
     , p.status
 -- end
   )))::bigint AS sum
-FROM payments p
+FROM {payments: created} p
 WHERE p.created_at_raw >= {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at} AND p.created_at < $2::timestamptz
   AND p.status IN ('succeeded', 'refunded')
 GROUP BY 1

@@ -4,7 +4,7 @@
 -- roles: payments.succeeded
 SELECT
 {compared_columns}
-FROM payments p
+FROM {payments: created} p
 WHERE p.created_at_raw >= {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at} AND p.created_at < $2::timestamptz
   -- The planner expects a bare IN to keep 1 % of the rows, and would then sort the whole period and not follow the index.
   AND coalesce(p.status IN ('succeeded', 'refunded'), false)

@@ -29,7 +29,7 @@ later AS MATERIALIZED (
   -- else
   SELECT p.* FROM days d
   CROSS JOIN LATERAL (
-    SELECT p.id, p.order_tenant, p.order_id, p.amount, p.currency, p.created_at, p.status, p.customer_id, p.email FROM payments p
+    SELECT p.id, p.order_tenant, p.order_id, p.amount, p.currency, p.created_at, p.status, p.customer_id, p.email FROM {payments: later} p
     WHERE p.created_at_raw >= {d.since as payments.created_at} AND p.created_at_raw <= {d.until as payments.created_at}
     LIMIT 20000
   ) p

@@ -18,7 +18,7 @@ WITH calls AS (
 ),
 open_payments AS (
   SELECT p.provider, count(*) AS unknown
-  FROM payments p
+  FROM {payments: open} p
   WHERE p.is_unknown
   GROUP BY p.provider
 )

@@ -24,11 +24,11 @@ WITH open_payments AS NOT MATERIALIZED (
     p.is_unknown OR
     {record_says_unknown}
     AS is_unknown
-  FROM payments p
+  FROM {payments: open} p
   WHERE p.is_unfinished
 -- else
     true AS is_unknown
-  FROM payments p
+  FROM {payments: open} p
   WHERE p.is_unfinished AND (p.created_at_raw < {$1 seconds before payments.created_at} OR
     {record_says_unknown}
   )
@@ -47,7 +47,7 @@ open_sums AS MATERIALIZED (
     SELECT o.is_unknown, o.currency, o.amount, o.at FROM open_payments o
 -- if idempotency_keys.unknown
     UNION ALL
-    (SELECT true, k.currency, k.amount, k.created_at FROM idempotency_keys k WHERE
+    (SELECT true, k.currency, k.amount, k.created_at FROM {idempotency_keys: open} k WHERE
     {is_unknown_record}
     ORDER BY k.created_at_raw
     LIMIT 20001)
@@ -57,7 +57,7 @@ open_sums AS MATERIALIZED (
 ),
 stuck AS NOT MATERIALIZED (
   SELECT k.scope, k.key, k.created_at AS at, k.is_unknown, k.currency, k.amount
-  FROM idempotency_keys k
+  FROM {idempotency_keys: open} k
   WHERE
   {is_stuck}
   ORDER BY k.created_at_raw
@@ -123,6 +123,11 @@ keyed AS (
 near_payments AS MATERIALIZED (
   SELECT p.* FROM keyed s JOIN payments p ON s.n <> 1 AND {payments p of s.scope, s.key}
 ),
+-- end
+-- if payments.scanned_for_link
+operations AS (SELECT s.scope, s.key FROM keyed s WHERE s.n <> 1),
+{gathered_rows}
+,
 -- end
 priced AS MATERIALIZED (
   SELECT s.at, CASE WHEN s.n = 1 THEN s.is_unknown WHEN best.is_unfinished THEN best.is_unknown OR s.is_unknown ELSE s.says_unknown END AS is_unknown,
@@ -239,7 +244,7 @@ FROM (
   SELECT CASE WHEN p.amount IS NOT NULL THEN p.currency END AS currency, p.amount, p.created_at AS at,
   {set_aside}
   AS reason
-  FROM payments p
+  FROM {payments: open} p
   WHERE $3::jsonb -> 'methods' IS NOT NULL AND p.is_unfinished AND p.created_at_raw < {$1 seconds before payments.created_at}
 ) a
 WHERE a.reason IS NOT NULL

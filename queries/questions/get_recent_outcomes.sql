@@ -3,7 +3,7 @@
 -- roles: payments.created_at, payments.succeeded
 WITH finished AS MATERIALIZED (
   SELECT p.created_at, p.status <> 'failed' AS was_paid
-  FROM payments p
+  FROM {payments: newest 1 to 1} p
   WHERE (p.is_succeeded OR p.is_refunded OR p.is_failed) AND p.is_unfinished IS NOT TRUE
     AND p.created_at_raw <= {now() as payments.created_at}
   ORDER BY p.created_at_raw DESC

@@ -113,7 +113,7 @@ siblings AS MATERIALIZED (
 ,
 -- end
 carriers AS MATERIALIZED (
-  SELECT CASE WHEN p.id = (SELECT i.own_payment FROM its i) THEN p.tenant || '/' || p.id ELSE p.id END AS id, p.created_at FROM payments p
+  SELECT CASE WHEN p.id = (SELECT i.own_payment FROM its i) THEN p.tenant || '/' || p.id ELSE p.id END AS id, p.created_at FROM {payments: same charge} p
   -- The first condition is decided before the scan, which a table without an index would otherwise get for nothing.
   WHERE (SELECT i.provider_ref FROM its i) IS NOT NULL
     AND p.provider_ref_raw = {(SELECT i.provider_ref FROM its i) as payments.provider_ref}

@@ -10,11 +10,16 @@ FROM (
   FROM (
     SELECT lower(coalesce(p.provider, '')) AS method, nullif(p.provider_account, '') AS account, 'unfinished' AS kind, p.created_at AS at,
       CASE WHEN p.provider_ref IS NULL AND isfinite(p.created_at) THEN floor(extract(epoch FROM p.created_at) / 86400)::bigint END AS day
-    FROM payments p
+    FROM {payments: open} p
     WHERE p.is_unfinished
     UNION ALL
     (SELECT lower(coalesce(p.provider, '')), nullif(p.provider_account, ''), 'paid', p.created_at, NULL::bigint
-    FROM payments p WHERE p.status IN ('succeeded', 'refunded') ORDER BY p.created_at_raw LIMIT 1)
+    FROM payments p WHERE p.status IN ('succeeded', 'refunded')
+-- if payments.scanned_for_created
+      -- Any paid row is a bound, and the first in the table leaves little to sort.
+      AND p.created_at_raw <= (SELECT q.created_at_raw FROM payments q WHERE q.status IN ('succeeded', 'refunded') AND q.created_at_raw IS NOT NULL LIMIT 1)
+-- end
+    ORDER BY p.created_at_raw LIMIT 1)
 -- if payments.provider_account
     UNION ALL
     SELECT lower(coalesce(p.provider, '')), nullif(p.provider_account, ''), 'recent', p.created_at, NULL::bigint

@@ -4,7 +4,7 @@
 -- roles: payments.succeeded
 (SELECT
 {compared_columns}
-FROM payments p
+FROM {payments: open} p
 WHERE $1::text = 'unfinished' AND p.is_unfinished
   AND p.created_at_raw >= {$2 as payments.created_at} AND p.created_at_raw <= {$3 as payments.created_at}
   AND (p.created_at < $3::timestamptz OR p.id < $4::text)

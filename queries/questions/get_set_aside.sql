@@ -1,22 +1,26 @@
 -- The newest unfinished payments that put no money at risk, which get_unknown leaves out.
 -- $1 bigint: the row limit. $2 bigint, $3 jsonb: as in get_unknown.
 -- roles: payments.unfinished
--- if distributed
+-- if distributed or payments.scanned_for_link
 WITH operations AS MATERIALIZED (
   SELECT DISTINCT newest.scope, newest.key FROM (
-    SELECT p.scope, p.key FROM payments p WHERE
+    SELECT p.scope, p.key FROM {payments: open} p WHERE
     p.is_unfinished AND p.created_at_raw < {$2 seconds before payments.created_at} AND
     {set_aside}
     IS NOT NULL
     ORDER BY p.created_at_raw DESC LIMIT $1::bigint
   ) newest
 ),
-{near_rows}
+{gathered_rows}
 -- end
 SELECT pay.created_at,
 {record_columns}
 FROM (
+  -- if distributed
   SELECT p.* FROM near_payments p WHERE
+  -- else
+  SELECT p.* FROM {payments: open} p WHERE
+  -- end
   p.is_unfinished AND p.created_at_raw < {$2 seconds before payments.created_at} AND
   {set_aside}
   IS NOT NULL

@@ -3,19 +3,23 @@
 -- $1 bigint: seconds past the end of the lease; $2 bigint: the row limit.
 -- The limit is applied to the records first, so that the joins run only for the rows shown.
 -- roles: idempotency_keys.in_progress
--- if distributed
+-- if distributed or payments.scanned_for_link
 WITH operations AS MATERIALIZED (
-  SELECT k.scope, k.key FROM idempotency_keys k WHERE
+  SELECT k.scope, k.key FROM {idempotency_keys: open} k WHERE
   {is_stuck}
   ORDER BY k.created_at_raw, k.scope, k.key
   LIMIT $2::bigint
 ),
-{near_rows}
+{gathered_rows}
 -- end
 SELECT k.created_at,
 {record_columns}
 FROM (
+  -- if distributed
   SELECT k.* FROM near_idempotency_keys k WHERE
+  -- else
+  SELECT k.* FROM {idempotency_keys: open} k WHERE
+  -- end
   {is_stuck}
   ORDER BY k.created_at_raw, k.scope, k.key
   LIMIT $2::bigint

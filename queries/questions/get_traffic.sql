@@ -4,7 +4,7 @@
 SELECT to_timestamp(floor(extract(epoch FROM made.created_at)::float8 / 60) * 60) AS minute, count(*) AS payments,
   count(*) FILTER (WHERE made.status IN ('succeeded', 'refunded')) AS paid, count(*) FILTER (WHERE made.status = 'failed') AS failed
 FROM (
-  SELECT p.created_at, p.status FROM payments p
+  SELECT p.created_at, p.status FROM {payments: created} p
   WHERE p.created_at_raw >= {$1 as payments.created_at} AND p.created_at_raw < {$2 as payments.created_at}
   LIMIT $3::bigint
 ) made

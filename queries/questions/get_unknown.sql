@@ -6,17 +6,17 @@
 -- An unfinished payment is listed as unknown when its record says so, because the service may not update the payment after a timeout.
 -- roles: payments.unfinished or idempotency_keys.unknown
 WITH
--- if distributed
+-- if distributed or payments.scanned_for_link
 operations AS MATERIALIZED (
-  (SELECT p.scope, p.key FROM payments p WHERE
+  (SELECT p.scope, p.key FROM {payments: open} p WHERE
   p.is_unfinished AND CASE WHEN p.created_at_raw < {$2 seconds before payments.created_at} AND
     {set_aside}
     IS NOT NULL THEN false ELSE true END
   ORDER BY p.created_at_raw, p.id_raw LIMIT $1::bigint)
   UNION
-  SELECT k.scope, k.key FROM idempotency_keys k WHERE k.is_unknown AND k.is_open
+  SELECT k.scope, k.key FROM {idempotency_keys: open} k WHERE k.is_unknown AND k.is_open
 ),
-{near_rows}
+{gathered_rows}
 ,
 -- end
 listed AS (
@@ -24,7 +24,11 @@ listed AS (
   SELECT pay.created_at, pay.tenant, k.is_open AND k.is_unknown AND (k.lease_until > now()) IS NOT TRUE AS says_unknown,
   {record_columns}
   FROM (
+    -- if distributed
     SELECT p.* FROM near_payments p WHERE
+    -- else
+    SELECT p.* FROM {payments: open} p WHERE
+    -- end
     p.is_unfinished AND CASE WHEN p.created_at_raw < {$2 seconds before payments.created_at} AND
     {set_aside}
     IS NOT NULL THEN false ELSE true END
@@ -41,7 +45,11 @@ listed AS (
   SELECT k.created_at, k.tenant, true AS says_unknown,
   {record_columns}
   FROM (
+    -- if distributed
     SELECT k.* FROM near_idempotency_keys k WHERE
+    -- else
+    SELECT k.* FROM {idempotency_keys: open} k WHERE
+    -- end
     {is_unknown_record}
     ORDER BY k.created_at_raw, k.scope, k.key
     LIMIT $1::bigint

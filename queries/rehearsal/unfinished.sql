@@ -1,10 +1,10 @@
 -- The newest unfinished records and payments, and the orders of those payments that nothing has paid.
 -- $1 bigint: the row limit for each of them.
 WITH open_payments AS MATERIALIZED (
-  SELECT p.id, p.tenant, p.order_id, p.created_at, p.provider_ref FROM payments p WHERE p.is_unfinished ORDER BY p.created_at_raw DESC LIMIT $1::bigint
+  SELECT p.id, p.tenant, p.order_id, p.created_at, p.provider_ref FROM {payments: open} p WHERE p.is_unfinished ORDER BY p.created_at_raw DESC LIMIT $1::bigint
 ),
 open_records AS MATERIALIZED (
-  SELECT k.scope, k.key, k.order_id, k.created_at, k.provider_ref FROM idempotency_keys k WHERE k.is_open ORDER BY k.created_at_raw DESC LIMIT $1::bigint
+  SELECT k.scope, k.key, k.order_id, k.created_at, k.provider_ref FROM {idempotency_keys: open} k WHERE k.is_open ORDER BY k.created_at_raw DESC LIMIT $1::bigint
 ),
 paid_orders AS MATERIALIZED (
   SELECT o.order_id, p.order_tenant

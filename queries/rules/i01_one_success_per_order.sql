@@ -11,10 +11,18 @@
 -- Customers who share an order id each have an order of their own.
 -- roles: payments.order_id, payments.succeeded, payments.once
 WITH touched AS (
-  SELECT DISTINCT p.order_id_raw, p.order_tenant FROM payments p WHERE p.is_succeeded AND p.order_id IS NOT NULL AND {$1 touched payments.changed_at}
+  SELECT DISTINCT p.order_id_raw, p.order_tenant FROM {payments: changed} p WHERE p.is_succeeded AND p.order_id IS NOT NULL AND {$1 touched payments.changed_at}
+),
+searched AS (
+-- if scanned
+  -- The planner expects one row by key, and would scan the table for each. Of an array it expects ten, and scans once.
+  SELECT unnest(array_agg(t.order_id_raw)) AS order_id_raw, unnest(array_agg(t.order_tenant)) AS order_tenant FROM touched t
+-- else
+  SELECT t.* FROM touched t
+-- end
 ),
 twice AS (
-  SELECT p.order_id_raw, p.order_tenant FROM touched t JOIN payments p ON p.order_id_raw = t.order_id_raw AND {payments p ordered in t.order_tenant}
+  SELECT p.order_id_raw, p.order_tenant FROM searched t JOIN payments p ON p.order_id_raw = t.order_id_raw AND {payments p ordered in t.order_tenant}
   WHERE p.is_succeeded GROUP BY p.order_id_raw, p.order_tenant HAVING count(*) > 1
 ),
 purchase_rows AS MATERIALIZED (

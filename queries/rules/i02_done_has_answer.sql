@@ -21,7 +21,7 @@ SELECT
     WHEN k.response_code IS NULL THEN 'no response code'
     ELSE 'response code ' || k.response_code::text || ' without a body'
   END AS detail
-FROM idempotency_keys k
+FROM {idempotency_keys: changed} k
 WHERE k.is_done AND (k.response_code IS NULL OR k.lacks_body) AND k.response_code IS DISTINCT FROM 204
   AND k.changed_at_raw > {$1 as idempotency_keys.changed_at} AND k.changed_at_raw <= {$2 as idempotency_keys.changed_at}
 ORDER BY k.changed_at DESC, k.scope, k.key

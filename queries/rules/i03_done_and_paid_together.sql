@@ -15,7 +15,7 @@ WITH odd AS MATERIALIZED (
   SELECT t.scope, t.key
   FROM (
     SELECT k.scope, k.key, k.is_done AS told, false AS paid
-    FROM idempotency_keys k
+    FROM {idempotency_keys: changed 120} k
     WHERE k.created_at_raw > {($1::timestamptz - interval '2 minutes') as idempotency_keys.created_at}
       AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
 -- if idempotency_keys.updated_at
@@ -31,15 +31,15 @@ WITH odd AS MATERIALIZED (
 -- end
     UNION ALL
     SELECT p.scope, p.key, false, true
-    FROM payments p
+    FROM {payments: changed} p
     WHERE p.is_succeeded AND {$1 touched payments.changed_at}
   ) t
   GROUP BY t.scope, t.key
   HAVING (count(*) = 2 AND bool_or(t.told) AND bool_or(t.paid)) IS NOT TRUE
 ),
--- if distributed
+-- if distributed or payments.scanned_for_link
 operations AS (SELECT o.scope, o.key FROM odd o),
-{near_rows}
+{gathered_rows}
 ,
 -- end
 worked_on AS (

@@ -7,10 +7,18 @@
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
 -- roles: payments.provider_ref
 WITH touched AS (
-  SELECT DISTINCT p.provider_ref_raw FROM payments p WHERE p.provider_ref IS NOT NULL AND {$1 touched payments.changed_at}
+  SELECT DISTINCT p.provider_ref_raw FROM {payments: changed} p WHERE p.provider_ref IS NOT NULL AND {$1 touched payments.changed_at}
+),
+searched AS (
+-- if scanned
+  -- The planner expects one row by key, and would scan the table for each. Of an array it expects ten, and scans once.
+  SELECT unnest(array_agg(t.provider_ref_raw)) AS provider_ref_raw FROM touched t
+-- else
+  SELECT t.* FROM touched t
+-- end
 ),
 shared AS (
-  SELECT p.provider_ref_raw FROM touched t JOIN payments p ON p.provider_ref_raw = t.provider_ref_raw GROUP BY p.provider_ref_raw HAVING count(*) > 1
+  SELECT p.provider_ref_raw FROM searched t JOIN payments p ON p.provider_ref_raw = t.provider_ref_raw GROUP BY p.provider_ref_raw HAVING count(*) > 1
 ),
 -- A payment without a provider may belong to the same provider as the other one.
 carriers AS (

@@ -14,25 +14,25 @@ WITH alone AS MATERIALIZED (
   SELECT t.scope, t.key
   FROM (
     SELECT p.scope, p.key, p.created_at AS paid_at, NULL::timestamptz AS recorded_at
-    FROM payments p
+    FROM {payments: changed} p
     WHERE {$1 touched payments.changed_at}
       AND p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
     UNION ALL
     SELECT k.scope, k.key, NULL, k.created_at
-    FROM idempotency_keys k
+    FROM {idempotency_keys: changed 2} k
     WHERE k.created_at_raw > {($1::timestamptz - interval '2 seconds') as idempotency_keys.created_at}
       AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
   ) t
   GROUP BY t.scope, t.key
   HAVING min(t.paid_at) < coalesce(min(t.recorded_at), 'infinity')
 ),
--- if distributed
+-- if distributed or payments.scanned_for_link
 operations AS MATERIALIZED (
   SELECT a.scope, a.key FROM alone a
   UNION
-  (SELECT o.scope, o.key FROM payments o WHERE o.is_unfinished ORDER BY o.created_at_raw DESC LIMIT 200)
+  (SELECT o.scope, o.key FROM {payments: open} o WHERE o.is_unfinished ORDER BY o.created_at_raw DESC LIMIT 200)
 ),
-{near_rows}
+{gathered_rows}
 ,
 -- end
 asked AS (
@@ -42,7 +42,11 @@ asked AS (
   WHERE {$1 touched payments.changed_at}
   UNION ALL
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.changed_at, p.needs_record
+  -- if distributed
   FROM (SELECT o.* FROM near_payments o WHERE o.is_unfinished ORDER BY o.created_at_raw DESC LIMIT 200) p
+  -- else
+  FROM (SELECT o.* FROM {payments: open} o WHERE o.is_unfinished ORDER BY o.created_at_raw DESC LIMIT 200) p
+  -- end
   WHERE ({$1 touched payments.changed_at}) IS NOT TRUE
 )
 SELECT

@@ -27,16 +27,38 @@ near_payments AS MATERIALIZED (
 gathered AS (
   SELECT t.order_id
   FROM (
+-- if scanned
+    -- As in I1, an array makes the planner scan once.
+    SELECT unnest(array_agg(n.order_id)) AS order_id, unnest(array_agg(n.order_id_raw)) AS order_id_raw FROM (
+-- end
+    -- if distributed
     SELECT DISTINCT k.order_id, k.order_id_raw FROM near_idempotency_keys k
+    -- else
+    SELECT DISTINCT k.order_id, k.order_id_raw FROM {idempotency_keys: changed} k
+    -- end
     WHERE k.order_id IS NOT NULL AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
+-- if scanned
+    ) n
+-- end
   ) t
   JOIN near_idempotency_keys o ON o.order_id_raw = t.order_id_raw
   GROUP BY t.order_id HAVING count(*) > 1
   UNION
   SELECT t.order_id
   FROM (
+-- if scanned
+    -- As in I1, an array makes the planner scan once.
+    SELECT unnest(array_agg(n.order_id)) AS order_id, unnest(array_agg(n.order_id_raw)) AS order_id_raw FROM (
+-- end
+    -- if distributed
     SELECT DISTINCT p.order_id, p.order_id_raw FROM near_payments p
+    -- else
+    SELECT DISTINCT p.order_id, p.order_id_raw FROM {payments: changed} p
+    -- end
     WHERE p.order_id IS NOT NULL AND p.created_at_raw > {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at}
+-- if scanned
+    ) n
+-- end
   ) t
   JOIN near_payments o ON o.order_id_raw = t.order_id_raw
   GROUP BY t.order_id HAVING count(DISTINCT o.id) > 1

@@ -20,7 +20,11 @@ near_outbox AS MATERIALIZED (
 -- end
 silent AS (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at AS at
+-- if distributed
   FROM near_payments_by_time p
+-- else
+  FROM {payments: changed} p
+-- end
   WHERE p.is_succeeded AND {$1 touched payments.changed_at}
     AND p.changed_at >= coalesce(
       (SELECT b.created_at FROM outbox b WHERE $3::jsonb -> 'just_finished' IS NULL ORDER BY b.place LIMIT 1), '-infinity'::timestamptz)

@@ -32,7 +32,11 @@ SELECT
   p.currency,
   p.changed_at AS at,
   concat('failed', ' (' || p.failure_reason || ')', ', though the charge request got no response', ' in ' || silent.timeout_ms::text || ' ms') AS detail
+-- if distributed
 FROM near_payments p
+-- else
+FROM {payments: changed} p
+-- end
 {timed_out_call}
 WHERE p.is_failed AND p.provider_ref IS NULL AND {$1 touched payments.changed_at}
 ORDER BY p.changed_at DESC, p.id

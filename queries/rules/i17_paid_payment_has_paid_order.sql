@@ -19,8 +19,10 @@ WHERE s.order_state IN ('unpaid', 'cancelled', 'missing')
 UNION ALL
 SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at, 'the payment succeeded, but it has no order'
 FROM paid_rows p
-WHERE p.order_id IS NULL AND (p.amount > 0) IS NOT FALSE AND
+-- Outside a CASE, the sample would be read even if every payment has its order.
+WHERE CASE WHEN p.order_id IS NULL AND (p.amount > 0) IS NOT FALSE THEN
   {paid_have_orders}
+  END
 -- if installed
   AND NOT EXISTS (
     SELECT 1 FROM unstuck.action_log l

@@ -13,6 +13,9 @@ WITH recent AS MATERIALIZED (
 ),
 -- The shortest period that has enough payments. A BRIN index cannot return the newest rows first, so the whole period is read.
 history AS MATERIALIZED (
+-- if payments.scanned_for_created
+  SELECT w.until - interval '70 days' AS since
+-- else
   SELECT w.until - CASE
     WHEN EXISTS (
       SELECT 1 FROM payments p
@@ -35,12 +38,13 @@ history AS MATERIALIZED (
         AND p.created_at_raw <= {(SELECT r.until FROM recent r) as payments.created_at}
       OFFSET 1999) THEN interval '3 days'
     ELSE interval '70 days' END AS since
+-- end
   FROM recent w
 ),
 newest AS MATERIALIZED (
   SELECT p.scope, p.key, p.id, p.order_id, p.order_tenant, p.provider_ref, p.amount, p.currency, p.created_at,
     coalesce(nullif(nullif(p.customer_id, ''), '0'), nullif(lower(p.email), '')) AS payer
-  FROM payments p
+  FROM {payments: newest 2000 to 20000} p
   WHERE p.created_at_raw > {(SELECT h.since FROM history h) as payments.created_at}
     AND p.created_at_raw <= {(SELECT r.until FROM recent r) as payments.created_at}
     AND EXISTS (SELECT 1 FROM recent)

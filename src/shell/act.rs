@@ -72,6 +72,12 @@ impl EffectRunner {
         let worker = self.worker.clone();
         match effect {
             Effect::PollNow => self.nudge.notify_one(),
+            Effect::ScanNow => {
+                if let Ok(store) = worker.connected_store() {
+                    store.request_scan();
+                }
+                self.nudge.notify_one();
+            }
             Effect::Open(id) => self.spawn_read(async move {
                 let record = worker.read_record_with_history(&id).await;
                 Msg::RecordFacts(id, record)

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use demo::sql;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection};
+use store::options::StoreOptions;
 
 use super::cluster::{WatchedDatabase, fresh_database};
 use super::command::{Place, Ran};
@@ -154,7 +156,8 @@ pub struct KeyedService {
     backend: Backend,
     server: MockServer,
     approver_url: String,
-    _database: WatchedDatabase,
+    operator_url: String,
+    database: WatchedDatabase,
 }
 
 impl KeyedService {
@@ -189,7 +192,8 @@ impl KeyedService {
             backend,
             server,
             approver_url: staff.approver_url,
-            _database: database,
+            operator_url: staff.operator_url,
+            database,
         };
         for name in ["old1", "old2", "old3"] {
             service.pay(name, name).await;
@@ -199,6 +203,24 @@ impl KeyedService {
 
     pub async fn sql(&self, script: &str) {
         self.backend.sql(script).await;
+    }
+
+    pub async fn connect_as_owner(&self) -> PgConnection {
+        self.database.admin_options().connect().await.unwrap()
+    }
+
+    /// Returns the options of an operator's console, for the text of the mapping as `edit` returns it.
+    pub fn store_options(&self, edit: fn(&str) -> String) -> StoreOptions {
+        let config = format!(
+            "[providers.stripe]\nbase_url = '{}'{MAPPING}",
+            self.backend.stripe.url()
+        );
+        let mut options = StoreOptions::new(self.operator_url.parse().unwrap());
+        options.mapping = Some(Arc::new(super::acting::described(&edit(&config))));
+        options.policy.rules.retention_s = Some(86_400);
+        options.policy.rules.retry_window_s = Some(900);
+        options.poll_within = Duration::from_secs(20);
+        options
     }
 
     pub async fn texts(&self, query: &str) -> Vec<String> {

@@ -132,6 +132,8 @@ pub enum Effect {
     Redraw,
     /// Poll now, or reconnect now if the connection is lost.
     PollNow,
+    /// Searches for new rows at once, where no index lets each poll find them.
+    ScanNow,
     /// Read a record in full. The response is `Msg::RecordFacts`.
     Open(RecordId),
     /// Find records by any id. The response is `Msg::Found`.
@@ -205,6 +207,7 @@ impl Effect {
             | Self::Quit
             | Self::Redraw
             | Self::PollNow
+            | Self::ScanNow
             | Self::Open(_)
             | Self::Find(_)
             | Self::Prepare(..)

@@ -5,6 +5,7 @@
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
+use crate::data::ConsoleData;
 use crate::data::WriteMode;
 use crate::data::latest_poll::DataFreshness;
 use crate::dialog::plan::PlanDialog;
@@ -227,8 +228,19 @@ pub(crate) fn environment_label_style(kind: EnvironmentKind) -> StyleRole {
     }
 }
 
-pub(crate) fn data_age_label(freshness: DataFreshness) -> (String, StyleRole) {
+pub(crate) fn data_age_label(data: &ConsoleData, freshness: DataFreshness) -> (String, StyleRole) {
+    let scan_age = data
+        .snapshot()
+        .and_then(|snapshot| Some(payments::time::age(snapshot.scanned_at?, snapshot.db_now)));
     match freshness {
+        // A poll finds no new rows then, so its own age would promise too much.
+        DataFreshness::Fresh(old) if let Some(scan) = scan_age => (
+            format!(
+                "scan {} old",
+                format_duration_for_prose(payments::time::Seconds(scan.0 + old.0))
+            ),
+            StyleRole::Dim,
+        ),
         DataFreshness::Waiting => ("data NOT KNOWN".to_owned(), StyleRole::Unknown),
         DataFreshness::Fresh(old) => (
             format!("data {} old", format_duration_for_prose(old)),
@@ -256,7 +268,7 @@ pub(crate) fn data_age_label(freshness: DataFreshness) -> (String, StyleRole) {
 fn build_status_bar(model: &Model, freshness: DataFreshness, now: Now) -> StatusBar {
     let (environment, age) = (
         &model.data.setup.context.environment,
-        data_age_label(freshness),
+        data_age_label(&model.data, freshness),
     );
     let writes = model
         .plan_dialog_if_open()

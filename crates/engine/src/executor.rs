@@ -18,6 +18,7 @@ use guard::record_history::RecordWithHistory;
 use payments::application::ResumeCommand;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
+use store::RecordUse;
 use tokio::sync::Mutex;
 
 /// Selects where the result of a provider lookup is stored.
@@ -152,7 +153,7 @@ impl OperatorSession {
         ids: &[RecordId],
         freshness: EvidenceFreshness,
     ) -> Vec<Result<Evidence, LookupError>> {
-        let mut records = match self.store.load_records_with_history(ids).await {
+        let mut records = match self.store.load_records(ids, RecordUse::OwnRows).await {
             Ok(records) => records,
             Err(error) => return ids.iter().map(|_| Err(error.clone().into())).collect(),
         };

@@ -16,6 +16,7 @@ use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::record::RecordStatus;
 use payments::time::Instant;
 use std::sync::Arc;
+use store::RecordUse;
 use store::postgres::PgStore;
 use triage::case::SupportCase;
 use triage::case::money_if_known;
@@ -69,7 +70,11 @@ impl SupportCaseData {
         }
         let mut keys = Vec::new();
         for id in known.into_iter().take(MAX_KEYS_PER_SUPPORT_CASE) {
-            let record = store.load_record_with_history(&id).await?;
+            let record = store
+                .load_records(std::slice::from_ref(&id), RecordUse::Balance)
+                .await?
+                .pop()
+                .flatten();
             keys.push(SupportCaseIdempotencyKey {
                 id,
                 record,

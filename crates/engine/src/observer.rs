@@ -7,6 +7,7 @@
 //!
 //! | part | is read | by |
 //! |---|---|---|
+//! | the keys of open and changed rows, where no index finds them | by a scan, as often as its cost allows | `store::working_set` |
 //! | signal counts, the newest responses | in every poll, in one read-only transaction | `store::poll` |
 //! | the lists of stuck and unknown payments | when a count has changed, and otherwise every 10 s to 3 min | `store::poll` |
 //! | the audit log, approvals, providers, locks, settlement breaks | every 5 s | `store::poll` |
@@ -81,6 +82,7 @@ type PollResult = Result<Snapshot, StoreError>;
 pub(crate) struct BackgroundSourceWatcher {
     live: ReconciliationFeedWatcher,
     side_reads: watch::Receiver<SideReads>,
+    scans: watch::Receiver<()>,
     survey: Option<watch::Receiver<Arc<BackgroundProviderLookups>>>,
     details: Option<watch::Receiver<Arc<ConsoleOnlySnapshotData>>>,
 }
@@ -92,6 +94,7 @@ impl BackgroundSourceWatcher {
         tokio::select! {
             () = self.live.wait_for_change() => {}
             Ok(()) = self.side_reads.changed() => {}
+            Ok(()) = self.scans.changed() => {}
             Some(()) = survey => {}
             Some(()) = details => {}
         }
@@ -153,6 +156,7 @@ impl Observer {
         BackgroundSourceWatcher {
             live: self.sources.live.watch_for_updates(),
             side_reads: self.side_reads.subscribe(),
+            scans: self.store.subscribe_to_scans(),
             survey: self.survey.as_ref().map(LookupTask::subscribe_to_results),
             details: self.details.as_ref().map(ScreenDetailsFeed::subscribe),
         }
@@ -232,7 +236,16 @@ impl Observer {
         Some(polled.map(|snapshot| self.add_background_results(snapshot)))
     }
 
+    async fn recount(&self) -> PollResult {
+        let mut snapshot = self.store.recount().await?;
+        Box::pin(self.acknowledged.remove_from(&mut snapshot, &self.store)).await;
+        Ok(snapshot)
+    }
+
     async fn poll(&self) -> PollResult {
+        if let Some(memory) = &self.sources.violations {
+            Box::pin(memory.prepare_poll()).await?;
+        }
         let mut snapshot = self.store.poll().await?;
         Box::pin(self.acknowledged.remove_from(&mut snapshot, &self.store)).await;
         Ok(snapshot)
@@ -249,7 +262,7 @@ impl Observer {
                 break;
             }
         }
-        self.poll().await
+        self.recount().await
     }
 
     async fn wait_for_background_sources(&self, first: PollResult) -> PollResult {
@@ -281,7 +294,7 @@ impl Observer {
         recalled
     }
 
-    /// Waits for live reconciliation and then polls again, because only reconciliation shows which
+    /// Waits for live reconciliation and then counts again, because only reconciliation shows which
     /// open payments were abandoned by the customer.
     async fn await_reconciliation_then_poll(
         &self,
@@ -291,7 +304,7 @@ impl Observer {
         let mut polled = if self.sources.live.subscriptions.is_empty() {
             Ok(first)
         } else {
-            self.poll().await
+            self.recount().await
         };
         let recalled = match &mut polled {
             Ok(snapshot) => {

@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::Mutex;
+
 use super::clock;
 use super::item_storage::{ItemStorage, LocalState};
 use monitor::remark::Remark;
@@ -31,6 +33,8 @@ const SHARED_CHARGE_RULE: &str = "I4";
 pub struct ViolationMemory {
     store: Arc<PgStore>,
     storage: ItemStorage<RememberedViolation>,
+    /// The items that were loaded before the poll.
+    loaded: Mutex<Option<OpenViolations>>,
 }
 
 /// The remembered violations, and what this run has learned beside its poll.
@@ -69,7 +73,19 @@ impl ViolationMemory {
         Self {
             storage: ItemStorage::new("rules".to_owned(), local, &databases),
             store,
+            loaded: Mutex::default(),
         }
+    }
+
+    /// Has the next poll check the rows that have changed since the last run. It fails only if the database cannot be
+    /// inspected: items that cannot be loaded are reported by [`Self::recall`].
+    pub(crate) async fn prepare_poll(&self) -> Result<(), StoreError> {
+        self.store.inspect_before_poll().await?;
+        if let Ok(items) = self.load().await {
+            self.store.continue_rule_checks(items.compared_to);
+            *self.loaded.lock().await = Some(items);
+        }
+        Ok(())
     }
 
     /// Adds the violations that the poll could not see to its snapshot. A rule that cannot be checked that far is NOT
@@ -80,7 +96,11 @@ impl ViolationMemory {
             return None;
         }
         let now = snapshot.db_now;
-        let end = Seconds(self.store.policy().rules.grace_s.unwrap_or(0)).before(now);
+        let latest = Seconds(self.store.policy().rules.grace_s.unwrap_or(0)).before(now);
+        let polled = rules
+            .iter()
+            .filter_map(|rule| self.store.polled_period(rule));
+        let end = polled.map(|period| period.to).min().unwrap_or(latest);
         let all = snapshot.rules.iter_mut();
         let reports: Vec<&mut RuleReport> = all
             .filter(|report| rules.contains(&report.rule.id) && !is_enforced_by_index(report))
@@ -189,7 +209,11 @@ impl ViolationMemory {
         mut rules: Vec<String>,
         end: Instant,
     ) -> Result<Recalled, StoreError> {
-        let items = self.load().await?;
+        let loaded = self.loaded.lock().await.take();
+        let items = match loaded {
+            Some(items) => items,
+            None => self.load().await?,
+        };
         let mut checks = Vec::new();
         for rule in &rules {
             for mut period in items.periods_to_check(rule) {
@@ -213,7 +237,12 @@ impl ViolationMemory {
                 to: length.after(from).min(end),
             };
             if from < end {
-                checks.extend(rules.iter().map(|rule| RuleCheck {
+                let unchecked = rules.iter().filter(|rule| {
+                    self.store
+                        .polled_period(rule)
+                        .is_none_or(|polled| from < polled.from)
+                });
+                checks.extend(unchecked.map(|rule| RuleCheck {
                     rule: rule.clone(),
                     period,
                 }));

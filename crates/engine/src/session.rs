@@ -23,6 +23,7 @@ use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::RecordId;
 use payments::policy::OperatorContext;
 use payments::record::Record;
+use store::RecordUse;
 use store::postgres::PgStore;
 use tokio::sync::watch;
 use triage::search_term::SearchTerm;
@@ -191,11 +192,19 @@ impl OperatorSession {
         &self,
         ids: &[RecordId],
     ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
+        self.read_records_for(ids, RecordUse::Decision).await
+    }
+
+    pub(crate) async fn read_records_for(
+        &self,
+        ids: &[RecordId],
+        purpose: RecordUse,
+    ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
         Box::pin(rowless::load_operations(&self.store, &self.providers, ids)).await;
         let mut all = Vec::with_capacity(ids.len());
         let mut batches = Batches::new(ids.len(), ids.len());
         while let Some(batch) = batches.current().and_then(|positions| ids.get(positions)) {
-            match self.store.load_records_with_history(batch).await {
+            match self.store.load_records(batch, purpose).await {
                 Ok(records) => {
                     for (id, record) in batch.iter().zip(records) {
                         all.push(record.ok_or_else(|| RecordProcessingError::NoRecord(id.clone())));
@@ -221,7 +230,7 @@ impl OperatorSession {
         ids: &[RecordId],
     ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
         let mut all = Vec::with_capacity(ids.len());
-        for read in self.read_records(ids).await {
+        for read in self.read_records_for(ids, RecordUse::OwnRows).await {
             all.push(Box::pin(self.follow_new_link(read)).await);
         }
         all

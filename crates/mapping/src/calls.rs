@@ -10,6 +10,7 @@ pub const GUARDED_FUNCTIONS: &[&str] = &[
     "do_fail",
     "do_reverse",
     "do_not_charged",
+    "do_resume_together",
     "do_hand_back",
     "do_ask",
     "do_decide",

@@ -15,6 +15,7 @@ const CATALOG_TABLES_SQL: &str = include_str!("catalog.sql");
 pub(super) type Catalog = BTreeMap<String, CatalogTable>;
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "one row of the catalogue")]
 pub(super) struct CatalogTable {
     pub schema: String,
     pub name: String,
@@ -23,6 +24,10 @@ pub(super) struct CatalogTable {
     pub is_remote: bool,
     /// Whether the table has user-defined triggers, which may write more than the `[finish]` section says.
     pub has_triggers: bool,
+    /// False if the table is known to be so small that it needs no index.
+    pub may_be_large: bool,
+    /// The columns of the primary key, or of another unique index that finds every row.
+    pub unique_key: Vec<String>,
     pub columns: Vec<CatalogColumn>,
 }
 
@@ -115,11 +120,25 @@ pub(super) fn catalog_from_create_table_sql(script: &str) -> Catalog {
                 is_table: true,
                 is_remote: false,
                 has_triggers: false,
+                may_be_large: true,
+                unique_key: parse_primary_key(body).unwrap_or_default(),
                 columns: body.lines().filter_map(parse_column_definition).collect(),
             };
             Some((name.to_owned(), table))
         });
     tables.collect()
+}
+
+fn parse_primary_key(body: &str) -> Option<Vec<String>> {
+    let line = body
+        .lines()
+        .find(|line| line.contains("PRIMARY KEY"))?
+        .trim();
+    let names = match line.strip_prefix("PRIMARY KEY (") {
+        Some(rest) => rest.split(')').next()?,
+        None => line.split(' ').next()?,
+    };
+    Some(names.split(", ").map(str::to_owned).collect())
 }
 
 fn parse_column_definition(line: &str) -> Option<CatalogColumn> {

@@ -10,6 +10,15 @@ SELECT coalesce(pg_catalog.jsonb_object_agg(asked.name, pg_catalog.jsonb_build_o
   'has_triggers', EXISTS (
     SELECT 1 FROM pg_catalog.pg_trigger g
     WHERE NOT g.tgisinternal AND g.tgenabled <> 'D' AND (g.tgrelid = c.oid OR g.tgrelid IN (SELECT i.inhrelid FROM pg_catalog.pg_inherits i WHERE i.inhparent = c.oid))),
+  'may_be_large', c.relkind = 'p' OR c.relpages > 50 OR pg_catalog.pg_stat_get_live_tuples(c.oid) > 5000,
+  'unique_key', coalesce((
+    SELECT pg_catalog.array_agg(a.attname ORDER BY a.attnum)
+    FROM pg_catalog.pg_index i
+    JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = ANY (i.indkey[0:i.indnkeyatts - 1])
+    WHERE i.indrelid = c.oid AND i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL AND (c.relkind = 'p' OR NOT c.relhassubclass)
+    GROUP BY i.indexrelid, i.indisprimary HAVING pg_catalog.bool_and(a.attnotnull)
+    ORDER BY i.indisprimary DESC, i.indexrelid
+    LIMIT 1), '{}'),
   'columns', (
     SELECT coalesce(pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object(
       'name', a.attname, 'type_name', coalesce(base.typname, t.typname), 'declared_type', pg_catalog.format_type(a.atttypid, a.atttypmod),

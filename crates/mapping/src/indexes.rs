@@ -9,75 +9,102 @@ use crate::database::Database;
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
 
-/// The indexes that the console's queries need. Each entry has the mapped table, the role of the indexed column, the
-/// row states of a partial index (empty for all rows), and the activity that needs the index.
-const REQUIRED_INDEXES: &[(Relation, &str, &[&str], &str)] = &[
-    (
-        Relation::Payments,
-        "created_at",
-        UNFINISHED_PAYMENT_STATES,
-        "each poll",
-    ),
-    (
-        Relation::IdempotencyKeys,
-        "created_at",
-        &["in_progress"],
-        "each poll",
-    ),
-    (Relation::Outbox, "created_at", &["unsent"], "each poll"),
-    (Relation::Payments, "created_at", &[], "each rule check"),
-    (Relation::Payments, "updated_at", &[], "each rule check"),
-    (Relation::IdempotencyKeys, "created_at", &[], "rule I16"),
-    (
-        Relation::Payments,
-        "order_id",
-        &[],
-        "each search for an order",
-    ),
-    (
-        Relation::Payments,
-        "provider_ref",
-        &[],
-        "each search for a charge",
-    ),
-    (
-        Relation::IdempotencyKeys,
-        "created_at",
-        &["unknown"],
-        "each poll",
-    ),
-    (
-        Relation::IdempotencyKeys,
-        "order_id",
-        &[],
-        "each search for an order",
-    ),
-    (
-        Relation::IdempotencyKeys,
-        "provider_ref",
-        &[],
-        "each resume",
-    ),
+/// A table, the role of the indexed column, the states of a partial index (none for all rows), and what needs the index.
+type Suggestion = (
+    Relation,
+    &'static str,
+    &'static [&'static str],
+    &'static str,
+);
+
+/// The indexes for which nothing else makes up, the most useful first.
+const SEARCH_INDEXES: &[Suggestion] = &[
     (Relation::Attempts, "key", &[], "each list"),
     (Relation::ProviderCalls, "key", &[], "each list"),
     (Relation::ApiRequests, "key", &[], "each list"),
+    (
+        Relation::Payments,
+        "order_id",
+        &[],
+        "each search for an order",
+    ),
+    (
+        Relation::IdempotencyKeys,
+        "order_id",
+        &[],
+        "each search for an order",
+    ),
+    (Relation::Outbox, "created_at", &["unsent"], "each poll"),
+    (Relation::ApiRequests, "at", &[], "each poll"),
+    (Relation::ProviderCalls, "at", &[], "each poll"),
+    (Relation::WebhookEvents, "applied_at", &[], "each poll"),
     (
         Relation::Transitions,
         "payment_id",
         &[],
         "opening a payment",
     ),
-    (Relation::Transitions, "at", &[], "rule I6"),
     (Relation::Refunds, "payment_id", &[], "opening a payment"),
-    (Relation::ApiRequests, "at", &[], "each poll"),
-    (Relation::ProviderCalls, "at", &[], "each poll"),
-    (Relation::WebhookEvents, "applied_at", &[], "each poll"),
-    (Relation::WebhookEvents, "event_id", &[], "rule I11"),
     (
         Relation::WebhookEvents,
         "provider_ref",
         &[],
         "opening a payment",
+    ),
+    (Relation::Transitions, "at", &[], "rule I6"),
+    (Relation::WebhookEvents, "event_id", &[], "rule I11"),
+];
+
+/// The indexes without which one scan serves many reads, the most useful first. They pay off only where that scan is
+/// slow, or where the table cannot be read by key.
+const SCAN_INDEXES: &[Suggestion] = &[
+    (
+        Relation::Payments,
+        "provider_ref",
+        &[],
+        "each search for charges",
+    ),
+    (
+        Relation::Payments,
+        "created_at",
+        UNFINISHED_PAYMENT_STATES,
+        "finding the open rows",
+    ),
+    (
+        Relation::IdempotencyKeys,
+        "created_at",
+        &["in_progress"],
+        "finding the open rows",
+    ),
+    (
+        Relation::IdempotencyKeys,
+        "created_at",
+        &["unknown"],
+        "finding the open rows",
+    ),
+    (
+        Relation::Payments,
+        "created_at",
+        &[],
+        "finding the newest rows",
+    ),
+    (
+        Relation::Payments,
+        "updated_at",
+        &[],
+        "finding the changed rows",
+    ),
+    (
+        Relation::IdempotencyKeys,
+        "created_at",
+        &[],
+        "finding the newest rows",
+    ),
+    (
+        Relation::IdempotencyKeys,
+        "provider_ref",
+        &[],
+        "each batch of resumes",
     ),
 ];
 
@@ -93,7 +120,10 @@ const DISABLE_WORKER_SEQSCAN_SQL: [&str; 2] = [
 /// The cost that PostgreSQL's planner adds to a scan that it was told to avoid. `SMALL_TABLE_SCAN_COST` is the
 /// planner's cost of scanning about 10,000 rows, below which a table needs no index.
 const DISABLED_SCAN_COST: f64 = 1e10;
-const SMALL_TABLE_SCAN_COST: f64 = 200.0;
+pub(super) const SMALL_TABLE_SCAN_COST: f64 = 200.0;
+
+/// The cost of about 300,000 rows, from which even a shared scan is worth an index.
+const SLOW_SCAN_COST: f64 = 10_000.0;
 
 const EXISTING_INDEX_NAMES_SQL: &str = "SELECT c.relname::text AS name FROM pg_catalog.pg_class c \
     WHERE c.relkind IN ('i', 'I') AND c.relname = ANY ($1)";
@@ -104,17 +134,64 @@ pub struct MissingIndex {
     /// The SQL statement that creates the index.
     pub definition: String,
     pub why: String,
+    pub need: IndexNeed,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum IndexNeed {
+    /// Without it, a table is scanned again and again.
+    Required,
+    /// Without it, one scan serves many reads.
+    Optional,
+}
+
+impl IndexNeed {
+    /// The cost of a scan from which the index pays off.
+    fn least_scan_cost(self) -> f64 {
+        match self {
+            Self::Required => SMALL_TABLE_SCAN_COST,
+            Self::Optional => SLOW_SCAN_COST,
+        }
+    }
 }
 
 /// An index that the queries need.
-struct RequiredIndex<'s> {
+struct UsefulIndex<'s> {
     relation: Relation,
     /// The columns or expressions that the index must cover.
     over: Vec<ColumnRoleSource>,
     states: &'s [&'s str],
     who: &'s str,
+    need: IndexNeed,
 }
 
+impl UsefulIndex<'static> {
+    /// Returns `None` if the column or the states are not mapped.
+    fn new(
+        schema: &Schema,
+        (relation, role, states, who): Suggestion,
+        need: IndexNeed,
+    ) -> Option<Self> {
+        let table = schema.table(relation)?;
+        if !states.is_empty() && !states.iter().any(|state| table.has_column_role(state)) {
+            return None;
+        }
+        let mut over = Vec::new();
+        if role == "key" {
+            over.extend(table.column_role_source("scope").cloned());
+        }
+        over.push(table.column_role_source(role)?.clone());
+        Some(Self {
+            relation,
+            over,
+            states,
+            who,
+            need,
+        })
+    }
+}
+
+/// Returns the indexes that would pay off, the most useful first.
 pub async fn missing_indexes(
     schema: &Schema,
     reading: &mut impl Database,
@@ -137,37 +214,20 @@ pub async fn missing_indexes(
         }
     }
     let mut missing = Vec::new();
-    for need in required_indexes(schema) {
+    for need in useful_indexes(schema) {
         missing.extend(missing_indexes_by_explain(schema, &need, reading).await?);
     }
     Ok(missing)
 }
 
-fn required_indexes(schema: &Schema) -> Vec<RequiredIndex<'static>> {
-    let by_role = REQUIRED_INDEXES
-        .iter()
-        .filter_map(|(relation, role, states, who)| {
-            let table = schema.table(*relation)?;
-            let scope = table.column_role_source("scope").filter(|_| *role == "key");
-            let over = scope
-                .into_iter()
-                .chain([table.column_role_source(role)?])
-                .cloned()
-                .collect();
-            (states.is_empty() || states.iter().any(|state| table.has_column_role(state)))
-                .then_some(RequiredIndex {
-                    relation: *relation,
-                    over,
-                    states,
-                    who,
-                })
-        });
-    let mut needs: Vec<RequiredIndex<'_>> = by_role.collect();
-    let link = |relation, over| RequiredIndex {
+fn useful_indexes(schema: &Schema) -> Vec<UsefulIndex<'static>> {
+    let mut needs = Vec::new();
+    let link = |relation, over| UsefulIndex {
         relation,
         over,
         states: &[],
         who: "each list",
+        need: IndexNeed::Required,
     };
     match schema.payment_to_record_link() {
         PaymentToRecordLink::None => {}
@@ -186,17 +246,30 @@ fn required_indexes(schema: &Schema) -> Vec<RequiredIndex<'static>> {
             }
         }
     }
+    for suggestion in SEARCH_INDEXES {
+        needs.extend(UsefulIndex::new(schema, *suggestion, IndexNeed::Required));
+    }
+    for suggestion @ (relation, ..) in SCAN_INDEXES {
+        let is_shared =
+            !schema.is_citus_coordinator() && schema.mapped_relation(*relation).has_working_set();
+        let need = if is_shared {
+            IndexNeed::Optional
+        } else {
+            IndexNeed::Required
+        };
+        needs.extend(UsefulIndex::new(schema, *suggestion, need));
+    }
     needs
 }
 
 async fn missing_indexes_by_explain(
     schema: &Schema,
-    need: &RequiredIndex<'_>,
+    index: &UsefulIndex<'_>,
     reading: &mut impl Database,
 ) -> Result<Vec<MissingIndex>, StoreError> {
-    let bound = schema.mapped_relation(need.relation);
+    let bound = schema.mapped_relation(index.relation);
     let from = schema.aliased_table_sql(bound.table);
-    let columns: Vec<String> = need
+    let columns: Vec<String> = index
         .over
         .iter()
         .filter_map(|source| {
@@ -217,7 +290,7 @@ async fn missing_indexes_by_explain(
     if columns.is_empty() || columns.iter().any(has_subquery) {
         return Ok(Vec::new());
     }
-    let only = (!need.states.is_empty()).then(|| bound.any_state_condition(need.states));
+    let only = (!index.states.is_empty()).then(|| bound.any_state_condition(index.states));
     let equal = columns
         .iter()
         .map(|column| format!("{column} = (SELECT {column} FROM {from} WHERE false)"));
@@ -234,22 +307,25 @@ async fn missing_indexes_by_explain(
     let only = only
         .map(|only| format!(" WHERE {only}"))
         .unwrap_or_default();
-    let missing = large_seq_scanned_tables(&plan).into_iter().map(|read| {
-        // A view takes no index, and a partitioned table none without a lock on all of it.
-        let on = if bound.table.from.rsplit('.').next() == Some(read.as_str()) {
-            &bound.table.from
-        } else {
-            &read
-        };
-        let definition = format!(
-            "CREATE INDEX CONCURRENTLY ON {on} ({}){only}",
-            columns.join(", ")
-        );
-        MissingIndex {
-            definition,
-            why: format!("without it, {} scans all of {on}", need.who),
-        }
-    });
+    let missing = seq_scanned_tables(&plan, index.need.least_scan_cost())
+        .into_iter()
+        .map(|read| {
+            // A view takes no index, and a partitioned table none without a lock on all of it.
+            let on = if bound.table.from.rsplit('.').next() == Some(read.as_str()) {
+                &bound.table.from
+            } else {
+                &read
+            };
+            let definition = format!(
+                "CREATE INDEX CONCURRENTLY ON {on} ({}){only}",
+                columns.join(", ")
+            );
+            MissingIndex {
+                definition,
+                why: format!("without it, {} scans all of {on}", index.who),
+                need: index.need,
+            }
+        });
     Ok(missing.collect())
 }
 
@@ -270,7 +346,14 @@ async fn find_missing_indexes_of_script(
                 .1
                 .split(' ')
                 .next()?;
-            Some((name.to_owned(), MissingIndex { definition, why }))
+            Some((
+                name.to_owned(),
+                MissingIndex {
+                    definition,
+                    why,
+                    need: IndexNeed::Required,
+                },
+            ))
         });
     let (names, all): (Vec<String>, Vec<MissingIndex>) = all.unzip();
     let found: Vec<String> = reading
@@ -284,9 +367,9 @@ async fn find_missing_indexes_of_script(
         .collect())
 }
 
-/// Returns the large tables that a query plan scans sequentially. Citus shows the plan for one shard, after a line with
+/// Returns the tables that a plan scans for more than `from_cost`. Citus shows the plan for one shard, after a line with
 /// the number of shards.
-fn large_seq_scanned_tables(plan: &[String]) -> Vec<String> {
+pub(super) fn seq_scanned_tables(plan: &[String], from_cost: f64) -> Vec<String> {
     let mut shards: Option<f64> = None;
     let mut tables = Vec::new();
     for line in plan {
@@ -296,7 +379,7 @@ fn large_seq_scanned_tables(plan: &[String]) -> Vec<String> {
         let Some((scanned, cost)) = parse_seq_scan_line(line) else {
             continue;
         };
-        if cost * shards.unwrap_or(1.0) > SMALL_TABLE_SCAN_COST {
+        if cost * shards.unwrap_or(1.0) > from_cost {
             let of_shard = scanned.rsplit_once('_').filter(|_| shards.is_some());
             tables.push(of_shard.map_or_else(
                 || scanned.to_owned(),
@@ -324,13 +407,19 @@ mod tests {
     fn a_scan_of_one_shard_counts_for_all_shards_of_its_table() {
         let scan = "  ->  Seq Scan on card_payments_102012 t  (cost=10000000010.00..10000000060.04 rows=1 width=83)";
         let plan = |shards: u8| [format!("  Task Count: {shards}"), scan.to_owned()];
-        assert_eq!(large_seq_scanned_tables(&plan(32)), ["card_payments"]);
-        assert_eq!(large_seq_scanned_tables(&plan(2)), [""; 0]);
+        assert_eq!(
+            seq_scanned_tables(&plan(32), SMALL_TABLE_SCAN_COST),
+            ["card_payments"]
+        );
+        assert_eq!(seq_scanned_tables(&plan(2), SMALL_TABLE_SCAN_COST), [""; 0]);
     }
 
     #[test]
     fn seq_scan_of_local_partition_is_reported_under_partition_name() {
         let plan = ["Seq Scan on payments_2024 t  (cost=0.00..2041.00 rows=3 width=9)".to_owned()];
-        assert_eq!(large_seq_scanned_tables(&plan), ["payments_2024"]);
+        assert_eq!(
+            seq_scanned_tables(&plan, SMALL_TABLE_SCAN_COST),
+            ["payments_2024"]
+        );
     }
 }

@@ -31,6 +31,12 @@ const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
     ("service_parts", "unstuck.target", "jsonb"),
     ("service_earlier_paid", "unstuck.target", "jsonb"),
     ("service_objection", "unstuck.target, text, text", "text"),
+    (
+        OTHER_OBJECTION_FUNCTION,
+        "unstuck.target, text, text",
+        "text",
+    ),
+    (HOLDERS_FUNCTION, "text[]", "jsonb"),
     ("service_owner", "unstuck.target, jsonb", "text"),
     ("service_standing", "unstuck.target", "jsonb"),
     (UNCHARGED_FUNCTION, "unstuck.target", "jsonb"),
@@ -44,6 +50,9 @@ const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
 ];
 
 const CORRECTION_FUNCTION: &str = "service_correction";
+const OTHER_OBJECTION_FUNCTION: &str = "service_other_objection";
+const HOLDERS_FUNCTION: &str = "service_holders";
+const LOCK_AT_ONCE_FUNCTION: &str = "service_lock_at_once";
 const UNCHARGED_FUNCTION: &str = "service_uncharged";
 
 /// The session settings under which the installed database functions run. The console reads with the same settings,
@@ -140,12 +149,17 @@ impl<'s> GeneratedInstallSql<'s> {
             "text",
             finish::correction_function_body(schema, &templates),
         ));
-        functions.push(GeneratedFunction {
-            name: "service_lock_rows",
-            head: format!("(text, text, text) RETURNS void\n{writer}"),
-            body: finish::lock_rows_function_body(&for_functions, &templates),
-            query_result: None,
-        });
+        for (name, lock) in [
+            ("service_lock_rows", "FOR UPDATE"),
+            (LOCK_AT_ONCE_FUNCTION, "FOR UPDATE NOWAIT"),
+        ] {
+            functions.push(GeneratedFunction {
+                name,
+                head: format!("(text, text, text) RETURNS void\n{writer}"),
+                body: finish::lock_rows_function_body(&for_functions, &templates, lock),
+                query_result: None,
+            });
+        }
         functions.push(GeneratedFunction {
             name: "service_write",
             head: format!(
@@ -171,6 +185,7 @@ impl<'s> GeneratedInstallSql<'s> {
             .filter(|function| match function.name {
                 CORRECTION_FUNCTION => schema.allows_corrections(),
                 UNCHARGED_FUNCTION => schema.require_mapped("fenced").is_ok(),
+                OTHER_OBJECTION_FUNCTION | HOLDERS_FUNCTION | LOCK_AT_ONCE_FUNCTION => false,
                 _ => true,
             })
             .map(|function| function.body.as_str())

@@ -33,6 +33,7 @@ pub mod statement;
 mod template;
 mod tenant;
 mod vet;
+pub mod working_set;
 pub mod zone;
 
 use std::collections::BTreeMap;
@@ -44,7 +45,7 @@ use triage::case::PaymentsAllowedPerOrder;
 
 pub use catalog::{DatabaseTopology, read_table_columns};
 use finish::ResumeWritesConfig;
-pub use indexes::{MissingIndex, missing_indexes};
+pub use indexes::{IndexNeed, MissingIndex, missing_indexes};
 pub use relation::ASSUMED_LEASE_SECONDS;
 pub use schema::Schema;
 pub use schema::WriteObstacle;

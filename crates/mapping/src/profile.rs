@@ -9,6 +9,7 @@ use super::library;
 use super::named_query::NamedQuery;
 use super::own_rules::QueryFileOutcome;
 use super::statement::Checked;
+use crate::working_set::KeyQueries;
 use crate::{Relation, Schema};
 use monitor::snapshot::Signal;
 use monitor::store_error::StoreError;
@@ -161,6 +162,7 @@ pub struct QueryProfile {
     /// The SQL statement of each named query, or the reason why it cannot run. The error `CannotAnswer` means that the
     /// query is turned off.
     pub queries: BTreeMap<NamedQuery, Result<Checked, StoreError>>,
+    pub keys: KeyQueries,
     /// Whether each file in the `--queries` folder replaced its built-in query or was left out.
     pub replacements: Vec<QueryFileOutcome>,
 }
@@ -217,6 +219,7 @@ impl QueryProfile {
             version: None,
             signals_off: BTreeMap::new(),
             replacements: Vec::new(),
+            keys: KeyQueries::default(),
             queries: NamedQuery::all()
                 .map(|query| (query, statement(query)))
                 .collect(),

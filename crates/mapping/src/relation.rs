@@ -412,6 +412,7 @@ impl<'s> MappedRelation<'s> {
                 "changed_at",
                 format!("coalesce({changed_at}, {created_at})"),
             ),
+            ("row_key", self.row_key_sql()),
             ("row_text", "ROW(t.*)::text".to_owned()),
             ("row_version", self.row_version_sql().to_owned()),
             ("row_locker", self.row_locker_sql().to_owned()),

@@ -53,6 +53,8 @@ pub struct Schema {
     /// The SQL script that creates the indexes for a built-in table mapping. The mapping's performance was measured
     /// with these indexes.
     pub(super) shipped_indexes: Option<&'static str>,
+    /// The searches that read a whole large table.
+    pub(super) unindexed: std::collections::BTreeSet<(Relation, crate::working_set::Search)>,
 }
 
 /// Why the installed function cannot write a team's tables. The text follows "because".
@@ -194,6 +196,7 @@ impl Schema {
             has_stand_in_rows: false,
             cluster: None,
             shipped_indexes: None,
+            unindexed: std::collections::BTreeSet::new(),
         }
     }
 

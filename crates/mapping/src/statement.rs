@@ -4,6 +4,18 @@ use std::sync::Arc;
 
 pub use sqltext::sql_if_safe_to_batch;
 
+use crate::working_set::Subset;
+
+/// An entry of a statement's WITH list that can read its rows by key.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct KeyedEntry {
+    pub subset: Subset,
+    /// The entry up to its opening parenthesis.
+    pub head: String,
+    pub whole_table: String,
+    pub lookup: String,
+}
+
 /// An SQL statement that is safe to send: it is either built in, or generated from a table mapping whose own SQL has
 /// passed validation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -12,6 +24,7 @@ pub struct Checked {
     sql: Arc<str>,
     parameters: u16,
     is_batchable: bool,
+    keyed: Arc<[KeyedEntry]>,
 }
 
 impl Checked {
@@ -24,6 +37,55 @@ impl Checked {
             is_batchable: sql_if_safe_to_batch(&sql).is_some(),
             sql: sql.into(),
             parameters,
+            keyed: Arc::default(),
+        }
+    }
+
+    pub(super) fn with_keyed_entries(self, entries: Vec<KeyedEntry>) -> Self {
+        Self {
+            // The name of a key's column is the only text that a lookup adds.
+            is_batchable: self.is_batchable
+                && entries.iter().all(|entry| !entry.lookup.contains(';')),
+            keyed: entries.into(),
+            ..self
+        }
+    }
+
+    pub fn can_read_by_key(&self) -> bool {
+        !self.keyed.is_empty()
+    }
+
+    /// Returns the statement that reads by key each subset for which `keys` has a value. Those values are appended to
+    /// `given`, as further parameters.
+    #[must_use]
+    pub fn by_key<T>(&self, keys: impl Fn(Subset) -> Option<T>, given: &mut Vec<T>) -> Self {
+        let mut sql = self.sql.to_string();
+        let mut parameters = self.parameters;
+        for entry in self.keyed.iter() {
+            let Some(keys) = keys(entry.subset) else {
+                continue;
+            };
+            given.push(keys);
+            parameters += 1;
+            let KeyedEntry {
+                head,
+                whole_table,
+                lookup,
+                ..
+            } = entry;
+            sql = sql.replacen(
+                &format!("{head}{whole_table}"),
+                &format!(
+                    "{head}SELECT found.* FROM jsonb_to_recordset(${parameters}::jsonb{lookup}"
+                ),
+                1,
+            );
+        }
+        Self {
+            sql: sql.into(),
+            parameters,
+            keyed: Arc::default(),
+            ..self.clone()
         }
     }
 
@@ -47,6 +109,7 @@ impl Checked {
             is_batchable: sql_if_safe_to_batch(sql).is_some(),
             sql: sql.into(),
             parameters: self.parameters,
+            keyed: Arc::default(),
         }
     }
 

@@ -12,7 +12,8 @@ use super::sql::CITEXT;
 use super::{ColumnRoleSource, Relation, RelationMapping, Schema, UNFINISHED_PAYMENT_STATES};
 use crate::library;
 use crate::profile::SchemaInstallLevel;
-use crate::statement::Checked;
+use crate::statement::{Checked, KeyedEntry};
+use crate::working_set::Subset;
 use payments::terms::SendFence;
 use triage::case::PaymentsAllowedPerOrder;
 
@@ -22,6 +23,12 @@ pub(crate) struct QueryTemplates<'s> {
     schema: &'s Schema,
     installed: SchemaInstallLevel,
     columns: BTreeMap<Relation, Vec<(String, String)>>,
+}
+
+/// The entries for a statement's relations, and those of them that can read by key.
+struct WithList {
+    entries: Vec<String>,
+    keyed: Vec<KeyedEntry>,
 }
 
 impl<'s> QueryTemplates<'s> {
@@ -46,13 +53,11 @@ impl<'s> QueryTemplates<'s> {
                 .split(", ")
                 .try_for_each(|role| self.check_template_condition(role))?;
         }
-        let is_single = sqltext::header(&text, "-- reads: ") == Some("single");
-        let mut kept = sqltext::apply_conditional_blocks(&text, &|condition| {
-            if condition == "single" {
-                is_single
-            } else {
-                self.check_template_condition(condition).is_ok()
-            }
+        let reads = sqltext::header(&text, "-- reads: ");
+        let mut kept = sqltext::apply_conditional_blocks(&text, &|condition| match condition {
+            "single" => reads == Some("single"),
+            "holders" => reads != Some("no holders"),
+            _ => self.check_template_condition(condition).is_ok(),
         });
         kept =
             sqltext::replace_undefined_cte_names(&kept, &|name| name.parse::<Relation>().is_ok());
@@ -68,18 +73,33 @@ impl<'s> QueryTemplates<'s> {
         }
         let mut places = kept.split('{');
         let mut own = places.next().unwrap_or_default().to_owned();
+        let mut subsets = Vec::new();
         for after in places {
-            let known = after
-                .split_once('}')
-                .and_then(|(place, rest)| Some(self.expand_placeholder(place)? + rest));
+            let known = after.split_once('}').and_then(|(place, rest)| {
+                let sql = self
+                    .expand_subset(place, &mut subsets)
+                    .or_else(|| self.expand_placeholder(place))?;
+                Some(sql + rest)
+            });
             own.push_str(&known.unwrap_or_else(|| format!("{{{after}")));
         }
+        let WithList { entries, keyed } = self.relation_ctes(&own, &subsets);
+        let sql = prepend_ctes(&entries, own.trim_end());
         // The parameters are counted in the template, because a placeholder may leave one out.
-        Ok(Checked::from_generated_sql(
-            file,
-            prepend_ctes(&self.relation_ctes(&own), own.trim_end()),
-            &(kept + &own),
-        ))
+        Ok(Checked::from_generated_sql(file, sql, &(kept + &own)).with_keyed_entries(keyed))
+    }
+
+    /// Expands `{payments: open}` to the name of an entry. A subset that no index finds gets one of its own.
+    fn expand_subset(&self, place: &str, keyed: &mut Vec<Subset>) -> Option<String> {
+        let subset = Subset::parse(place)?;
+        if !self.schema.reads_by_key(subset.relation, subset.search()) {
+            return Some(cte_name(subset.relation));
+        }
+        if !keyed.contains(&subset) {
+            keyed.push(subset);
+        }
+        let position = keyed.iter().position(|known| *known == subset)?;
+        Some(format!("{}_{position}", cte_name(subset.relation)))
     }
 
     /// Checks whether a query template's condition, such as `payments.order_id`, `outbox` or `not installed`, holds for
@@ -113,17 +133,19 @@ impl<'s> QueryTemplates<'s> {
 
     /// Returns the common table expressions for the relations that a query refers to. Each selects only the columns
     /// that the query mentions.
-    fn relation_ctes(&self, query: &str) -> Vec<String> {
+    fn relation_ctes(&self, query: &str, subsets: &[Subset]) -> WithList {
         let mut mentioned = sqltext::Words::default();
         mentioned.add(query);
         let mut entries = Vec::new();
+        let mut keyed = Vec::new();
         // A relation may refer to those before it.
         for (relation, columns) in self.columns.iter().rev() {
             let name = cte_name(*relation);
             let stamped = format!("{name}_stamped");
             let is_read = mentioned.contains(name.as_str());
             let is_read_stamped = mentioned.contains(stamped.as_str());
-            if !is_read && !is_read_stamped {
+            let has_subset = subsets.iter().any(|subset| subset.relation == *relation);
+            if !is_read && !is_read_stamped && !has_subset {
                 continue;
             }
             let used: Vec<&(String, String)> = columns
@@ -131,22 +153,29 @@ impl<'s> QueryTemplates<'s> {
                 .filter(|(column, _)| mentioned.contains(column.as_str()))
                 .collect();
             let bound = self.schema.mapped_relation(*relation);
-            let entry = |name: &str, version: Option<&str>| {
-                let list: Vec<String> = used
-                    .iter()
-                    .map(|(column, sql)| {
-                        let version = version.filter(|_| column == "row_version");
-                        format!("{} AS {column}", version.unwrap_or(sql))
-                    })
-                    .collect();
-                format!(
-                    "{name} AS NOT MATERIALIZED (SELECT {} {})",
-                    list.join(", "),
-                    bound.filtered_from_clause_sql()
-                )
-            };
-            entries.extend(is_read.then(|| entry(&name, None)));
-            entries.extend(is_read_stamped.then(|| entry(&stamped, bound.xmin_version_sql())));
+            let from = bound.filtered_from_clause_sql();
+            let list = select_list(&used, None);
+            for (position, subset) in subsets.iter().enumerate() {
+                if subset.relation == *relation {
+                    let entry = KeyedEntry {
+                        subset: *subset,
+                        head: format!("{name}_{position} AS NOT MATERIALIZED ("),
+                        whole_table: format!("SELECT {list} {from}"),
+                        lookup: bound.lookup_sql(&list),
+                    };
+                    entries.push(format!("{}{})", entry.head, entry.whole_table));
+                    keyed.push(entry);
+                }
+            }
+            if is_read {
+                entries.push(format!("{name} AS NOT MATERIALIZED (SELECT {list} {from})"));
+            }
+            if is_read_stamped {
+                let list = select_list(&used, bound.xmin_version_sql());
+                entries.push(format!(
+                    "{stamped} AS NOT MATERIALIZED (SELECT {list} {from})"
+                ));
+            }
             for (_, sql) in used {
                 if sql.contains(" linked ") {
                     mentioned.add(sql);
@@ -154,7 +183,7 @@ impl<'s> QueryTemplates<'s> {
             }
         }
         entries.reverse();
-        entries
+        WithList { entries, keyed }
     }
 
     /// Returns the SQL that replaces a placeholder, or `None` if the braces belong to the SQL itself.
@@ -291,6 +320,8 @@ impl Schema {
             "retried" => return Err("[finish] has no `retry_command`".to_owned()),
             "fenced" if self.mapping.uncharged_terms().send == SendFence::Declared => return Ok(()),
             "fenced" => return Err("[finish] has no `fenced_send`".to_owned()),
+            "scanned" if self.has_unindexed_search() => return Ok(()),
+            "scanned" => return Err("the tables have their indexes".to_owned()),
             "distributed" if self.is_citus_coordinator() => return Ok(()),
             "distributed" => return Err("this server is not Citus".to_owned()),
             "payments.last" if self.writes_payment_row_last() => return Ok(()),
@@ -335,6 +366,10 @@ impl Schema {
             (_, "tenant") => (
                 self.tenant_column(relation).is_some(),
                 "a tenant in the primary key".to_owned(),
+            ),
+            _ if let Some(Ok(search)) = role.strip_prefix("scanned_for_").map(str::parse) => (
+                self.reads_by_key(relation, search),
+                "a table without this index".to_owned(),
             ),
             (_, "leased") => (table.has_lease(), "lease_until".to_owned()),
             (Relation::Orders, "written") => {
@@ -429,6 +464,18 @@ impl Schema {
             Some(LateWorkerBehaviour::Guarded) | None => 0,
         }
     }
+}
+
+/// Returns the list of a SELECT. `version` takes the place of the usual `row_version`.
+fn select_list(columns: &[&(String, String)], version: Option<&str>) -> String {
+    let list: Vec<String> = columns
+        .iter()
+        .map(|(column, sql)| match version {
+            Some(version) if column == "row_version" => format!("{version} AS {column}"),
+            Some(_) | None => format!("{sql} AS {column}"),
+        })
+        .collect();
+    list.join(", ")
 }
 
 /// Returns the SQL statement with these common table expressions added at the start of its WITH list.

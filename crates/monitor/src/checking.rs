@@ -10,10 +10,14 @@ use payments::rule::{RuleReport, RuleState};
 /// Why a rule has no result during [`FirstRead::StoredViolations`].
 pub const CHECKING_STORED_VIOLATIONS: &str = "checking the violations that were found earlier";
 
+/// Why a count, a list or a rule has no result before the first scan has ended.
+pub const SCANNING_TABLES: &str = "checking: the tables are being scanned";
+
 /// A part of a snapshot that takes longer than the first poll.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FirstRead {
+    Scan,
     Responses,
     StoredViolations,
     Outcomes,
@@ -22,6 +26,7 @@ pub enum FirstRead {
 impl FirstRead {
     fn subject(self) -> &'static str {
         match self {
+            Self::Scan => "the tables",
             Self::Responses => "the responses",
             Self::StoredViolations => "earlier violations",
             Self::Outcomes => "the latest payments",
@@ -41,8 +46,11 @@ impl Snapshot {
     }
 
     pub fn is_checking_rule(&self, report: &RuleReport) -> bool {
-        if !matches!(report.state, RuleState::NotKnown { .. }) {
+        let RuleState::NotKnown { why } = &report.state else {
             return false;
+        };
+        if why == SCANNING_TABLES {
+            return true;
         }
         if is_live_reconciliation_rule(&report.rule.id) {
             return self.awaits_first_comparison();
@@ -61,10 +69,12 @@ impl Snapshot {
                 .filter(|report| matches!(report.state, RuleState::NotKnown { .. }))
                 .all(|report| self.is_checking_rule(report));
         }
+        let mut failed = self.failed_queries();
+        failed.retain(|(_, why)| *why != SCANNING_TABLES);
+        let awaits_responses = self.checking.contains(&FirstRead::Responses)
+            && self.rates.not_known_reason().is_some();
         alarm.is_about_failed_queries()
-            && self.checking.contains(&FirstRead::Responses)
-            && self.rates.not_known_reason().is_some()
-            && self.failed_queries().len() == RESPONSE_QUERIES
+            && (failed.is_empty() || (awaits_responses && failed.len() == RESPONSE_QUERIES))
     }
 
     fn awaits_first_comparison(&self) -> bool {

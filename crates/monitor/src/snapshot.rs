@@ -269,6 +269,9 @@ pub struct Snapshot {
     /// What is still being read for the first time.
     #[serde(default)]
     pub checking: BTreeSet<FirstRead>,
+    /// When the rows were last searched for, if no index lets each poll find them.
+    #[serde(default)]
+    pub scanned_at: Option<Instant>,
     /// How the newest payments have ended, or `None` if that was not read.
     #[serde(default)]
     pub outcomes: Option<RecentOutcomes>,

@@ -8,6 +8,7 @@
 pub(super) mod call;
 pub(super) mod cut_off;
 mod many;
+pub(super) mod shared;
 pub(super) mod write_session;
 
 use serde::Serialize;

@@ -1,5 +1,5 @@
-//! Background work, one task at a time: loading the hour of requests before startup, and checking
-//! older rows against the rules.
+//! Background work, one task at a time: scanning for the working set, loading the hour of requests
+//! before startup, and checking older rows against the rules.
 //!
 //! It has its own connection, so polls never wait for it. All consoles of a database together spend
 //! one hundredth of the time on older rows. Each rule reports how far back it has been checked.
@@ -11,7 +11,7 @@ use super::options::StoreClientKind;
 use super::poll::rates::{
     abandon_request_rate_back_fill, back_fill_request_count_batch, needs_request_rate_back_fill,
 };
-use super::poll::rules;
+use super::poll::rules::{self, OlderRowsRangeToCheck, RuleRound};
 use super::postgres::PgStore;
 use super::reading::{
     PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, SqlParameter, expect_single_row,
@@ -21,6 +21,7 @@ use super::{lock_ignoring_poison, monotonic_now};
 use mapping::named_query::NamedQuery;
 use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
+use payments::time::Seconds;
 
 /// On Citus, checking a rule on one time range of older rows may take this many times as long. Even an empty range
 /// takes longer there than the target for one server, so the ranges would otherwise never grow.
@@ -39,6 +40,9 @@ const RULE_CHECK_PAUSE_TO_WORK_RATIO: u32 = 100;
 /// because a user who opens a console wants to see recent violations.
 const STARTUP_RULE_CHECK_DURATION: Duration = Duration::from_millis(500);
 const STARTUP_RULE_BATCH_DURATION: Duration = Duration::from_millis(250);
+
+/// The shortest pause between two checks of older rows that scan a table.
+const SHORTEST_SWEEP_PAUSE: Seconds = Seconds(2);
 
 const SHORT_BACKGROUND_PAUSE: Duration = Duration::from_millis(50);
 
@@ -71,7 +75,8 @@ impl PgStore {
             return true;
         }
         let shared = lock_ignoring_poison(&self.shared_state);
-        needs_request_rate_back_fill(&shared)
+        shared.scans.is_due(&bound)
+            || needs_request_rate_back_fill(&shared)
             || shared
                 .rules
                 .has_urgent_check(&bound.profile.rules, &self.options)
@@ -91,6 +96,17 @@ impl PgStore {
             line.take_if(|_| self.current_operator_attention() == OperatorAttentionLevel::Distant)
         {
             spare.close().await;
+        }
+        let is_console = self.options.lifetime == StoreClientKind::Console;
+        if is_console
+            && lock_ignoring_poison(&self.shared_state)
+                .scans
+                .is_due(&bound)
+        {
+            Box::pin(self.scan_and_check_rules(&mut line, &bound)).await?;
+            return Ok(BackgroundWorkOutcome::Worked {
+                rest: SHORT_BACKGROUND_PAUSE,
+            });
         }
         if let Err(why) = self.resolve_interrupted_call(&bound.info.role).await {
             tracing::warn!(%why, "an interrupted action could not be closed in the audit log yet");
@@ -119,6 +135,46 @@ impl PgStore {
         self.check_rules_on_older_rows(&mut line, &bound).await
     }
 
+    async fn scan_and_check_rules(
+        &self,
+        kept: &mut Option<ReadOnlyConnection>,
+        bound: &DatabaseInspection,
+    ) -> Result<(), StoreError> {
+        let time = self.options.audit_within;
+        let scan = async |reading: &mut ReadOnlyConnection| {
+            self.scan_tables(&mut QueryTransaction { bound, reading })
+                .await
+        };
+        self.keep_scan(Box::pin(self.read_in_background(
+            kept,
+            time,
+            "scanning the tables",
+            scan,
+        )))
+        .await;
+        let check = async |reading: &mut ReadOnlyConnection| {
+            let before = reading.spent;
+            let asking = &mut QueryTransaction { bound, reading };
+            let policy = &self.options.policy.rules;
+            rules::check_rules_on_newest_rows(
+                policy,
+                asking,
+                &self.shared_state,
+                RuleRound::AfterScan,
+            )
+            .await;
+            Ok(asking.reading.spent.saturating_sub(before))
+        };
+        let took = self
+            .read_in_background(kept, time, "checking the rules", check)
+            .await?;
+        lock_ignoring_poison(&self.shared_state)
+            .scans
+            .add_cost(took);
+        self.scan_results.send_replace(());
+        Ok(())
+    }
+
     /// Runs a read on the background connection. A database that is not on the screen is polled so seldom that its
     /// polling connection is used instead.
     async fn read_in_background<T>(
@@ -128,16 +184,11 @@ impl PgStore {
         what: &str,
         work: impl AsyncFnOnce(&mut ReadOnlyConnection) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
+        let time = self.read_timeout(time);
+        let ahead = PrefetchRequests::default().by_key(self.working_set());
         if self.current_operator_attention() != OperatorAttentionLevel::Distant {
             return self
-                .run_read_transaction(
-                    kept,
-                    QueryPlanCaching::Kept,
-                    time,
-                    what,
-                    PrefetchRequests::default(),
-                    work,
-                )
+                .run_read_transaction(kept, QueryPlanCaching::Kept, time, what, ahead, work)
                 .await;
         }
         let lost = || {
@@ -145,7 +196,7 @@ impl PgStore {
                 why: "the connection was lost".to_owned(),
             })
         };
-        self.read_on_polling_connection(time, what, work)
+        self.read_on_polling_connection(time, what, ahead, work)
             .await
             .unwrap_or_else(lost)
     }
@@ -249,9 +300,13 @@ impl PgStore {
         let work = async |reading: &mut ReadOnlyConnection| {
             let began = monotonic_now();
             let spent_before = reading.spent;
-            let mut failed_for = Duration::ZERO;
             let consoles: i64 =
                 expect_single_row(reading.query_catalogue(COUNT_CONSOLES_SQL, &[]).await?)?;
+            let mut spent = reading.spent.saturating_sub(spent_before);
+            let shares = u32::try_from(consoles)
+                .unwrap_or(u32::MAX)
+                .clamp(1, MAX_COUNTED_CONSOLES)
+                * RULE_CHECK_PAUSE_TO_WORK_RATIO;
             while monotonic_now().duration_since(began)
                 < at_once.clamp(RULE_BATCH_DURATION, STARTUP_RULE_BATCH_DURATION)
             {
@@ -278,28 +333,30 @@ impl PgStore {
                     Ok(_) => reading.spent.saturating_sub(before),
                     Err(_) => monotonic_now().duration_since(asked),
                 };
-                failed_for += if found.is_ok() { Duration::ZERO } else { took };
+                let cache = &mut lock_ignoring_poison(&self.shared_state).rules;
+                let is_sweep = file.checked.can_read_by_key()
+                    && matches!(slice, OlderRowsRangeToCheck::Further(_));
+                if is_sweep && self.options.lifetime == StoreClientKind::Console {
+                    // Its long pause must not hold up the checks that show a repair.
+                    let pause = Seconds((took * shares).as_secs()).max(SHORTEST_SWEEP_PAUSE);
+                    cache.pause_sweeps(pause.after(now));
+                } else {
+                    spent += took;
+                }
                 if found.is_ok() && bound.schema.is_citus_coordinator() {
                     took = took.div_f64(CITUS_RULE_CHECK_TIME_FACTOR);
                 }
-                let cache = &mut lock_ignoring_poison(&self.shared_state).rules;
                 cache.record_recheck_time(file, took);
                 cache
                     .rule_state_mut(file)
                     .record_older_rows_result(slice, found, now, took);
             }
-            Ok((
-                u32::try_from(consoles).unwrap_or(u32::MAX),
-                reading.spent.saturating_sub(spent_before) + failed_for,
-            ))
+            Ok((shares, spent))
         };
-        let (consoles, took) = self
+        let (shares, took) = self
             .read_in_background(kept, time, "checking older rows", work)
             .await?;
         lock_ignoring_poison(&self.shared_state).rules.spent += took;
-        let shares = consoles
-            .clamp(1, MAX_COUNTED_CONSOLES)
-            .saturating_mul(RULE_CHECK_PAUSE_TO_WORK_RATIO);
         Ok(BackgroundWorkOutcome::Worked {
             rest: took
                 .saturating_sub(at_once)

@@ -16,7 +16,7 @@ use crate::reading::{
 const LOG_ROWS: i64 = 2_000;
 
 impl PgStore {
-    /// Reads both lists in one transaction. It may take as long as a check of a rule against all rows.
+    /// Reads both lists in one transaction, and never from an earlier scan. It may take as long as a check of a rule against all rows.
     pub async fn read_backlog(&self) -> Result<UnresolvedPaymentBacklog, StoreError> {
         let bound = self.get_or_inspect_database().await?;
         let stuck_after = self.options.policy.stuck_after;

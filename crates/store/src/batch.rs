@@ -6,7 +6,6 @@
 use chrono::Datelike as _;
 use futures_util::StreamExt as _;
 use payments::fault::step;
-use payments::text::encode_hex;
 use payments::time::Instant;
 use sqlx::postgres::PgRow;
 use sqlx::{Either, Executor as _, PgConnection};
@@ -74,7 +73,7 @@ impl StatementBatch {
 pub(crate) fn sql_text_literal(text: &str) -> String {
     format!(
         "pg_catalog.convert_from(pg_catalog.decode('{}', 'hex'), 'UTF8')",
-        encode_hex(text.as_bytes())
+        sqltext::hex(text)
     )
 }
 

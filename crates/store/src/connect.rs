@@ -178,7 +178,8 @@ pub(super) async fn inspect_database_quickly(
     } else {
         DatabaseTopology::OneServer
     };
-    let schema = mapping::resolve_schema(options.mapping.as_deref(), writes, reading).await?;
+    let mut schema = mapping::resolve_schema(options.mapping.as_deref(), writes, reading).await?;
+    Box::pin(schema.find_unindexed_searches(reading)).await;
     let mut profile = QueryProfile::for_schema(&schema, installed);
     profile.disable_unconfigured_rules(&options.policy.rules);
     mapping::own_rules::apply_rule_settings(&options.rules, &schema, &mut profile, reading).await;

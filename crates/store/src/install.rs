@@ -126,6 +126,7 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "corrections",
             "holds",
             "uncharged",
+            "together",
             "decisions",
             "command",
             "recoverer",

@@ -54,12 +54,14 @@ pub mod settlement;
 pub mod stored_items;
 mod traffic;
 pub mod version;
+mod working_set;
 
+pub use act::shared::MAX_SHARED_RESUMES;
 pub use act::write_session::WriteSessionKeeper;
 pub use case::MAX_CASE_ROWS_PER_SOURCE;
 pub use history::MAX_ACTIONS_PER_REPORT;
 pub use poll::MAX_REPLICA_LAG;
-pub use record_history::{MAX_LOOKUPS_PER_RECORD, MAX_TIMELINE_EVENTS};
+pub use record_history::{MAX_LOOKUPS_PER_RECORD, MAX_TIMELINE_EVENTS, RecordUse};
 
 /// Returns the text of a checked statement as SQL that sqlx will send.
 fn trusted_statement_sql(checked: &Checked) -> SqlStr {

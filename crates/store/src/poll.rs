@@ -8,12 +8,13 @@ mod counts;
 pub(super) mod data_warning;
 mod lists;
 mod locks;
+mod open_rows;
 pub(super) mod rates;
 pub(super) mod rules;
 mod settlement;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -23,6 +24,7 @@ use super::options::{StoreClientKind, StoreOptions};
 use super::reading::{
     PrefetchRequests, SqlParameter, StatementRequest, TransactionAfterPrefetch, expect_single_row,
 };
+use super::working_set::scan::{Scan, Scans};
 use super::{lock_ignoring_poison, monotonic_now, rows};
 use guard::approval::MAX_DECISIONS_PER_POLL;
 use mapping::named_query::NamedQuery;
@@ -38,9 +40,10 @@ use payments::ids::ProviderName;
 use payments::live::HarmlessOpenPaymentCriteria;
 use payments::time::Seconds;
 use rates::RequestRateCache;
-use rules::RuleCheckTracker;
+use rules::{RuleCheckTracker, RuleRound};
 
 pub use data_warning::MAX_REPLICA_LAG;
+pub(super) use open_rows::OpenRows;
 
 /// The interval between reads of the less frequently updated panels.
 const SLOW_PANEL_INTERVAL: Duration = Duration::from_secs(5);
@@ -76,6 +79,7 @@ pub(super) struct PollState {
 pub(super) struct SharedPollingState {
     pub(super) rates: RequestRateCache,
     pub(super) rules: RuleCheckTracker,
+    pub(super) scans: Scans,
     pub(super) attention: OperatorAttentionLevel,
     /// The criteria by which open payments put no money at risk, as each provider's live reconciliation has determined
     /// them.
@@ -98,6 +102,7 @@ impl SharedPollingState {
     pub(super) fn clear_server_specific_state(&mut self) {
         self.rates = RequestRateCache::default();
         self.rules.restart_all_checks();
+        self.scans = Scans::default();
         self.server.clocks = None;
     }
 }
@@ -106,37 +111,54 @@ impl SharedPollingState {
 pub(super) struct PollInputs {
     open_payments: Option<HarmlessOpenPaymentCriteria>,
     counting: HealthSignalCountQuery,
+    scan: Option<Arc<Scan>>,
+    awaits_scan: bool,
+    /// The counts and lists, if this poll does not read them itself.
+    open_rows: Option<OpenRows>,
+    rules: RuleRound,
 }
 
 impl PollInputs {
     pub(super) fn new(
         options: &StoreOptions,
-        state: &PollState,
         shared_state: &Mutex<SharedPollingState>,
+        bound: &DatabaseInspection,
+        rules: RuleRound,
     ) -> Self {
-        let shared_state = lock_ignoring_poison(shared_state);
-        let open_payments = shared_state.no_risk_payment_criteria();
-        let counting = HealthSignalCountQuery::new(
-            options,
-            shared_state.attention,
-            state.counts.as_ref(),
-            open_payments.as_ref(),
-        );
+        let mut shared_state = lock_ignoring_poison(shared_state);
+        let mut open_payments = shared_state.no_risk_payment_criteria();
+        let scan = shared_state.scans.current();
+        let open_rows = match &scan {
+            _ if !bound.finds_open_rows_by_scan() => None,
+            Ok(scan) => scan.open_rows.clone(),
+            Err(why) => Some(OpenRows::not_known(bound, why)),
+        };
+        if let (Ok(_), Some(counted)) = (&scan, &open_rows) {
+            if shared_state.has_written || counted.harmless.is_some() != open_payments.is_some() {
+                shared_state.scans.request();
+            }
+            open_payments.clone_from(&counted.harmless);
+        }
+        let counting =
+            HealthSignalCountQuery::new(options, shared_state.attention, open_payments.as_ref());
         Self {
             open_payments,
             counting,
+            scan: if bound.is_scanned() { scan.ok() } else { None },
+            awaits_scan: shared_state.scans.awaits_first(bound),
+            open_rows,
+            rules,
         }
     }
 
     /// Returns the queries that every poll sends first.
     pub(super) fn initial_poll_queries(&self, bound: &DatabaseInspection) -> PrefetchRequests {
-        let counts = self.counting.first_request_of_poll(bound);
-        PrefetchRequests::new(
-            [data_warning::server_status_statement(bound)]
-                .into_iter()
-                .chain(counts),
-            TransactionAfterPrefetch::Continue,
-        )
+        let mut requests = vec![data_warning::server_status_statement(bound)];
+        if self.open_rows.is_none() {
+            requests.extend(self.counting.first_request_of_poll(bound));
+        }
+        let working_set = self.scan.as_ref().map(|scan| Arc::clone(&scan.keys));
+        PrefetchRequests::new(requests, TransactionAfterPrefetch::Continue).by_key(working_set)
     }
 }
 
@@ -151,6 +173,10 @@ pub(super) async fn run_poll_queries(
     let PollInputs {
         open_payments,
         counting,
+        scan,
+        awaits_scan,
+        open_rows,
+        rules: round,
     } = start;
     if std::mem::take(&mut lock_ignoring_poison(shared_state).has_written) {
         state.slow = None;
@@ -169,19 +195,19 @@ pub(super) async fn run_poll_queries(
         mut warnings,
     } = data_warning::read_data_warnings(shared_state, asking).await;
     warnings.extend(asking.bound.schema.mapping().unmapped_status_warnings());
-    let counts = counting
-        .read_or_reuse_counts(asking, state.counts.take())
-        .await;
-    state.counts = counts.as_ref().ok().cloned();
-    let lines = counts.map(|counts| counts.lines);
-    let compared = lines.as_deref().ok().filter(|_| open_payments.is_some());
-    let set_aside = compared.map(rows::count_payments_not_at_risk);
+    let last_counts = state.counts.take();
+    let lines = if let Some(counted) = &open_rows {
+        counted.counts.clone()
+    } else {
+        let counts = counting.read_or_reuse_counts(asking, last_counts).await;
+        state.counts = counts.as_ref().ok().cloned();
+        asking.query_result_to_panel_value(counts.map(|counts| counts.lines))
+    };
+    let compared = open_payments.as_ref().and(lines.value());
+    let set_aside = compared.map(|lines| rows::count_payments_not_at_risk(lines));
     let counted = lines.map(|lines| rows::aggregate_health_signal_counts(&lines));
-    let at_risk = counted
-        .as_ref()
-        .ok()
-        .and_then(|(_, at_risk)| at_risk.clone());
-    let pulse = asking.query_result_to_panel_value(counted.map(|(pulse, _)| pulse));
+    let at_risk = counted.value().and_then(|(_, at_risk)| at_risk.clone());
+    let pulse = counted.map(|(pulse, _)| pulse);
     let attention = lock_ignoring_poison(shared_state).attention;
     let (later, pages) = match attention {
         OperatorAttentionLevel::Close => (Duration::ZERO, options.page..=options.longest_page),
@@ -201,14 +227,17 @@ pub(super) async fn run_poll_queries(
         options,
         pages,
         state.lists.as_ref(),
-        &pulse,
+        pulse.value().map_or(&[], Vec::as_slice),
         checksum.clone(),
         open_payments.as_ref(),
     );
-    let current = state
-        .lists
-        .take()
-        .filter(|last| last.is_reusable_for(&query, later));
+    let current = match open_rows {
+        Some(counted) => Some(counted.lists),
+        None => state
+            .lists
+            .take()
+            .filter(|last| last.is_reusable_for(&query, later)),
+    };
     let is_unchanged = checksum.is_some() && checksum == state.slow_checksum;
     let slow_delay = if is_unchanged {
         UNCHANGED_REFRESH_DELAY
@@ -269,9 +298,12 @@ pub(super) async fn run_poll_queries(
     }
     let rates = asking.query_result_to_panel_value(rates);
     state.slow = Some((due, slow.clone()));
-    rules::check_rules_on_newest_rows(&options.policy.rules, asking, shared_state).await;
+    rules::check_rules_on_newest_rows(&options.policy.rules, asking, shared_state, round).await;
     let shared = lock_ignoring_poison(shared_state);
     let mut checking = BTreeSet::new();
+    if awaits_scan {
+        checking.insert(FirstRead::Scan);
+    }
     if rates.value().is_some() && rates::is_still_reading(&shared, db_now) {
         checking.insert(FirstRead::Responses);
     }
@@ -300,6 +332,7 @@ pub(super) async fn run_poll_queries(
         at_risk,
         set_aside,
         checking,
+        scanned_at: scan.map(|scan| scan.at),
         stuck: lists.stuck,
         unknown: lists.unknown,
         rates,

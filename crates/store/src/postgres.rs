@@ -15,16 +15,18 @@ use super::act::write_session::IdleSession;
 use super::connect::{self, DatabaseInspection, InspectionStatus, QueryTransaction};
 use super::discovered_ids::DiscoveredIdsByRecord;
 use super::options::{StoreClientKind, StoreOptions};
+use super::poll::rules::RuleRound;
 use super::poll::{self, PollState, SharedPollingState};
 use super::reading::{
-    PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, SqlFitsCurrentTables, SqlParameter,
-    StatementRequest, TransactionAfterPrefetch,
+    LONG_READ_TIMEOUT, PrefetchRequests, QueryPlanCaching, ReadOnlyConnection,
+    SqlFitsCurrentTables, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
 use super::rewinding::SimulatedCrashState;
 use super::rows::Field;
 use super::{lock_ignoring_poison, monotonic_now};
 use guard::server::DatabaseServerInfo;
 use mapping::named_query::NamedQuery;
+use monitor::checking::FirstRead;
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::store_error::StoreError;
 
@@ -39,6 +41,7 @@ pub struct PgStore {
     pub(super) rewound: std::sync::Mutex<Box<SimulatedCrashState>>,
     /// Signals each change or acknowledgement that was sent from here, and each change by others that was reported.
     pub(super) writes: watch::Sender<()>,
+    pub(super) scan_results: watch::Sender<()>,
     /// The lock that is held while the database is inspected, so that tasks which need an inspection at the same time
     /// share one.
     inspecting: Mutex<()>,
@@ -79,6 +82,7 @@ impl PgStore {
             operations: std::sync::Mutex::default(),
             rewound: std::sync::Mutex::default(),
             writes: watch::Sender::default(),
+            scan_results: watch::Sender::default(),
             inspecting: Mutex::default(),
             polls: watch::Sender::default(),
             bound: std::sync::Mutex::default(),
@@ -240,9 +244,34 @@ impl PgStore {
 
     /// Polls the database once, in one read-only transaction.
     pub async fn poll(&self) -> Result<Snapshot, StoreError> {
-        let polled = self.poll_on_dedicated_connection().await;
-        self.polls
-            .send_replace(Some(polled.as_ref().map(drop).map_err(Clone::clone)));
+        self.poll_with(match self.options.lifetime {
+            StoreClientKind::Console => RuleRound::Poll,
+            StoreClientKind::Command | StoreClientKind::Installer => RuleRound::All,
+        })
+        .await
+    }
+
+    /// Inspects the database for a command that reads before its first poll. A failure counts as one of that poll.
+    pub async fn inspect_before_poll(&self) -> Result<(), StoreError> {
+        let inspected = self.get_or_inspect_database().await.map(drop);
+        if inspected.is_err() {
+            self.polls.send_replace(Some(inspected.clone()));
+        }
+        inspected
+    }
+
+    /// Polls again without checking any rule that has been tried already.
+    pub async fn recount(&self) -> Result<Snapshot, StoreError> {
+        self.poll_with(RuleRound::Untried).await
+    }
+
+    async fn poll_with(&self, rules: RuleRound) -> Result<Snapshot, StoreError> {
+        let polled = Box::pin(self.poll_on_dedicated_connection(rules)).await;
+        // Other work would compete with the first scan, and has no keys yet.
+        if !matches!(&polled, Ok(snapshot) if snapshot.checking.contains(&FirstRead::Scan)) {
+            self.polls
+                .send_replace(Some(polled.as_ref().map(drop).map_err(Clone::clone)));
+        }
         polled
     }
 
@@ -268,7 +297,7 @@ impl PgStore {
         }
     }
 
-    async fn poll_on_dedicated_connection(&self) -> Result<Snapshot, StoreError> {
+    async fn poll_on_dedicated_connection(&self, rules: RuleRound) -> Result<Snapshot, StoreError> {
         let mut polling = self.polling.lock().await;
         let (mut line, mut state, bound) = if let Some(((line, state), (_, bound))) =
             polling.take().zip(self.cached_database_inspection())
@@ -283,7 +312,32 @@ impl PgStore {
         if let Some(known) = lock_ignoring_poison(&self.bound).as_mut() {
             known.used = true;
         }
-        let start = poll::PollInputs::new(&self.options, &state, &self.shared_state);
+        let mut timeout = self.options.poll_within;
+        if self.options.lifetime != StoreClientKind::Console {
+            timeout = self.read_timeout(timeout);
+            let is_due = lock_ignoring_poison(&self.shared_state)
+                .scans
+                .is_due(&bound);
+            if is_due || (bound.is_scanned() && rules == RuleRound::All) {
+                let work = async |reading: &mut ReadOnlyConnection| {
+                    self.scan_tables(&mut QueryTransaction {
+                        bound: &bound,
+                        reading,
+                    })
+                    .await
+                };
+                let ahead = PrefetchRequests::default();
+                let scanning = line.run_in_transaction(
+                    &self.options,
+                    LONG_READ_TIMEOUT,
+                    "scanning the tables",
+                    ahead,
+                    work,
+                );
+                self.keep_scan(Box::pin(scanning)).await;
+            }
+        }
+        let start = poll::PollInputs::new(&self.options, &self.shared_state, &bound, rules);
         let ahead = start.initial_poll_queries(&bound);
         let work = async |reading: &mut ReadOnlyConnection| {
             Ok(Box::pin(poll::run_poll_queries(
@@ -298,7 +352,6 @@ impl PgStore {
             ))
             .await)
         };
-        let timeout = self.options.poll_within;
         let polled = line
             .run_in_transaction(&self.options, timeout, "polling", ahead, work)
             .await;
@@ -333,7 +386,7 @@ impl PgStore {
                 read
             }
             Err(why @ StoreError::Unreachable { .. }) => self
-                .read_on_polling_connection(time, what, work)
+                .read_on_polling_connection(time, what, ahead, work)
                 .await
                 .unwrap_or(Err(why)),
             Err(why) => Err(why),
@@ -345,12 +398,13 @@ impl PgStore {
         &self,
         time: Duration,
         what: &str,
+        ahead: PrefetchRequests,
         work: impl AsyncFnOnce(&mut ReadOnlyConnection) -> Result<T, StoreError>,
     ) -> Option<Result<T, StoreError>> {
         let mut polling = self.polling.lock().await;
         let (mut line, state) = polling.take()?;
         let read = line
-            .run_in_transaction(&self.options, time, what, PrefetchRequests::default(), work)
+            .run_in_transaction(&self.options, time, what, ahead, work)
             .await;
         *polling = self
             .keep_connection_if_usable(line)
@@ -378,6 +432,7 @@ impl PgStore {
         ahead: PrefetchRequests,
         work: impl AsyncFnOnce(&mut ReadOnlyConnection) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
+        let time = self.read_timeout(time);
         let mut interactive_connection = self.interactive_connection.lock().await;
         if let Some(mut line) = interactive_connection.take()
             && line.is_alive().await
@@ -439,7 +494,8 @@ impl PgStore {
         what: &str,
         request: StatementRequest,
     ) -> Result<RowsWithDatabaseTime<T>, StoreError> {
-        let ahead = PrefetchRequests::new([request.clone()], TransactionAfterPrefetch::Commit);
+        let ahead = PrefetchRequests::new([request.clone()], TransactionAfterPrefetch::Commit)
+            .by_key(self.working_set());
         let ask = async |reading: &mut ReadOnlyConnection| {
             Ok((reading.fetch(&request).await?, reading.now))
         };

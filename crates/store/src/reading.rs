@@ -8,8 +8,10 @@
 mod prefetch;
 mod request;
 mod script;
+mod yielding;
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::DateTime;
@@ -23,6 +25,7 @@ use super::error::{
 };
 use super::options::{CONSOLE_APPLICATION_NAME, StoreOptions};
 use super::rows::{Field, ResultRowReader};
+use super::working_set::WorkingSet;
 use super::{monotonic_now, operator_role, trusted_statement_sql};
 use mapping::database::ResultColumnTypes;
 use mapping::statement::Checked;
@@ -37,6 +40,7 @@ pub use request::SqlParameter;
 use request::StatementExecutionMode;
 pub(super) use request::{PrefetchRequests, StatementRequest, TransactionAfterPrefetch};
 use script::PreparedStatements;
+use yielding::LockWatch;
 
 const BEGIN_READ_ONLY_SQL: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
@@ -110,6 +114,10 @@ pub(super) async fn open_console_session(
 /// ours is for a server that does not answer at all.
 const DEADLINE_GRACE_PERIOD: Duration = Duration::from_millis(500);
 
+/// The time for a transaction that may have to scan large tables, of which one statement gets a minute. It gives way to
+/// a session that waits for its locks.
+pub(super) const LONG_READ_TIMEOUT: Duration = Duration::from_secs(90);
+
 /// How far the statement timeout may exceed the remaining time before it is set again.
 const STATEMENT_TIMEOUT_SLACK: Duration = Duration::from_millis(300);
 
@@ -119,9 +127,7 @@ const MAX_IDLE_BEFORE_LIVENESS_CHECK: Duration = Duration::from_secs(2);
 /// A connection that only reads, and its running transaction.
 pub struct ReadOnlyConnection {
     session: DatabaseSession,
-    /// The id of the PostgreSQL backend process that runs the transaction. With a connection pooler it can change
-    /// between transactions.
-    pid: Option<i32>,
+    watch: Arc<LockWatch>,
     deadline: Instant,
     /// The server-side timeout for one statement.
     limit: Duration,
@@ -141,6 +147,9 @@ pub struct ReadOnlyConnection {
     fetched: VecDeque<PrefetchedResult>,
     /// The time at which the last transaction ended.
     used_at: Instant,
+    pub(super) working_set: Option<Arc<WorkingSet>>,
+    /// The time that the transaction may take.
+    allowed: Duration,
 }
 
 impl ReadOnlyConnection {
@@ -163,7 +172,7 @@ impl ReadOnlyConnection {
         );
         Ok(Self {
             session,
-            pid: None,
+            watch: Arc::default(),
             deadline: monotonic_now(),
             limit,
             now,
@@ -176,6 +185,8 @@ impl ReadOnlyConnection {
             prepared: PreparedStatements::default(),
             fetched: VecDeque::new(),
             used_at: monotonic_now(),
+            working_set: None,
+            allowed: Duration::ZERO,
         })
     }
 
@@ -224,11 +235,16 @@ impl ReadOnlyConnection {
         ahead: &PrefetchRequests,
     ) -> Result<(), StoreError> {
         self.deadline = monotonic_now() + time;
+        self.allowed = time;
+        self.working_set.clone_from(&ahead.working_set);
+        self.watch.take_yield();
         self.asked = 0;
         self.fit = SqlFitsCurrentTables::Fine;
-        self.pid = self.keeps_prepared_statements().then_some(self.session.pid);
+        self.watch
+            .set_pid(self.keeps_prepared_statements().then_some(self.session.pid));
         let patience = self.deadline + DEADLINE_GRACE_PERIOD;
         let ahead = PrefetchRequests::new(ahead.requests.iter().cloned(), ahead.then);
+        let watch = Arc::clone(&self.watch);
         let starting = async {
             self.prefetch(ahead).await;
             if self.fetched.is_empty() {
@@ -236,7 +252,8 @@ impl ReadOnlyConnection {
             }
             self.ensure_not_lost()
         };
-        match tokio::time::timeout_at(patience, starting).await {
+        let starting = Box::pin(tokio::time::timeout_at(patience, starting));
+        match watch.during(options, time, starting).await {
             Ok(started) => started,
             Err(_) => Err(self.cancel_and_mark_lost(options, what).await),
         }
@@ -250,9 +267,12 @@ impl ReadOnlyConnection {
         work: impl AsyncFnOnce(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let patience = self.deadline + DEADLINE_GRACE_PERIOD;
+        let watch = Arc::clone(&self.watch);
+        let time = self.allowed;
         let working = async {
             let result = work(self).await;
             self.fetched.clear();
+            self.working_set = None;
             self.ensure_not_lost()?;
             if std::mem::replace(&mut self.transaction, ReadTransactionState::None)
                 == ReadTransactionState::Open
@@ -264,7 +284,8 @@ impl ReadOnlyConnection {
             self.used_at = monotonic_now();
             result
         };
-        match tokio::time::timeout_at(patience, working).await {
+        let working = Box::pin(tokio::time::timeout_at(patience, working));
+        match watch.during(options, time, working).await {
             Ok(result) => result,
             Err(_) => Err(self.cancel_and_mark_lost(options, what).await),
         }
@@ -279,7 +300,7 @@ impl ReadOnlyConnection {
 
     /// Cancels our running statement from a second connection.
     async fn cancel_running_statement(&self, options: &StoreOptions) {
-        let Some(pid) = self.pid else { return };
+        let Some(pid) = self.watch.pid() else { return };
         let cancelling = async {
             let mut other = options.open_session(CONSOLE_APPLICATION_NAME).await?;
             let cancel = sqlx::query(CANCEL_BACKEND_SQL)
@@ -329,7 +350,7 @@ impl ReadOnlyConnection {
     ) -> Result<(), sqlx::Error> {
         let row = row.ok_or(sqlx::Error::RowNotFound)?;
         self.asked = self.asked.saturating_add(1);
-        self.pid = row.try_get("pid")?;
+        self.watch.set_pid(row.try_get("pid")?);
         self.now = row.try_get("now")?;
         Ok(())
     }
@@ -350,7 +371,7 @@ impl ReadOnlyConnection {
 
     /// Starts a read-only transaction with separate statements instead of one batched message.
     async fn begin_unbatched_transaction(&mut self, what: &str) -> Result<(), StoreError> {
-        self.pid = None;
+        self.watch.set_pid(None);
         let starting = async {
             step(
                 "begin",
@@ -373,6 +394,9 @@ impl ReadOnlyConnection {
     /// Rolls back a failed transaction.
     async fn roll_back(&mut self, what: &str) {
         self.transaction = ReadTransactionState::None;
+        if !self.keeps_prepared_statements() {
+            self.watch.set_pid(None);
+        }
         if let Err(error) = step("undo", what, self.session.connection.execute("ROLLBACK")).await {
             self.mark_connection_lost(&error, what);
         }
@@ -423,6 +447,7 @@ impl ReadOnlyConnection {
         if let Some(rows) = self.take_prefetched_result(request) {
             return rows;
         }
+        let request = &*request.by_key(self.working_set.as_deref());
         let checked = match request.wanted {
             StatementExecutionMode::Rows => request.checked.clone(),
             StatementExecutionMode::Plan => request.checked.to_explain_statement(),
@@ -602,6 +627,13 @@ impl ReadOnlyConnection {
         self.roll_back(what).await;
         if let Err(lost) = self.ensure_not_lost() {
             return lost;
+        }
+        if self.watch.take_yield() {
+            return StoreError::TimedOut {
+                what: format!(
+                    "{what}: the scan was cancelled, because another session waited to lock the table"
+                ),
+            };
         }
         if sqlstate(error).as_deref() != Some("55P03") {
             return Box::pin(self.add_grant_hint_to_error(convert_sqlx_error(error, what))).await;

@@ -1,6 +1,6 @@
 //! Reads how the newest payments ended, and which open ones have lost their record.
 //!
-//! Without an index either scans the payments, so neither is part of a poll.
+//! Either may have to look far back, so neither is part of a poll.
 
 use crate::postgres::PgStore;
 use crate::reading::{SqlParameter, expect_single_row};

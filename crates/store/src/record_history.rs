@@ -1,6 +1,7 @@
 //! Reads one operation with its lookups, its timeline and its approvals.
 
 mod plan_facts;
+mod related;
 
 use std::time::Duration;
 
@@ -28,6 +29,8 @@ use payments::terms::{
     PaymentMappingDetails, PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor,
     RowDataForResumeChecks, RowWritesOnResume,
 };
+
+pub use related::RecordUse;
 
 /// The maximum number of provider lookups that are read for one idempotency record. It leaves room for the two empty
 /// lookups that prove that nothing was charged, and for earlier ones.
@@ -244,10 +247,19 @@ impl PgStore {
         &self,
         ids: &[RecordId],
     ) -> Result<Vec<Option<RecordWithHistory>>, StoreError> {
+        self.load_records(ids, RecordUse::Decision).await
+    }
+
+    /// Does the same, but may leave out the searches that `purpose` does not need.
+    pub async fn load_records(
+        &self,
+        ids: &[RecordId],
+        purpose: RecordUse,
+    ) -> Result<Vec<Option<RecordWithHistory>>, StoreError> {
         let bound = self.get_or_inspect_database().await?;
         let mut all = Vec::with_capacity(ids.len());
         for ids in ids.chunks(RECORDS_PER_TRANSACTION) {
-            let mut records = self.read_record_batch(&bound, ids).await?;
+            let mut records = self.read_record_batch(&bound, ids, purpose).await?;
             // A stored lookup may name the order, which changes what is read about its record.
             let mut has_learned = false;
             for record in records.iter().flatten() {
@@ -256,7 +268,7 @@ impl PgStore {
                 }
             }
             if has_learned {
-                records = self.read_record_batch(&bound, ids).await?;
+                records = self.read_record_batch(&bound, ids, purpose).await?;
             }
             for record in records.iter_mut().flatten() {
                 self.add_own_choices(
@@ -274,6 +286,7 @@ impl PgStore {
         &self,
         bound: &DatabaseInspection,
         ids: &[RecordId],
+        purpose: RecordUse,
     ) -> Result<Vec<Option<RecordWithHistory>>, StoreError> {
         let wanted: Vec<IdempotencyRecordQuery<'_>> = ids
             .iter()
@@ -296,7 +309,18 @@ impl PgStore {
         } else {
             TransactionAfterPrefetch::Continue
         };
+        let mut ahead = PrefetchRequests::new(requests, then);
+        let rowless = wanted
+            .iter()
+            .filter_map(|query| Some(query.known.rowless_charge.as_ref()?.as_parameter()))
+            .collect();
+        let search = bound.profile.keys.related.as_ref();
+        let after_search = search.map(|search| (search, std::mem::take(&mut ahead)));
         let work = async |reading: &mut ReadOnlyConnection| {
+            if let Some((search, requests)) = after_search {
+                Box::pin(related::find(reading, search, ids, rowless, purpose)).await?;
+                reading.prefetch(requests).await;
+            }
             let asking = &mut QueryTransaction { bound, reading };
             let mut places: Vec<Environment> = asking
                 .run_optional_query(NamedQuery::Environment, &[])
@@ -320,13 +344,8 @@ impl PgStore {
         } else {
             self.options.read_within + EXTRA_TIMEOUT_PER_RECORD * others
         };
-        self.read_interactive_with_prefetch(
-            time,
-            "reading the record",
-            PrefetchRequests::new(requests, then),
-            work,
-        )
-        .await
+        self.read_interactive_with_prefetch(time, "reading the record", ahead, work)
+            .await
     }
 }
 

@@ -69,7 +69,11 @@ correction_facts AS MATERIALIZED (
   -- end
         -- A later attempt counts in every state, because it may have been booked as wrongly as this one.
         (SELECT format('The same customer began payment %s of the same amount afterwards, and may have bought the same thing again.', p.id)
+  -- if distributed
         FROM near_payments_by_correction p
+  -- else
+        FROM {payments: later} p
+  -- end
         WHERE p.created_at_raw >= {c.created_at as payments.created_at} AND p.id <> c.id
           AND p.amount = c.amount AND p.currency IS NOT DISTINCT FROM c.currency AND {payments p ordered in c.tenant}
           AND CASE WHEN p.order_id = c.order_id THEN NOT {has payments.once} ELSE

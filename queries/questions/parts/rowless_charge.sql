@@ -17,7 +17,7 @@ rowless AS MATERIALIZED (
   LEFT JOIN LATERAL (
     SELECT p.id, p.order_id, p.status, p.provider_ref
     FROM jsonb_array_elements(coalesce(s.charge -> 'aliases', '[]'::jsonb) || to_jsonb($2::text)) AS a (ref)
-    JOIN payments p ON p.provider_ref_raw = {(a.ref ->> 0) as payments.provider_ref}
+    JOIN {payments: same charge} p ON p.provider_ref_raw = {(a.ref ->> 0) as payments.provider_ref}
     WHERE p.status IN ('succeeded', 'refunded')
     ORDER BY p.id_raw
     LIMIT 1

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use super::{DoctorCheckOutcome, DoctorFinding};
 use config::settings::{Settings, SettingsError};
 use guard::server::{DatabaseServerInfo, QueryDisabledReason, advice_to_drop_privileges};
-use mapping::MissingIndex;
 use mapping::own_rules::QueryFileOutcome;
 use mapping::readiness::{MappingProblem, MappingProblemSeverity};
+use mapping::{IndexNeed, MissingIndex};
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::environment::EnvironmentKind;
@@ -300,23 +300,28 @@ pub fn check_clock_skew(theirs: Instant, ours: Now, allowed: Seconds) -> DoctorF
     }
 }
 
+fn index_finding(index: MissingIndex) -> DoctorFinding {
+    let (standing, what) = match index.need {
+        IndexNeed::Required => (DoctorCheckOutcome::Wrong, "an index is missing"),
+        IndexNeed::Optional => (DoctorCheckOutcome::Warning, "an index would lower the load"),
+    };
+    DoctorFinding {
+        standing,
+        ..DoctorFinding::check_failed(format!("indexes: {what}: {}", index.why), index.definition)
+    }
+}
+
 /// Lists the missing indexes, each with the statement that creates it.
 pub fn report_missing_indexes(
     missing: Result<Vec<MissingIndex>, StoreError>,
 ) -> Vec<DoctorFinding> {
-    let wrong = |index: MissingIndex| {
-        DoctorFinding::check_failed(
-            format!("indexes: an index is missing: {}", index.why),
-            index.definition,
-        )
-    };
     match missing {
         Ok(none) if none.is_empty() => {
             vec![DoctorFinding::check_passed(
                 "indexes: none is missing on this server",
             )]
         }
-        Ok(missing) => missing.into_iter().map(wrong).collect(),
+        Ok(missing) => missing.into_iter().map(index_finding).collect(),
         Err(why) => vec![DoctorFinding::not_known(
             format!("indexes: {why}"),
             "fix the error above, then run unstuck doctor again",

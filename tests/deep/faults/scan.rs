@@ -51,6 +51,51 @@ const WAY: &[&str] = &[
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
     (
+        "crates/store/src/poll/rules/one_record.rs",
+        "find_keys",
+        "reads keys by a query that is a step",
+    ),
+    (
+        "crates/store/src/record_history.rs",
+        "find",
+        "reads keys by a query that is a step",
+    ),
+    (
+        "crates/store/src/postgres.rs",
+        "scan_tables",
+        "part of a poll, which is no action",
+    ),
+    (
+        "crates/store/src/postgres.rs",
+        "keep_scan",
+        "part of a poll, which is no action",
+    ),
+    (
+        "crates/store/src/reading/yielding.rs",
+        "read",
+        "the watched read, whose queries are steps",
+    ),
+    (
+        "crates/store/src/reading/yielding.rs",
+        "sleep",
+        "watches a read, and can only make it fail",
+    ),
+    (
+        "crates/store/src/reading/yielding.rs",
+        "open_session",
+        "watches a read, and can only make it fail",
+    ),
+    (
+        "crates/store/src/reading/yielding.rs",
+        "fetch_one",
+        "watches a read, and can only make it fail",
+    ),
+    (
+        "crates/store/src/reading/yielding.rs",
+        "execute",
+        "watches a read, and can only make it fail",
+    ),
+    (
         "crates/engine/src/executor.rs",
         "join_all",
         "runs the commands, whose log entries and resends are steps",

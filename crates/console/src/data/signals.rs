@@ -154,6 +154,9 @@ impl ConsoleData {
             return Reading::NotConfigured;
         }
         let Some(polled) = snapshot.signal_count(signal) else {
+            if snapshot.checking.contains(&FirstRead::Scan) {
+                return Reading::Checking;
+            }
             return Reading::NotKnown;
         };
         let mut counted = PaymentCount {

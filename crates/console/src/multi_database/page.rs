@@ -91,7 +91,7 @@ impl<'w> DatabaseSummaryRow<'w> {
         let (role, kind, (age, age_role)) = (
             style_for_alarm_level(part.level()),
             data.setup.context.environment.kind,
-            data_age_label(data.data_freshness(now)),
+            data_age_label(data, data.data_freshness(now)),
         );
         let name = [
             styled_span(role, part.level().line_marker()),

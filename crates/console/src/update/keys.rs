@@ -255,7 +255,16 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
         },
         AppCommand::Resort => {
             model.refresh_visible_screen(KeepRowsInPlace::No);
-            UiRequests::from(Effect::PollNow).with_effects(model.load_support_case_effect())
+            let scanned_at = model
+                .data
+                .snapshot()
+                .and_then(|snapshot| snapshot.scanned_at);
+            let read = if scanned_at.is_some() {
+                Effect::ScanNow
+            } else {
+                Effect::PollNow
+            };
+            UiRequests::from(read).with_effects(model.load_support_case_effect())
         }
         AppCommand::Pause => {
             model.data.latest_poll.toggle_pause(now);

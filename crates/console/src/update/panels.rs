@@ -5,6 +5,7 @@ use crate::model::Model;
 use crate::msg::PanelResponse;
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::ui::regions::Regions;
+use monitor::checking::FirstRead;
 use monitor::snapshot::OperatorAttentionLevel;
 use monitor::traffic::TrafficRequest;
 use payments::time::{Instant, Now, Seconds, age};
@@ -13,7 +14,7 @@ const TRAFFIC_INTERVAL: Seconds = Seconds(4);
 const IDLE_TRAFFIC_INTERVAL: Seconds = Seconds(30);
 /// The pause after a read that has failed or has not answered.
 const RETRY_DELAY: Seconds = Seconds(30);
-/// After a read of the traffic, the next one waits this many times as long. That matters where an index is missing.
+/// After a read of the traffic, the next one waits this many times as long, unless the scans set the pace.
 const PAUSE_TO_READ_RATIO: i32 = 20;
 
 /// When each panel may read again.
@@ -45,7 +46,11 @@ pub(crate) fn due_read(model: &mut Model, shown: &Regions, now: Now) -> Option<E
 
 fn traffic_request(model: &Model, shown: &Regions) -> Option<TrafficRequest> {
     let (traffic, since) = (&model.data.traffic, shown.traffic_since?);
-    let at = model.data.snapshot()?.db_now;
+    let snapshot = model.data.snapshot()?;
+    if snapshot.checking.contains(&FirstRead::Scan) {
+        return None;
+    }
+    let at = snapshot.scanned_at.unwrap_or(snapshot.db_now);
     let interval = if model.data.attention == OperatorAttentionLevel::Close {
         TRAFFIC_INTERVAL
     } else {
@@ -75,7 +80,12 @@ fn traffic_request(model: &Model, shown: &Regions) -> Option<TrafficRequest> {
 pub(super) fn on_response(model: &mut Model, response: PanelResponse, now: Now) {
     match response {
         PanelResponse::Traffic(Ok(reading)) => {
-            let pause = (now.0 - model.panels.traffic_asked) * PAUSE_TO_READ_RATIO;
+            let is_scanned = model
+                .data
+                .snapshot()
+                .is_some_and(|snapshot| snapshot.scanned_at.is_some());
+            let ratio = if is_scanned { 0 } else { PAUSE_TO_READ_RATIO };
+            let pause = (now.0 - model.panels.traffic_asked) * ratio;
             model.panels.traffic = model.panels.traffic.min(now.0 + pause);
             model.data.traffic.add(reading);
             model.data.traffic_error = None;

@@ -24,8 +24,8 @@ use guard::saved_plan::{
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, ProviderRef, RecordId};
 use payments::next_step::NextStep;
-use store::WriteSessionKeeper;
 use store::contradictions::ContradictedChange;
+use store::{MAX_SHARED_RESUMES, WriteSessionKeeper};
 
 use super::canary::{CanaryCheck, RulesSatisfiedBeforeChange, blocking_reason_from_earlier_runs};
 use super::watcher::BatchProgressReporter;
@@ -251,6 +251,10 @@ impl<'a> ApplyPlanJob<'a> {
             return APPROVAL_REQUEST_BATCH_SIZE;
         }
         if self.rest.len() == self.plan.steps().len() {
+            if self.session.store.scans_for_charges() {
+                // A short transaction after the canary would cost as much as a full one.
+                return 1 + MAX_SHARED_RESUMES;
+            }
             return FIRST_BATCH_SIZE;
         }
         BATCH_SIZE
@@ -533,7 +537,10 @@ impl<'a> ApplyPlanJob<'a> {
         let check = self.final_check_in_batch();
         let mut changed = 0;
         while !slots.is_empty() {
-            let count = self.watcher.next_chunk_size(slots.len());
+            let mut count = self.watcher.next_chunk_size(slots.len());
+            if self.session.store.scans_for_charges() {
+                count = slots.len().min(MAX_SHARED_RESUMES);
+            }
             let some = slots.drain(..count).collect();
             self.execute_and_verify(some, together.drain(..count).collect(), check)
                 .await;

@@ -9,6 +9,7 @@ use guard::saved_plan::SavedPlanStep;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::rule::{RuleMetadata, RuleViolation};
+use store::RecordUse;
 use store::contradictions::ContradictedChange;
 
 use crate::session::{OperatorSession, RecordProcessingError};
@@ -123,7 +124,12 @@ async fn query_rule_violations(
     session: &OperatorSession,
     id: &RecordId,
 ) -> Result<RuleResults, RecordProcessingError> {
-    let history = session.read_record(id).await?;
+    let mut read = session
+        .read_records_for(std::slice::from_ref(id), RecordUse::OwnRows)
+        .await;
+    let history = read
+        .pop()
+        .ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))??;
     let record = &history.detail.record;
     // A rule finds rows by the time of their last change, or of their creation where none is stored.
     let times = [record.created_at, record.changed_at, history.at];

@@ -24,10 +24,14 @@ const SLOW_DATABASE_MARGIN: Duration = Duration::from_secs(1);
 
 /// The timeout of one query, regardless of the timeouts in the database's address.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(30);
+/// The same where searches scan whole tables.
+const SCANNING_QUERY_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// The maximum number of charges in one SQL statement. A larger batch would use megabytes of memory
 /// and could time out.
 const MAX_CHARGES_PER_QUERY: usize = 600;
+/// The same where each statement scans all payments.
+const MAX_CHARGES_PER_SCAN: usize = 3_600;
 
 /// The largest accepted difference between the local clock and the database's clock. Charges are
 /// selected by local time, while rows are dated by the database.
@@ -89,6 +93,15 @@ impl SharedDatabases {
         Some(&first.store)
     }
 
+    /// Returns how many listed charges are worth collecting before their rows are searched for.
+    pub fn charges_to_collect(&self) -> usize {
+        if self.stores().any(|store| store.scans_for_charges()) {
+            MAX_CHARGES_PER_SCAN - MAX_CHARGES_PER_QUERY
+        } else {
+            0
+        }
+    }
+
     pub fn any_responding(&self) -> bool {
         self.responding_stores().next().is_some()
     }
@@ -148,10 +161,15 @@ impl SharedDatabases {
         let mut queries = Vec::new();
         for database in &mut self.all {
             let store = Arc::clone(&database.store);
+            let limit = if store.scans_for_charges() {
+                SCANNING_QUERY_TIMEOUT
+            } else {
+                QUERY_TIMEOUT
+            };
             let running = database
                 .failure
                 .is_none()
-                .then(|| run_query_detached(query(store)));
+                .then(|| run_query_detached(limit, query(store)));
             let fastest = &fastest;
             queries.push(async move {
                 let running = running?;
@@ -219,7 +237,12 @@ async fn match_in_batches(
 ) -> Result<DatabaseRowMatches, StoreError> {
     let serial_ids = store.serial_ids(&links, first_row).await?;
     let mut all = DatabaseRowMatches::default();
-    let mut batches = Batches::new(charges.len(), MAX_CHARGES_PER_QUERY);
+    let size = if store.scans_for_charges() {
+        MAX_CHARGES_PER_SCAN
+    } else {
+        MAX_CHARGES_PER_QUERY
+    };
+    let mut batches = Batches::new(charges.len(), size);
     while let Some(positions) = batches.current() {
         let first = positions.start;
         let batch = charges.get(positions).unwrap_or_default();
@@ -264,9 +287,10 @@ async fn match_batch(
 /// Runs a query in its own task, so that it is never cancelled. Cancelling would close its
 /// connection, and the server may have no free one.
 async fn run_query_detached<T: Send + 'static>(
+    limit: Duration,
     query: impl Future<Output = Result<T, StoreError>> + Send + 'static,
 ) -> Result<T, StoreError> {
-    let ended = tokio::spawn(timeout(QUERY_TIMEOUT, query)).await;
+    let ended = tokio::spawn(timeout(limit, query)).await;
     let ended = ended.map_err(|died| StoreError::CannotAnswer {
         why: died.to_string(),
     })?;

@@ -17,7 +17,7 @@ use payments::live::{
 };
 use payments::query::TimeWindow;
 use payments::time::Instant;
-use provider::{ChargeListCursor, ChargePageBatch, HttpProvider};
+use provider::{ChargeListCursor, HttpProvider};
 use store::postgres::PgStore;
 
 /// The maximum number of paid rows that are compared in one reconciliation step. This limits memory use, and how much
@@ -292,31 +292,49 @@ impl ReconciliationWorker<'_> {
         listing: &ChargePeriodToList,
         round: &mut ReconciliationRound<'_>,
     ) -> Result<(), ReconciliationFailure> {
+        let mut collected = Vec::new();
+        let mut result = Ok(());
         while self.databases.any_responding()
             && let Some(pages) = listed.recv().await
         {
-            let mut pages = pages?;
-            if let Some(cursor) = pages.restart.take() {
+            let pages = match pages {
+                Ok(pages) => pages,
+                Err(failure) => {
+                    result = Err(failure.into());
+                    break;
+                }
+            };
+            if let Some(cursor) = pages.restart {
                 round.note_list_cursor(account, listing.window, cursor);
             }
-            self.compare_with_rows(pages, account, listing.purpose, round)
+            round.add_to_request_count(pages.requests);
+            for (charge, fields) in pages.charges.into_iter().zip(pages.fields) {
+                collected.push(ListedCharge { charge, fields });
+            }
+            if collected.len() >= self.databases.charges_to_collect() {
+                self.compare_with_rows(
+                    std::mem::take(&mut collected),
+                    account,
+                    listing.purpose,
+                    round,
+                )
+                .await?;
+            }
+        }
+        if !collected.is_empty() {
+            self.compare_with_rows(collected, account, listing.purpose, round)
                 .await?;
         }
-        Ok(())
+        result
     }
 
     async fn compare_with_rows(
         &mut self,
-        pages: ChargePageBatch,
+        mut page: Vec<ListedCharge>,
         account: Option<&ProviderAccount>,
         purpose: ChargeListingPurpose,
         round: &mut ReconciliationRound<'_>,
     ) -> Result<(), ReconciliationFailure> {
-        round.add_to_request_count(pages.requests);
-        let listed = pages.charges.into_iter().zip(pages.fields);
-        let mut page: Vec<ListedCharge> = listed
-            .map(|(charge, fields)| ListedCharge { charge, fields })
-            .collect();
         round.add_known_aliases(&mut page);
         let charges: Vec<_> = page.iter().map(|listed| listed.charge.clone()).collect();
         let rows = self

@@ -64,6 +64,7 @@ type Snapshots = watch::Receiver<Arc<Snapshot>>;
 impl Observer {
     /// Runs until the sender of the snapshots is dropped.
     pub(crate) async fn read_beside_polls(&self, snapshots: Snapshots) {
+        self.store.wait_for_successful_poll().await;
         tokio::join!(
             Box::pin(self.follow_payments(snapshots.clone())),
             Box::pin(self.share_violations(snapshots))
@@ -77,10 +78,20 @@ impl Observer {
             let snapshot = Arc::clone(&snapshots.borrow_and_update());
             let took = clock::stopwatch();
             let payments = Arc::new(RecentPayments::read(&self.store, &snapshot).await);
+            let scanned_at = snapshot.scanned_at;
             drop(snapshot);
             // Only the first result is worth a poll of its own.
             self.side_reads
                 .send_if_modified(|reads| reads.payments.replace(payments).is_none());
+            if scanned_at.is_some() {
+                // Only the next scan brings new payments. If the polls end meanwhile, so does the loop.
+                drop(
+                    snapshots
+                        .wait_for(|next| next.scanned_at != scanned_at)
+                        .await,
+                );
+                continue;
+            }
             let least = match self.store.current_operator_attention() {
                 OperatorAttentionLevel::Close => PAUSE,
                 OperatorAttentionLevel::Unattended | OperatorAttentionLevel::Distant => IDLE_PAUSE,

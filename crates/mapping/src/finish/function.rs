@@ -52,7 +52,11 @@ pub(crate) fn can_write_function_body(schema: &Schema) -> String {
 /// Locking needs a right to update, so only tables that `[finish]` updates are locked. Where the service carries a decision
 /// out, it locks its own rows, and the decision is checked again then. Each row has its own statement, because Citus locks in one
 /// shard at a time.
-pub(crate) fn lock_rows_function_body(schema: &Schema, templates: &QueryTemplates<'_>) -> String {
+pub(crate) fn lock_rows_function_body(
+    schema: &Schema,
+    templates: &QueryTemplates<'_>,
+    lock: &str,
+) -> String {
     let mut body =
         "#variable_conflict use_column\nDECLARE\n  unstuck_row record;\nBEGIN\n".to_owned();
     if schema.writes_on_citus() {
@@ -67,11 +71,7 @@ pub(crate) fn lock_rows_function_body(schema: &Schema, templates: &QueryTemplate
     if schema.updates_relation(Relation::IdempotencyKeys) {
         let record = idempotency_key_condition(schema, Relation::IdempotencyKeys, "$1", "$2");
         let keys = schema.qualified_table_name(Relation::IdempotencyKeys);
-        writeln!(
-            body,
-            "  PERFORM 1 FROM {keys} AS t WHERE {record} FOR UPDATE;"
-        )
-        .ok();
+        writeln!(body, "  PERFORM 1 FROM {keys} AS t WHERE {record} {lock};").ok();
     }
     for relation in [Relation::Orders, Relation::Payments] {
         let ids = templates.render_file(&format!(
@@ -86,7 +86,7 @@ pub(crate) fn lock_rows_function_body(schema: &Schema, templates: &QueryTemplate
         writeln!(
             body,
             "  FOR unstuck_row IN\n{}\n  LOOP\n    \
-             PERFORM 1 FROM {} AS t WHERE {id} = unstuck_row.id{}{} FOR UPDATE;\n  END LOOP;",
+             PERFORM 1 FROM {} AS t WHERE {id} = unstuck_row.id{}{} {lock};\n  END LOOP;",
             ids.sql(),
             schema.qualified_table_name(relation),
             schema.row_in_tenant_clause(relation, "unstuck_row.tenant"),

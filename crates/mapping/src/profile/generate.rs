@@ -10,6 +10,7 @@ use crate::profile::{
 };
 use crate::template::QueryTemplates;
 use crate::vet::referenced_table_names;
+use crate::working_set::KeyQueries;
 use crate::{ColumnRoleSource, Mapping, Relation, RelationMapping, Schema};
 use monitor::snapshot::Signal;
 use payments::application::FinishViaApplicationConfig;
@@ -89,6 +90,7 @@ fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -
             .as_ref()
             .and_then(|proof| resolve_rule_index_columns(schema, proof));
     }
+    profile.keys = KeyQueries::new(schema, &templates);
     profile.name.clone_from(&schema.mapping.name);
     profile.order_paid = schema.mapping.payments_per_order();
     profile.tables = {

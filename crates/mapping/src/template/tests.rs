@@ -52,7 +52,7 @@ fn is_placeholder(templates: &QueryTemplates<'_>, place: &str) -> bool {
         let is_derived = role.ends_with(".changed_at") || role == "payments.idempotency_key";
         return is_role(role) || is_derived;
     }
-    templates.expand_placeholder(place).is_some()
+    Subset::parse(place).is_some() || templates.expand_placeholder(place).is_some()
 }
 
 /// Returns the placeholders and conditions of a template that mean nothing.
@@ -89,7 +89,13 @@ fn every_placeholder_and_condition_is_known() {
     let schema = reference_schema();
     let templates = QueryTemplates::new(&schema, SchemaInstallLevel::Current);
     let mut mistakes = Vec::new();
-    for folder in ["questions/", "rules/", "rehearsal/", "install/service/"] {
+    for folder in [
+        "questions/",
+        "rules/",
+        "rehearsal/",
+        "working_set/",
+        "install/service/",
+    ] {
         assert!(library::files_in(folder).next().is_some(), "{folder}");
         for (file, _) in library::files_in(folder).filter(|(file, _)| !SCRIPTS.contains(file)) {
             let text = library::sql_file_with_includes(file).unwrap();

@@ -1,6 +1,6 @@
 //! Sends one guarded call, and decides from its failure whether it may have reached the database.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
 use sqlx::postgres::PgRow;
@@ -31,7 +31,8 @@ const WATCH_CLIENT_SQL: &str = "SELECT pg_catalog.set_config('client_connection_
 /// A batch of calls may take this many times as long as one call.
 const BATCH_TIMEOUT_FACTOR: u32 = 4;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(crate) enum GuardedCallOutcome {
     Done,
     Refused,
@@ -45,10 +46,12 @@ enum CallTransactionMode {
     Explicit,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Deserialize)]
 pub(crate) struct GuardedCallResponse {
+    #[serde(rename = "outcome")]
     pub(crate) word: GuardedCallOutcome,
     pub(crate) why: Option<String>,
+    #[serde(rename = "log_id")]
     pub(crate) log: Option<LogId>,
     pub(crate) read_back: Option<Value>,
 }
@@ -184,7 +187,7 @@ pub(crate) async fn call_guarded_functions(
     answers
 }
 
-async fn send_call_batch(
+pub(super) async fn send_call_batch(
     store: &PgStore,
     line: &mut DatabaseSession,
     calls: &[(String, Value)],

@@ -1,6 +1,6 @@
 //! Runs the guarded calls of one or more records in a few round trips. Every change is sent here.
 //!
-//! Each record gets its own log rows, locks, checks and transactions. Only the messages are shared.
+//! Each record gets its own log rows, locks and checks. Only the messages are shared, unless `shared` applies.
 
 use guard::action::GuardedChange;
 use guard::approval::ApprovalAction;
@@ -18,7 +18,7 @@ use super::call::{
 use super::{
     AuditIntentState, CommandWithAuditIntent, approval_function_name, close_intent_as_not_done,
     evidence_to_json, intent_id_from_response, interpret_guarded_call_response, open_write_session,
-    refusal_reason_or_default,
+    refusal_reason_or_default, shared,
 };
 use crate::postgres::PgStore;
 
@@ -168,6 +168,8 @@ impl PgStore {
                 .iter()
                 .map(|_| Err(GuardedCallError::Nothing(why.to_owned())))
                 .collect()
+        } else if self.scans_for_charges() && shared::are_resumes(&changes) {
+            Box::pin(shared::resume_together(self, &mut line, changes)).await
         } else {
             call_guarded_functions(self, &mut line, changes).await
         };

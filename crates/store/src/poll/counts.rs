@@ -21,10 +21,6 @@ use mapping::named_query::NamedQuery;
 /// details, such as the oldest open transaction.
 const MAX_SIGNAL_RECOUNT_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Limits when a poll reads a checksum of the counted rows before it counts them: only if counting takes less than the
-/// poll's timeout divided by this number. A poll that finds a changed checksum needs time for both queries.
-const COUNT_TIME_BUDGET_DIVISOR: u32 = 4;
-
 /// The counts of the health signals, such as stuck and unknown payments, as they were last read.
 #[derive(Clone)]
 pub(super) struct CachedHealthSignalCounts {
@@ -32,7 +28,6 @@ pub(super) struct CachedHealthSignalCounts {
     pub checksum: Option<String>,
     parameters: [SqlParameter; 3],
     read_at: Instant,
-    took: Duration,
 }
 
 pub(super) struct HealthSignalCountQuery {
@@ -46,7 +41,6 @@ impl HealthSignalCountQuery {
     pub fn new(
         options: &StoreOptions,
         attention: OperatorAttentionLevel,
-        last: Option<&CachedHealthSignalCounts>,
         open_payments: Option<&HarmlessOpenPaymentCriteria>,
     ) -> Self {
         let stuck_after = options.policy.stuck_after.0;
@@ -54,8 +48,7 @@ impl HealthSignalCountQuery {
         let outbox_limit = SqlParameter::int(options.policy.rules.outbox_limit_s.unwrap_or(60));
         let nearly_late =
             SqlParameter::int(stuck_after.saturating_sub(MAX_LIST_CACHE_AGE.as_secs()));
-        let uses_checksum = attention == OperatorAttentionLevel::Unattended
-            && last.is_some_and(|last| last.took < options.poll_within / COUNT_TIME_BUDGET_DIVISOR);
+        let uses_checksum = attention == OperatorAttentionLevel::Unattended;
         Self {
             checksum: uses_checksum.then(|| [late.clone(), outbox_limit.clone(), nearly_late]),
             parameters: [late, outbox_limit, SqlParameter::json(&open_payments)],
@@ -92,7 +85,6 @@ impl HealthSignalCountQuery {
         {
             return Ok(last);
         }
-        let before = asking.reading.spent;
         let lines: Vec<HealthSignalCountRow> = asking
             .run_query(NamedQuery::Pulse, &self.parameters)
             .await?;
@@ -101,7 +93,6 @@ impl HealthSignalCountQuery {
             checksum,
             parameters: self.parameters,
             read_at: monotonic_now(),
-            took: asking.reading.spent.saturating_sub(before),
         })
     }
 }

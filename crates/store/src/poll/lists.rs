@@ -54,6 +54,24 @@ pub(super) struct CachedRecordLists {
 }
 
 impl CachedRecordLists {
+    /// Returns lists that were not read, and that no later poll reuses.
+    pub fn unread(
+        stuck: DatabaseQueryOutcome<Vec<Record>>,
+        unknown: DatabaseQueryOutcome<Vec<Record>>,
+    ) -> Self {
+        Self {
+            stuck: stuck.into(),
+            unknown: unknown.into(),
+            due: None,
+            earliest: monotonic_now(),
+            page: 0,
+            next_page: 0,
+            signals: Vec::new(),
+            checksum: None,
+            read_at: monotonic_now(),
+        }
+    }
+
     /// Returns the first `most` records of each list, without the payments that are in flight since `late`.
     pub fn oldest_unresolved(&self, late: payments::time::Instant, most: usize) -> Vec<&Record> {
         let stuck = self.stuck.value().into_iter().flatten().take(most);
@@ -100,7 +118,7 @@ impl RecordListQuery {
         options: &StoreOptions,
         pages: RangeInclusive<i64>,
         last: Option<&CachedRecordLists>,
-        pulse: &DatabaseQueryOutcome<Vec<SignalCount>>,
+        pulse: &[SignalCount],
         checksum: Option<String>,
         open_payments: Option<&HarmlessOpenPaymentCriteria>,
     ) -> Self {
@@ -108,8 +126,7 @@ impl RecordListQuery {
         let page = wanted.min(*pages.end()).max(*pages.start());
         let late = SqlParameter::int(options.policy.stuck_after.0);
         // The oldest transaction changes constantly, so it is left out.
-        let signals = pulse.value().into_iter().flatten();
-        let signals = signals.filter(|one| one.signal != Signal::Xmin);
+        let signals = pulse.iter().filter(|count| count.signal != Signal::Xmin);
         Self {
             page,
             pages,

@@ -1,6 +1,8 @@
 //! Checks the rules. Polls check the last few seconds (windows), and background work checks older
 //! rows (slices).
 //!
+//! A rule that reads by key has new rows only after a scan, so a console checks its window then.
+//!
 //! Both run the same statement on the rows changed in a time range. A violation stays until its
 //! range is checked again and no longer shows it. A failed query or a missing policy value makes
 //! the rule NOT KNOWN.
@@ -19,9 +21,11 @@ use crate::options::StoreOptions;
 use crate::reading::{
     ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
+use crate::working_set::scan::Scan;
 use entry::RuleCheckState;
 pub(crate) use entry::{OlderRowsRangeToCheck, RowChangeTimeRange};
 use mapping::profile::{PreparedRule, RowsCheckedPerRuleRun};
+use monitor::checking::SCANNING_TABLES;
 use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
 use payments::policy::RuleParameters;
@@ -30,6 +34,9 @@ use payments::time::{Instant, Seconds};
 
 /// How far back the first poll checks a rule. Background work checks the older rows in slices.
 const FIRST_RULE_CHECK_LOOKBACK: Seconds = Seconds(60);
+
+/// The first window goes on where an earlier run has ended, unless that is longer ago than this.
+const MAX_CONTINUED_PAUSE: Seconds = Seconds(660);
 
 /// The longest interval between two checks of a rule during the first `STARTUP_PHASE_DURATION` after startup. A user
 /// who opens the console during an incident then need not wait for a rule that normally runs once a minute.
@@ -55,6 +62,27 @@ const IDLE_PAUSE_TO_CHECK_TIME_RATIO: u32 = 3_000;
 /// least this long. A small database never reaches this limit.
 const MAX_OUTSTANDING_RULE_RECHECK_PAUSE: Duration = Duration::from_mins(15);
 
+/// The overlap of the windows of a rule that reads by key, whose older rows are checked less often.
+const SCANNED_WINDOW_OVERLAP: Seconds = Seconds(60);
+
+/// The most by which a rule looks back beyond the start of its window.
+const LONGEST_LEAD: Seconds = Seconds(300);
+
+/// How far back a console first checks the rules that read by key, and when it begins with their older rows.
+const FIRST_SCANNED_LOOKBACK: Seconds = Seconds(3_600);
+const FIRST_SWEEP_DELAY: Seconds = Seconds(45);
+
+/// Which rules are checked on the newest rows, as far as they are due.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RuleRound {
+    All,
+    /// Those that do not read by key.
+    Poll,
+    /// Those that do.
+    AfterScan,
+    Untried,
+}
+
 const FIND_UNIQUE_INDEX_SQL: &str = include_str!("rules/proof.sql");
 
 /// The check progress and the violations of every rule, by rule id.
@@ -71,6 +99,8 @@ pub(crate) struct RuleCheckTracker {
     /// The remaining time for which repeated rule checks of older rows have to pause. Each repeated check adds to it,
     /// and it shrinks as time passes.
     owed_rest: Duration,
+    /// The time up to which an earlier run has checked the rules.
+    position: Option<Instant>,
 }
 
 impl RuleCheckTracker {
@@ -84,6 +114,11 @@ impl RuleCheckTracker {
         let judged = rules.iter().map(|file| {
             let state = match why_rule_cannot_run(file, policy) {
                 Some(why) => RuleState::NotKnown { why },
+                None if file.checked.can_read_by_key() && self.has_no_result(file) => {
+                    RuleState::NotKnown {
+                        why: SCANNING_TABLES.to_owned(),
+                    }
+                }
                 None => self.entries.get(&file.rule.id).map_or_else(
                     || RuleCheckState::default().to_rule_state(),
                     RuleCheckState::to_rule_state,
@@ -137,6 +172,19 @@ impl RuleCheckTracker {
             })
             .min_by_key(|(turns, _, _)| *turns)
             .map(|(_, file, slice)| (file, slice))
+    }
+
+    fn has_no_result(&self, file: &PreparedRule) -> bool {
+        self.entries
+            .get(&file.rule.id)
+            .is_none_or(RuleCheckState::has_no_result)
+    }
+
+    /// Puts off every check of older rows that has to scan a table.
+    pub(crate) fn pause_sweeps(&mut self, until: Instant) {
+        for entry in self.entries.values_mut() {
+            entry.sweep_after = entry.sweep_after.and(Some(until));
+        }
     }
 
     pub(super) fn is_recalling(&self) -> bool {
@@ -198,6 +246,29 @@ impl RuleCheckTracker {
         self.began.get_or_insert(now);
     }
 
+    fn is_in_round(&self, file: &PreparedRule, round: RuleRound, now: Instant) -> bool {
+        let is_due = self.is_check_due(file, self.attention, now);
+        let reads_by_key = file.checked.can_read_by_key();
+        match round {
+            RuleRound::All => is_due,
+            RuleRound::Poll => is_due && !reads_by_key,
+            RuleRound::AfterScan => {
+                let entry = self.entries.get(&file.rule.id);
+                let tried = entry
+                    .filter(|entry| entry.window_failed.is_none())
+                    .and_then(|entry| entry.tried);
+                // A rule that skipped this scan would have to wait for the whole pause before the next.
+                reads_by_key
+                    && (file.rule.cadence <= MAX_RULE_CHECK_PAUSE
+                        || tried.is_none_or(|(at, _)| file.rule.cadence.after(at) <= now))
+            }
+            RuleRound::Untried => self
+                .entries
+                .get(&file.rule.id)
+                .is_none_or(|entry| entry.tried.is_none()),
+        }
+    }
+
     fn is_check_due(
         &self,
         file: &PreparedRule,
@@ -235,13 +306,75 @@ impl RuleCheckTracker {
     /// ends at `until`, which leaves out the rows that are too recent to be checked.
     fn next_check_window(&self, id: &str, until: Instant) -> RowChangeTimeRange {
         let read = self.entries.get(id).and_then(|entry| entry.read_to);
-        RowChangeTimeRange {
-            since: read.map_or(FIRST_RULE_CHECK_LOOKBACK.before(until), |read| {
-                CHECK_WINDOW_OVERLAP.before(read)
-            }),
-            until,
+        let mut since = FIRST_RULE_CHECK_LOOKBACK.before(until);
+        if let Some(read) = read {
+            since = CHECK_WINDOW_OVERLAP.before(read);
+        } else if let Some(position) = self.position
+            && position >= MAX_CONTINUED_PAUSE.before(until)
+        {
+            since = since.min(position);
+        }
+        RowChangeTimeRange { since, until }
+    }
+
+    /// Does the same for a rule that reads by key, whose window ends with the scan.
+    fn window_after_scan(
+        &mut self,
+        file: &PreparedRule,
+        scan: &Scan,
+        grace: Seconds,
+        round: RuleRound,
+    ) -> RowChangeTimeRange {
+        let mut window = self.next_check_window(&file.rule.id, grace.before(scan.at));
+        let entry = self.rule_state_mut(file);
+        if round != RuleRound::AfterScan {
+            // A command checks older rows only when it is asked to, and then at once.
+            entry.sweep_after = Some(Instant::UNIX_EPOCH);
+            return window;
+        }
+        entry
+            .sweep_after
+            .get_or_insert(FIRST_SWEEP_DELAY.after(scan.at));
+        let wanted = match entry.read_to {
+            Some(read) => SCANNED_WINDOW_OVERLAP.before(read),
+            None => FIRST_SCANNED_LOOKBACK.before(scan.at),
+        };
+        let covered = LONGEST_LEAD.after(scan.reach.before(scan.at));
+        window.since = window.since.min(wanted.max(covered));
+        window
+    }
+}
+
+/// Returns the rules of a round with their windows. Those that lack their scan become NOT KNOWN instead.
+fn due_checks<'r>(
+    rules: &'r [PreparedRule],
+    policy: &RuleParameters,
+    shared: &mut SharedPollingState,
+    round: RuleRound,
+    now: Instant,
+) -> Vec<(&'r PreparedRule, RowChangeTimeRange)> {
+    let grace = Seconds(policy.grace_s.unwrap_or(0));
+    let scan = shared.scans.current();
+    let tracker = &mut shared.rules;
+    tracker.advance_clock_for_older_row_checks(shared.attention, now);
+    let mut due = Vec::new();
+    for file in rules
+        .iter()
+        .filter(|file| why_rule_cannot_run(file, policy).is_none())
+    {
+        match (file.checked.can_read_by_key(), &scan) {
+            (true, Err(why)) => tracker.rule_state_mut(file).window_failed = Some(why.clone()),
+            _ if !tracker.is_in_round(file, round, now) => {}
+            (true, Ok(scan)) => {
+                due.push((file, tracker.window_after_scan(file, scan, grace, round)));
+            }
+            (false, _) => due.push((
+                file,
+                tracker.next_check_window(&file.rule.id, grace.before(now)),
+            )),
         }
     }
+    due
 }
 
 /// Returns the reason why a rule cannot be checked at all: its file does not match the tables, or the policy lacks a
@@ -325,25 +458,17 @@ pub(crate) async fn check_rules_on_newest_rows(
     policy: &RuleParameters,
     asking: &mut QueryTransaction<'_>,
     shared_state: &Mutex<SharedPollingState>,
+    round: RuleRound,
 ) {
     let now = asking.reading.now;
-    let until = Seconds(policy.grace_s.unwrap_or(0)).before(now);
-    let due: Vec<(&PreparedRule, RowChangeTimeRange)> = {
-        let SharedPollingState {
-            rules: cache,
-            attention,
-            ..
-        } = &mut *lock_ignoring_poison(shared_state);
-        cache.advance_clock_for_older_row_checks(*attention, now);
-        let rules = asking.bound.profile.rules.iter();
-        rules
-            .filter(|file| {
-                why_rule_cannot_run(file, policy).is_none()
-                    && cache.is_check_due(file, *attention, now)
-            })
-            .map(|file| (file, cache.next_check_window(&file.rule.id, until)))
-            .collect()
-    };
+    let rules = &asking.bound.profile.rules;
+    let due = due_checks(
+        rules,
+        policy,
+        &mut lock_ignoring_poison(shared_state),
+        round,
+        now,
+    );
     let proofs: Vec<StatementRequest> = due
         .iter()
         .filter_map(|(file, _)| enforcing_index_query(file))

@@ -36,7 +36,10 @@ impl ReadOnlyConnection {
     ///
     /// This is only an optimisation: a request that could not be sent here is sent when it is asked
     /// for. Behind a transaction pooler, which cannot keep prepared statements, none is sent ahead.
-    pub(crate) async fn prefetch(&mut self, PrefetchRequests { requests, then }: PrefetchRequests) {
+    pub(crate) async fn prefetch(
+        &mut self,
+        PrefetchRequests { requests, then, .. }: PrefetchRequests,
+    ) {
         if !self.keeps_prepared_statements() {
             return;
         }
@@ -70,7 +73,7 @@ impl ReadOnlyConnection {
             RequestBatchBuilder::new(&mut self.prepared, settings.as_ref(), self.limit, left);
         let mut count = 0;
         for request in waiting.iter() {
-            script.add_request(request);
+            script.add_request(&request.by_key(self.working_set.as_deref()));
             count += 1;
             if script.is_full() {
                 break;

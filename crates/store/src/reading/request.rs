@@ -1,9 +1,13 @@
 //! A statement with its values, and what is wanted from the server for it.
 
+use std::borrow::Cow;
+use std::sync::Arc;
+
 use payments::ids::RecordId;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
+use crate::working_set::WorkingSet;
 use mapping::statement::Checked;
 
 /// The value of one parameter of an SQL statement.
@@ -100,6 +104,24 @@ impl StatementRequest {
         Self::new(StatementExecutionMode::Plan, checked, given)
     }
 
+    /// Returns the request as it is sent: it reads by key whatever the working set has.
+    pub(super) fn by_key(&self, working_set: Option<&WorkingSet>) -> Cow<'_, Self> {
+        match working_set {
+            Some(set) if self.checked.can_read_by_key() => {
+                let mut given = self.given.clone();
+                let checked = self
+                    .checked
+                    .by_key(|subset| set.keys(subset, &self.given), &mut given);
+                Cow::Owned(Self {
+                    wanted: self.wanted,
+                    given,
+                    checked,
+                })
+            }
+            Some(_) | None => Cow::Borrowed(self),
+        }
+    }
+
     pub(crate) fn validate_only(checked: &Checked) -> Self {
         Self::new(StatementExecutionMode::Validity, checked, &[])
     }
@@ -119,6 +141,7 @@ pub(crate) enum TransactionAfterPrefetch {
 pub(crate) struct PrefetchRequests {
     pub(super) requests: Vec<StatementRequest>,
     pub(super) then: TransactionAfterPrefetch,
+    pub(super) working_set: Option<Arc<WorkingSet>>,
 }
 
 impl PrefetchRequests {
@@ -129,6 +152,15 @@ impl PrefetchRequests {
         Self {
             requests: requests.into_iter().collect(),
             then,
+            working_set: None,
+        }
+    }
+
+    /// Has the whole transaction that begins with these requests read by key.
+    pub(crate) fn by_key(self, working_set: Option<Arc<WorkingSet>>) -> Self {
+        Self {
+            working_set,
+            ..self
         }
     }
 }

@@ -356,6 +356,7 @@ impl Console {
                     Effect::Quit
                     | Effect::Redraw
                     | Effect::PollNow
+                    | Effect::ScanNow
                     | Effect::Open(_)
                     | Effect::Find(_)
                     | Effect::Prepare(..)
@@ -460,6 +461,7 @@ impl Console {
             Effect::Quit
             | Effect::Redraw
             | Effect::PollNow
+            | Effect::ScanNow
             | Effect::Refused(_)
             | Effect::Report(..)
             | Effect::Simulate(_)
@@ -689,6 +691,7 @@ fn name(effect: &Effect) -> String {
         Effect::Quit
         | Effect::Redraw
         | Effect::PollNow
+        | Effect::ScanNow
         | Effect::Find(_)
         | Effect::ReadBack(..)
         | Effect::Ticket(_)

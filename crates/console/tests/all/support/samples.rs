@@ -425,6 +425,7 @@ fn build_incident() -> Snapshot {
         .cloned()
         .collect();
     Snapshot {
+        scanned_at: None,
         checking: std::collections::BTreeSet::new(),
         outcomes: None,
         locks: monitor::locks::Locks::default(),

@@ -36,6 +36,10 @@ const RULE_RECHECK_DELAY: Seconds = Seconds(30);
 /// A check that fails sooner than this has cost the server little. It has usually met a lock.
 const QUICK_FAILURE: Duration = Duration::from_secs(1);
 
+/// Without an index, a range of any length costs a scan. So the first is long, and they grow until one takes this long.
+const FIRST_SWEPT_RANGE: Seconds = Seconds(86_400);
+const SLOW_SWEEP: Duration = Duration::from_secs(5);
+
 /// A failed check of older rows.
 struct SliceFailure {
     why: String,
@@ -118,6 +122,10 @@ pub(crate) struct RuleCheckState {
     slice_failed: Option<SliceFailure>,
     /// The ranges in which an earlier run has found violations, and which have not been checked here yet.
     pub(super) remembered: Vec<RowChangeTimeRange>,
+    /// For a rule that reads by key, the time from which its next range of older rows may be checked.
+    pub(super) sweep_after: Option<Instant>,
+    /// The period whose changes the polls have checked without a gap.
+    pub(super) polled: Option<TimeWindow>,
 }
 
 impl RuleCheckState {
@@ -128,6 +136,10 @@ impl RuleCheckState {
             remembered: std::mem::take(&mut self.remembered),
             ..Self::default()
         };
+    }
+
+    pub(super) fn has_no_result(&self) -> bool {
+        self.tried.is_none() && self.window_failed.is_none() && self.seen.is_empty()
     }
 
     /// Whether all rows have been checked once, and no failed check of older rows leaves the result in doubt.
@@ -186,6 +198,10 @@ impl RuleCheckState {
                     self.back_to = Some(stretch.since);
                 }
                 self.read_to = Some(stretch.until);
+                self.polled = Some(TimeWindow {
+                    from: self.polled.map_or(stretch.since, |polled| polled.from),
+                    to: stretch.until,
+                });
                 self.update_violations_in_range(stretch, &found, now);
             }
             Err(why) => {
@@ -243,12 +259,17 @@ impl RuleCheckState {
             && self
                 .passed_at
                 .is_some_and(|at| now < Seconds(every.as_secs()).after(at));
-        let further = (!rests).then(|| {
+        let waits = self.sweep_after.is_some_and(|after| now < after);
+        let first_length = match self.sweep_after {
+            Some(_) => FIRST_SWEPT_RANGE,
+            None => MIN_RULE_CHECK_TIME_RANGE,
+        };
+        let further = (!rests && !waits).then(|| {
             let until = self.back_to.unwrap_or(read_to);
             // At least a hundredth of what was read, so that a pass ends however slow the table is.
             let length = self
                 .length
-                .unwrap_or(MIN_RULE_CHECK_TIME_RANGE)
+                .unwrap_or(first_length)
                 .max(Seconds(age(until, read_to).0 / 100));
             let since = if length > MAX_RULE_CHECK_TIME_RANGE {
                 EARLIEST_ROW_TIME
@@ -302,9 +323,13 @@ impl RuleCheckState {
         if stretch.since <= EARLIEST_ROW_TIME {
             (self.back_to, self.passed_at, self.length) = (None, Some(now), None);
         } else {
-            let longer = (TARGET_RULE_CHECK_DURATION.as_secs_f64()
-                / took.as_secs_f64().max(0.000_1))
-            .clamp(0.25, 4.0);
+            let longer = match self.sweep_after {
+                Some(_) if took < SLOW_SWEEP => 4.0,
+                Some(_) => 1.25,
+                None => (TARGET_RULE_CHECK_DURATION.as_secs_f64()
+                    / took.as_secs_f64().max(0.000_1))
+                .clamp(0.25, 4.0),
+            };
             self.back_to = Some(stretch.since);
             self.length =
                 Some(Seconds(length.mul_f64(longer).as_secs()).max(MIN_RULE_CHECK_TIME_RANGE));

@@ -1,6 +1,11 @@
 //! Checks the rules against one record, so that a run can see what its first change has caused.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use mapping::statement::Checked;
 use monitor::store_error::StoreError;
+use payments::query::TimeWindow;
 use payments::record::Record;
 use payments::rule::{LOOK_ALIKE_RULE_ID, PAYMENT_VS_ORDER_RULE_IDS, RuleMetadata, RuleViolation};
 use payments::time::{Instant, Seconds};
@@ -11,6 +16,7 @@ use crate::postgres::PgStore;
 use crate::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
+use crate::working_set::{OperationKeys, WorkingSet, find_keys};
 
 /// The approximate time within which all rows of one payment operation are assumed to be written.
 const MAX_GAP_BETWEEN_OPERATION_WRITES: Seconds = Seconds(2);
@@ -31,6 +37,7 @@ impl PgStore {
             values.insert("just_finished".to_owned(), json!(true));
         }
         let values = SqlParameter::json(&values);
+        let periods = periods_around(times);
         let mut checks: Vec<(&RuleMetadata, Vec<StatementRequest>)> = Vec::new();
         for file in bound
             .profile
@@ -42,17 +49,15 @@ impl PgStore {
             // It is about the whole shop, and recording a charge makes no second one.
             .filter(|file| file.rule.id != LOOK_ALIKE_RULE_ID)
         {
-            let around = |at: &Instant| {
+            let requests = periods.iter().map(|period| {
                 let given = [
-                    SqlParameter::At(MAX_GAP_BETWEEN_OPERATION_WRITES.before(*at)),
-                    SqlParameter::At(MAX_GAP_BETWEEN_OPERATION_WRITES.after(*at)),
+                    SqlParameter::At(period.from),
+                    SqlParameter::At(period.to),
                     values.clone(),
                 ];
                 StatementRequest::fetch_rows(&file.checked, &given)
-            };
-            let mut requests: Vec<StatementRequest> = times.iter().map(around).collect();
-            requests.dedup();
-            checks.push((&file.rule, requests));
+            });
+            checks.push((&file.rule, requests.collect()));
         }
         let requests: Vec<StatementRequest> = checks
             .iter()
@@ -68,7 +73,11 @@ impl PgStore {
             }
             Ok(results)
         };
-        let ahead = PrefetchRequests::new(requests, TransactionAfterPrefetch::Commit);
+        let mut ahead = PrefetchRequests::new(requests, TransactionAfterPrefetch::Commit);
+        if let Some(statement) = &bound.profile.keys.operation {
+            let keys = Box::pin(self.keys_of(record, statement)).await?;
+            ahead = ahead.by_key(Some(Arc::new(WorkingSet::Operation(keys))));
+        }
         self.read_interactive_with_prefetch(
             self.options.read_within,
             "checking the rules",
@@ -77,6 +86,38 @@ impl PgStore {
         )
         .await
     }
+
+    async fn keys_of(
+        &self,
+        record: &Record,
+        statement: &Checked,
+    ) -> Result<OperationKeys, StoreError> {
+        let [scope, key, _] = SqlParameter::for_record_id_and_row_limit(&record.id, 0);
+        let payment = record.payment.as_ref().map(ToString::to_string);
+        let given = [
+            scope,
+            key,
+            payment.map_or(SqlParameter::Null, SqlParameter::Text),
+        ];
+        let work =
+            async |reading: &mut ReadOnlyConnection| find_keys(reading, statement, &given).await;
+        self.run_interactive_read(self.options.read_within, "checking the rules", work)
+            .await
+    }
+}
+
+/// Returns the periods in which rows were written together with those of `times`. Overlapping ones are joined.
+fn periods_around(times: &[Instant]) -> Vec<TimeWindow> {
+    let mut periods: Vec<TimeWindow> = Vec::new();
+    for at in times.iter().collect::<BTreeSet<_>>() {
+        let from = MAX_GAP_BETWEEN_OPERATION_WRITES.before(*at);
+        let to = MAX_GAP_BETWEEN_OPERATION_WRITES.after(*at);
+        match periods.last_mut() {
+            Some(last) if from <= last.to => last.to = to,
+            Some(_) | None => periods.push(TimeWindow { from, to }),
+        }
+    }
+    periods
 }
 
 async fn fetch_all_violations(

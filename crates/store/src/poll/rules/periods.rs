@@ -5,6 +5,7 @@ use monitor::store_error::StoreError;
 use payments::live::{FoundViolation, RuleCheck};
 use payments::query::TimeWindow;
 use payments::rule::RuleViolation;
+use payments::time::Instant;
 
 use super::{RowChangeTimeRange, statement_for_rule_check, why_rule_cannot_run};
 use crate::lock_ignoring_poison;
@@ -25,6 +26,20 @@ impl PgStore {
             .filter(|file| why_rule_cannot_run(file, &self.options.policy.rules).is_none())
             .map(|file| file.rule.id.clone())
             .collect()
+    }
+
+    /// Has the first poll go on where an earlier run has ended, so that each rule runs only once.
+    pub fn continue_rule_checks(&self, position: Option<Instant>) {
+        lock_ignoring_poison(&self.shared_state).rules.position = position;
+    }
+
+    /// Returns the period whose changes the polls have checked against a rule.
+    pub fn polled_period(&self, rule: &str) -> Option<TimeWindow> {
+        lock_ignoring_poison(&self.shared_state)
+            .rules
+            .entries
+            .get(rule)?
+            .polled
     }
 
     /// Returns what the polls and the background work of this store have found.
@@ -62,6 +77,9 @@ impl PgStore {
         &self,
         checks: &[RuleCheck],
     ) -> Result<Vec<Result<Vec<RuleViolation>, StoreError>>, StoreError> {
+        if checks.is_empty() {
+            return Ok(Vec::new());
+        }
         let bound = self.get_or_inspect_database().await?;
         let policy = &self.options.policy.rules;
         let mut requests: Vec<Option<StatementRequest>> = Vec::new();
@@ -80,7 +98,8 @@ impl PgStore {
         let ahead = PrefetchRequests::new(
             requests.iter().flatten().cloned(),
             TransactionAfterPrefetch::Commit,
-        );
+        )
+        .by_key(self.working_set());
         let work = async |reading: &mut ReadOnlyConnection| {
             let mut results = Vec::new();
             for request in &requests {
