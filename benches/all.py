@@ -24,6 +24,7 @@ import distant
 import monitor
 import reconcile
 import scale
+import unindexed
 import unrecorded
 from server import temporary_server
 from service import ROOT, Bench, Figures, psql
@@ -36,6 +37,7 @@ BENCHMARKS: dict[str, Callable[[Bench], Figures]] = {
     "scale": scale.measure,
     "reconcile": reconcile.measure,
     "monitor": monitor.measure,
+    "unindexed": unindexed.measure,
     "cost": cost.measure,
 }
 PAGES = [ROOT / "docs/about/measured.md", ROOT / "README.md"]

@@ -13,6 +13,7 @@ import termios
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from pathlib import Path
 
 from service import Bench, Figures, Service, insert_payments, peak_memory_mib, recovery_point_schema, require, table
@@ -81,7 +82,27 @@ def backend_cpu_seconds(service: Service) -> dict[str, float]:
     return seconds
 
 
-def measure_console(service: Service, seconds: int) -> dict[str, str]:
+@dataclass(frozen=True)
+class ConsoleCost:
+    database_cpu: float
+    connections: int
+    own_cpu: float
+    memory_mib: float
+    first_count: float | None
+
+    def cells(self) -> dict[str, str]:
+        return {
+            DATABASE_CPU: f"{self.database_cpu:.1f} s",
+            CONNECTIONS: str(self.connections),
+            "console CPU time": f"{self.own_cpu:.2f} s",
+            MEMORY: f"{self.memory_mib:.0f} MiB",
+            "from start to the count of stuck payments": (
+                "not shown" if self.first_count is None else f"{self.first_count:.2f} s"
+            ),
+        }
+
+
+def watch_console(service: Service, seconds: int) -> ConsoleCost:
     """Leaves a new console open for `seconds`, without pressing a key."""
     terminal, device = pty.openpty()
     fcntl.ioctl(device, termios.TIOCSWINSZ, struct.pack("4H", 32, 120, 0, 0))
@@ -114,15 +135,9 @@ def measure_console(service: Service, seconds: int) -> dict[str, str]:
                 if first_count is None and shows_stuck_count(output):
                     first_count = time.monotonic() - started
         require(bool(backends), "no server process of the console was found")
-        return {
-            DATABASE_CPU: f"{sum(backends.values()):.1f} s",
-            CONNECTIONS: str(connections),
-            "console CPU time": f"{cpu_seconds(console.pid):.2f} s",
-            MEMORY: f"{peak_memory_mib(console.pid):.0f} MiB",
-            "from start to the count of stuck payments": (
-                "not shown" if first_count is None else f"{first_count:.2f} s"
-            ),
-        }
+        return ConsoleCost(
+            sum(backends.values()), connections, cpu_seconds(console.pid), peak_memory_mib(console.pid), first_count
+        )
     finally:
         console.terminate()
         console.wait()
@@ -149,7 +164,7 @@ def time_command(service: Service, arguments: list[str], expected: str) -> str:
 
 def measure_under_traffic(service: Service, seconds: int) -> dict[str, str]:
     with traffic(service):
-        figures = measure_console(service, seconds)
+        figures = watch_console(service, seconds).cells()
         figures["`unstuck check`"] = time_command(service, ["check"], f"stuck={STUCK}")
         figures["`unstuck triage ORDER`"] = time_command(service, ["triage", "order-77"], "ch_77")
     return figures
