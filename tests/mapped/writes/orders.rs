@@ -1,10 +1,12 @@
 //! The order is guarded like every other row that a resume writes.
 
-use super::{PAYS_ORDER, apply, assert_refused, crash, mapping, orders, payments, plan_all, shop};
+use super::{
+    ANNOUNCES, PAYS_ORDER, apply, assert_refused, crash, mapping, orders, payments, plan_all, shop,
+};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_an_unpaid_order_becomes_paid() {
-    let mut service = Box::pin(shop("", &mapping(), 5)).await;
+    let mut service = Box::pin(shop("", &mapping().replace(ANNOUNCES, ""), 5)).await;
     let before = "UPDATE shop.baskets SET state = 'shipped' WHERE id = 'b-2'; UPDATE shop.baskets SET state = 'cancelled' WHERE id = 'b-3';
         UPDATE shop.baskets SET removed = true WHERE id = 'b-4'";
     service.ground.run(before).await;
@@ -26,6 +28,19 @@ async fn only_an_unpaid_order_becomes_paid() {
         "paid 2, shipped 2, cancelled 1, open 1, cancelled 1"
     );
     assert_eq!(payments(&mut service).await, "paid paid new new new");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_event_of_a_shipped_order_needs_an_approver() {
+    let mut service = Box::pin(shop("", &mapping(), 2)).await;
+    let shipped = "UPDATE shop.baskets SET state = 'shipped' WHERE id = 'b-2'";
+    service.ground.run(shipped).await;
+    apply(
+        &service,
+        &plan_all(&service),
+        &["done", "awaiting_approval"],
+    );
+    assert_eq!(payments(&mut service).await, "paid new");
 }
 
 #[tokio::test(flavor = "multi_thread")]
