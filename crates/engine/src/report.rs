@@ -23,6 +23,7 @@ use payments::live::EndedFinding;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::{Instant, Seconds};
+use store::RecordUse;
 
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
 use crate::session::{OperatorSession, RecordProcessingError};
@@ -348,7 +349,10 @@ async fn add_looked_up_payments(
     let ids = Vec::from_iter(ids);
     for ids in ids.chunks(LOOK_UP_BATCH_SIZE) {
         let mut records = Vec::new();
-        for (id, read) in ids.iter().zip(Box::pin(session.read_back(ids)).await) {
+        for (id, read) in ids
+            .iter()
+            .zip(Box::pin(session.read_back(ids, RecordUse::Decision)).await)
+        {
             match read {
                 Ok(history) if is_new_payment(&history.detail.record, &mut names) => {
                     records.push(history);
@@ -388,6 +392,11 @@ async fn add_looked_up_payments(
                 }
                 add_refunds_owed(&record.id, balance, report);
                 add_refunds_made(&record.id, balance, report);
+            }
+            let has_no_row = record.id.as_charge().is_some() && record.payment.is_none();
+            // Scripts expect a number in every line where orders have one, so its finding lists this charge.
+            if has_no_row && names.order_code.is_none() && session.store.knows_order_numbers() {
+                continue;
             }
             report.payments.push(AffectedPayment {
                 outcome: AffectedPaymentOutcome::from_balance(&record, balance.as_ref()),

@@ -228,9 +228,10 @@ impl OperatorSession {
     pub(crate) async fn read_back(
         &self,
         ids: &[RecordId],
+        purpose: RecordUse,
     ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
         let mut all = Vec::with_capacity(ids.len());
-        for read in self.read_records_for(ids, RecordUse::OwnRows).await {
+        for read in self.read_records_for(ids, purpose).await {
             all.push(Box::pin(self.follow_new_link(read)).await);
         }
         all

@@ -75,6 +75,13 @@ impl PgStore {
             .unwrap_or(payments::application::CONCURRENT_RESENDS)
     }
 
+    pub fn knows_order_numbers(&self) -> bool {
+        let mapping = self.options.mapping.as_ref();
+        mapping
+            .and_then(|mapping| mapping.tables.get(&mapping::Relation::Orders))
+            .is_some_and(|orders| orders.has_column_role("code"))
+    }
+
     /// Whether the mapping names the customer of a payment.
     pub fn knows_payers(&self) -> bool {
         let Some(mapping) = &self.options.mapping else {

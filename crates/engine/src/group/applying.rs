@@ -25,7 +25,7 @@ use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, ProviderRef, RecordId};
 use payments::next_step::NextStep;
 use store::contradictions::ContradictedChange;
-use store::{MAX_SHARED_RESUMES, WriteSessionKeeper};
+use store::{MAX_SHARED_RESUMES, RecordUse, WriteSessionKeeper};
 
 use super::canary::{CanaryCheck, RulesSatisfiedBeforeChange, blocking_reason_from_earlier_runs};
 use super::watcher::BatchProgressReporter;
@@ -264,7 +264,7 @@ impl<'a> ApplyPlanJob<'a> {
     /// current results.
     pub async fn reread_step_results(&self, steps: &[&SavedPlanStep]) -> Vec<PlanStepReport> {
         let ids: Vec<RecordId> = steps.iter().map(|step| step.id.clone()).collect();
-        let read = self.session.read_back(&ids).await;
+        let read = self.session.read_back(&ids, RecordUse::OwnRows).await;
         let report = |(step, after): (&&SavedPlanStep, _)| PlanStepReport {
             id: step.id.clone(),
             step: step.step.as_str().to_owned(),
@@ -617,7 +617,10 @@ impl<'a> ApplyPlanJob<'a> {
             }
             clock::sleep_for((elapsed() / 2).clamp(SHORTEST_READ_PAUSE, LONGEST_READ_PAUSE)).await;
             let ids: Vec<RecordId> = waiting.iter().map(|slot| slot.step.id.clone()).collect();
-            for (slot, after) in waiting.into_iter().zip(self.session.read_back(&ids).await) {
+            for (slot, after) in waiting
+                .into_iter()
+                .zip(self.session.read_back(&ids, RecordUse::OwnRows).await)
+            {
                 let result = slot.result.insert(verified_step_result(slot.step, after));
                 self.log_unexpected_step_result(slot.step, result, None)
                     .await;
@@ -660,7 +663,10 @@ impl<'a> ApplyPlanJob<'a> {
             }
         }
         let ids: Vec<RecordId> = done.iter().map(|slot| slot.step.id.clone()).collect();
-        for (slot, after) in done.into_iter().zip(self.session.read_back(&ids).await) {
+        for (slot, after) in done
+            .into_iter()
+            .zip(self.session.read_back(&ids, RecordUse::OwnRows).await)
+        {
             let result = slot.result.insert(judge(slot.step, after));
             self.log_unexpected_step_result(slot.step, result, None)
                 .await;
