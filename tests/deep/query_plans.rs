@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use demo::sql;
+use mapping::IndexNeed;
 use mapping::named_query::NamedQuery;
 use mapping::profile::{QueryProfile, SchemaInstallLevel};
 use regex::Regex;
@@ -53,6 +54,18 @@ async fn every_shape_uses_the_indexes_that_init_names() {
         let mut options = StoreOptions::new(shop.database.admin_options());
         let text = std::fs::read_to_string(shop.place.path().join("unstuck.toml")).unwrap();
         options.mapping = Some(Arc::new(described(&text)));
+        // The optional indexes are named only where a scan is slow. The plans below keep the usual costs.
+        let slow_scans = "DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET seq_page_cost = 100', current_database()); END $$";
+        sql::execute_script(&mut shop.admin, slow_scans)
+            .await
+            .unwrap();
+        let before = PgStore::new(options.clone());
+        for index in before.missing_indexes().await.unwrap() {
+            assert_eq!(index.need, IndexNeed::Optional, "{name}: {index:?}");
+            sql::execute_script(&mut shop.admin, &index.definition)
+                .await
+                .unwrap();
+        }
         let store = PgStore::new(options);
         assert_eq!(store.missing_indexes().await.unwrap(), [], "{name}");
         let partial = sqlx::query_scalar(
