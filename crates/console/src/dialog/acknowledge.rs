@@ -13,6 +13,7 @@ use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
 use guard::acknowledgement::{self, FindingToAcknowledge};
 use guard::action::RequestedAction;
+use payments::ids::RecordId;
 use payments::live::LiveReconciliationStatus;
 use payments::rule::{MONEY_RULE_IDS, Severity};
 use payments::time::Now;
@@ -66,6 +67,14 @@ pub(crate) fn leftover_violations(data: &ConsoleData) -> Vec<FindingToAcknowledg
         .filter_map(|violation| FindingToAcknowledge::for_violation(&report.rule.id, violation))
         .take(MAX_SUBJECTS)
         .collect()
+}
+
+/// Returns the finding of a purchase that has only a charge, and no row that a resume could change.
+pub(crate) fn rowless_finding(data: &ConsoleData, id: &RecordId) -> Option<FindingToAcknowledge> {
+    data.findings_of_unlisted(id)?
+        .all()
+        .find(|finding| finding.record.is_none() && finding.operation() == *id)
+        .map(FindingToAcknowledge::from)
 }
 
 impl AcknowledgeDialog {

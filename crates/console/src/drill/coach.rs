@@ -2,7 +2,7 @@
 
 use super::{Drill, IncidentProgress};
 use crate::data::ConsoleData;
-use crate::dialog::acknowledge::leftover_violations;
+use crate::dialog::acknowledge::{leftover_violations, rowless_finding};
 use crate::model::Model;
 use crate::msg::ReportStatus;
 use crate::navigation::{ConsolePage, ScreenId};
@@ -34,11 +34,6 @@ pub(crate) fn coach_hint(drill: &Drill, model: &Model, now: Now) -> String {
             } else {
                 decide(data, id, now)
             }
-        }
-        ConsolePage::Screen(screen) if has_unowned_charge_selected(model, *screen) => {
-            "Type :acknowledge to log where this charge belongs, because no payment row can \
-             record it."
-                .to_owned()
         }
         ConsolePage::Purchase(..) | ConsolePage::Screen(_) => {
             "Press 1 for the Overview and its next step.".to_owned()
@@ -114,6 +109,11 @@ fn conclude(drill: &Drill, data: &ConsoleData) -> &'static str {
 
 /// Returns the hint on the page of the payment that the Overview asks the learner to decide on.
 fn decide(data: &ConsoleData, id: &RecordId, now: Now) -> String {
+    if rowless_finding(data, id).is_some() {
+        return "Type :acknowledge to log where this charge belongs, because no payment row can \
+                record it."
+            .to_owned();
+    }
     match data.next_recovery_step(id, now) {
         None => "Wait for the payment's details.".to_owned(),
         Some(RecoveryStep::LookUpFirst { .. } | RecoveryStep::NothingToDo) => {
@@ -143,13 +143,4 @@ fn decide(data: &ConsoleData, id: &RecordId, now: Now) -> String {
             "Press a, then h, to escalate it. Next says why it cannot be resumed.".to_owned()
         }
     }
-}
-
-/// Whether the cursor is on a finding about a charge that has no payment row.
-fn has_unowned_charge_selected(model: &Model, screen: ScreenId) -> bool {
-    let data = &model.data;
-    let selected = (model.screens.get(screen)).and_then(|screen| screen.finding(data));
-    let summaries = data.snapshot().into_iter().flat_map(|all| &all.live);
-    let mut unowned = (summaries.flat_map(|one| &one.findings)).filter(|one| one.record.is_none());
-    selected.is_some_and(|selected| unowned.any(|one| one.acknowledgement_key() == selected.key))
 }

@@ -128,14 +128,16 @@ pub(super) fn run_prompt_command(model: &mut Model, text: &str, now: Now) -> UiR
     }
 }
 
-/// Opens the dialog for acknowledging the rule violation or settlement break under the cursor. This sends nothing yet.
+/// Opens the dialog for acknowledging the finding that is open or under the cursor. This sends nothing yet.
 fn open_acknowledge_dialog(model: &mut Model, now: Now) -> UiRequests {
-    let screen = model.screens.get(model.place.underlying_screen_id());
-    let screen = screen.filter(|_| model.place.id_of_open_record().is_none());
-    let subjects = if matches!(model.place, ConsolePage::Screen(ScreenId::OVERVIEW)) {
-        acknowledge::leftover_violations(&model.data)
-    } else {
-        Vec::from_iter(screen.and_then(|screen| screen.finding(&model.data)))
+    let data = &model.data;
+    let subjects = match &model.place {
+        ConsolePage::Purchase(id, _) => Vec::from_iter(acknowledge::rowless_finding(data, id)),
+        ConsolePage::Screen(ScreenId::OVERVIEW) => acknowledge::leftover_violations(data),
+        ConsolePage::Screen(id) => {
+            let screen = model.screens.get(*id);
+            Vec::from_iter(screen.and_then(|screen| screen.finding(data)))
+        }
     };
     if subjects.is_empty() {
         let how =
