@@ -27,6 +27,17 @@ struct Expectation {
     advice: &'static [&'static str],
 }
 
+impl Expectation {
+    /// Once the provider has answered about stuck payments, the headline sums only those that were charged.
+    fn money(&self, records: &[IncidentAffectedPayment]) -> String {
+        let counted = records.iter().filter(|record| (self.counts)(record));
+        if self.advice != FINISH {
+            return money(counted);
+        }
+        money(counted.filter(|record| record.truth == ActualChargeOutcome::Charged))
+    }
+}
+
 const FINISH: &[&str] = &["charged but not recorded", "Next F resume"];
 const REFUND: &[&str] = &["charged twice", "Next Enter list the refunds"];
 const SEE_CONFLICTS: &[&str] = &["Next Tab 4"];
@@ -115,12 +126,11 @@ pub async fn shows_number_money_since_cause_and_key(demo: &StagedIncident) {
         .find(|reported| reported.incident == name)
         .expect("every incident but the calm day has its row");
     let story = demo.wait_until_incident_set_up().await.unwrap();
-    let counted: Vec<_> = story
+    let counted = story
         .records
         .iter()
-        .filter(|record| (reported.counts)(record))
-        .collect();
-    let count = match counted.len() {
+        .filter(|record| (reported.counts)(record));
+    let count = match counted.count() {
         0 => ask(demo, "SELECT count(*) FROM api_requests WHERE status = 422")
             .await
             .remove(0),
@@ -130,7 +140,7 @@ pub async fn shows_number_money_since_cause_and_key(demo: &StagedIncident) {
     let mut words = ask(demo, &format!("{guilty} LIMIT 1")).await;
     words.extend([
         format!("{count} {}", reported.what),
-        money(counted),
+        reported.money(&story.records),
         reported.why.to_owned(),
     ]);
     words.extend(reported.advice.iter().copied().map(str::to_owned));
@@ -167,7 +177,7 @@ pub async fn without_the_events_no_cause_is_invented(demo: &DemoEnvironment) {
     let team = Team::for_demo(demo).await;
     let screen = shown(
         &mut team.console(&[]).start(),
-        &[money(&story.records), "all stopped".into()],
+        &[EXPECTATIONS[0].money(&story.records), "all stopped".into()],
     );
     assert!(!screen.contains("killed"), "{screen}");
 }
@@ -204,7 +214,7 @@ async fn two_incidents_at_once_are_both_named() {
         records.extend(more.records.into_iter().filter(second.counts));
         let words = [
             format!("{} {}", records.len(), first.what),
-            money(&records),
+            first.money(&records),
             first.why.into(),
             second.why.into(),
         ];
