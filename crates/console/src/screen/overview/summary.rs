@@ -268,15 +268,16 @@ impl SummaryBuilder {
         let (shown, rest) = groups.split_at(groups.len().min(MAX_CAUSES_SHOWN));
         for (place, group) in shown.iter().enumerate() {
             self.add_cause_line(if place == 0 { "Cause" } else { "" }, group, digits);
-            if place == 0 {
-                self.add_recent_service_change_lines(&changes, Some(group.since));
-            }
         }
         if !rest.is_empty() {
             let count: usize = rest.iter().map(|group| group.records.len()).sum();
             let text = format!("{count:>digits$} more with {} other causes", rest.len());
             self.add_labelled_line("", Line::new(StyleRole::Dim, text), None);
         }
+        // The changes come last, so that they push no cause off a small screen. Below several causes,
+        // "2 min earlier" would not say earlier than which, so they show their time of day there.
+        let since = (groups.len() == 1).then_some(first.since);
+        self.add_recent_service_change_lines(&changes, since);
         if let Some(off) = off {
             let when = time::format_hh_mm_dated_unless_today(off.at, at);
             let who = off
