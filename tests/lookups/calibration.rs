@@ -46,16 +46,31 @@ async fn absence_is_no_proof_until_every_sampled_payment_is_found() {
 #[tokio::test]
 async fn rows_in_another_time_zone_prove_nothing() {
     let mut shop = Shop::open().await;
-    for number in [2, 3] {
-        shop.add_row(number, "paid", &format!("pi_{number}"), 2_000)
+    for number in 1..=8 {
+        let minutes = if number < 7 { 2_000 } else { 4_000 };
+        shop.add_row(number, "paid", &format!("pi_{number}"), minutes)
             .await;
-        shop.pay(&number.to_string(), 2_000 + 7 * 60, &json!({}));
+        shop.pay(&number.to_string(), minutes + 7 * 60, &json!({}));
     }
     let report = calibrate_provider(&shop.store, &shop.provider()).await;
     assert!(
         report.calibration.describe().contains("time_zone"),
         "{report:?}"
     );
+}
+
+#[tokio::test]
+async fn older_rows_vouch_for_those_that_a_repaired_handler_inserted_late() {
+    let mut shop = Shop::open().await;
+    for number in 1..=8 {
+        let (inserted, charged) = if number < 7 { (10, 190) } else { (600, 600) };
+        shop.add_row(number, "paid", &format!("pi_{number}"), inserted)
+            .await;
+        shop.pay(&number.to_string(), charged, &json!({}));
+    }
+    let report = calibrate_provider(&shop.store, &shop.provider()).await;
+    assert_eq!(report.calibration, LookUpCalibrationResult::Confirmed);
+    assert!(report.rows_follow_charges);
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use super::clock;
 use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use payments::environment::EnvironmentKind;
 use payments::evidence::LiveOrTestMode;
-use payments::time::Seconds;
+use payments::time::{Seconds, age};
 use provider::{ExpectedLiveOrTestMode, HttpProvider};
 use store::postgres::PgStore;
 
@@ -30,7 +30,23 @@ pub async fn calibrate_provider(
         .paid_payments_for_calibration(provider.name(), Seconds(0))
         .await
     {
-        Ok(rows) => Box::pin(provider.calibrate_on_paid_payments(database, &rows, mode)).await,
+        Ok(rows) => {
+            let mut report =
+                Box::pin(provider.calibrate_on_paid_payments(database, &rows, mode)).await;
+            let Some(since) = report.late_since else {
+                return report;
+            };
+            let older = store.paid_payments_for_calibration(provider.name(), age(since, report.at));
+            if let Ok(older) = older.await
+                && !older.is_empty()
+            {
+                report =
+                    Box::pin(provider.calibrate_on_paid_payments(database, &older, mode)).await;
+                report.rows_follow_charges = true;
+            }
+            provider.apply_calibration(report.clone());
+            report
+        }
         Err(error) => ProviderCalibrationReport {
             database: database.to_owned(),
             at: clock::now().0,
@@ -44,6 +60,7 @@ pub async fn calibrate_provider(
             sampled: 0,
             found: 0,
             rows_follow_charges: false,
+            late_since: None,
             links: provider.charge_fields_holding_our_ids(),
             misleading_fields: std::collections::BTreeSet::new(),
             objects: std::collections::BTreeSet::new(),

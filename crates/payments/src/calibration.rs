@@ -61,6 +61,10 @@ pub struct ProviderCalibrationReport {
     /// Whether most of the sampled rows were created after their charges.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rows_follow_charges: bool,
+    /// The time of the earliest charge, if the only fault is that every row came long after its charge. A repaired
+    /// handler causes that, and so does a wrong time zone. The rows from before this time tell the two apart.
+    #[serde(skip)]
+    pub late_since: Option<Instant>,
 }
 
 impl ProviderCalibrationReport {

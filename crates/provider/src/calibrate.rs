@@ -113,7 +113,8 @@ impl HttpProvider {
         calibrations.reports.insert(report.database.clone(), report);
     }
 
-    /// Looks up a few paid payments at the provider, and uses the resulting calibration for later lookups.
+    /// Looks up a few paid payments at the provider, and uses the resulting calibration for later lookups. A result
+    /// that older rows may still overturn is left for the caller to apply.
     pub async fn calibrate_on_paid_payments(
         &self,
         database: &str,
@@ -129,7 +130,9 @@ impl HttpProvider {
                     .await
             }
         };
-        self.apply_calibration(report.clone());
+        if report.late_since.is_none() {
+            self.apply_calibration(report.clone());
+        }
         report
     }
 

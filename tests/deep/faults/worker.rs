@@ -111,6 +111,7 @@ pub async fn open(settings: &WorkerSettings) -> Console {
             sampled: 1,
             found: 1,
             rows_follow_charges: false,
+            late_since: None,
             links: adapter.charge_fields_holding_our_ids(),
             misleading_fields: [].into(),
             objects: [].into(),

@@ -218,8 +218,12 @@ pub fn build_calibration_report(
         describe_live_or_test_key_mismatch(subject, mode, subject.declared_mode.or(assumed_mode))
             .or_else(|| diagnose_missing_charges(subject, probes))
             .or_else(|| diagnose_missing_link(subject, probes))
-            .or_else(|| diagnose_wrong_id_field(subject, &pairs))
-            .or_else(|| diagnose_wrong_list_filter(subject, &links, &pairs));
+            .or_else(|| diagnose_wrong_id_field(subject, &pairs));
+    let wrong_filter = diagnose_wrong_list_filter(subject, &links, &pairs);
+    let late_since = match (&failure, &wrong_filter) {
+        (None, Some(_)) => first_charge_of_late_rows(&pairs),
+        _ => None,
+    };
     let late_rows = pairs.iter().filter(|(row, found)| {
         found
             .charge
@@ -230,7 +234,8 @@ pub fn build_calibration_report(
         rows_follow_charges: late_rows.count() * 2 > pairs.len(),
         database: subject.database.clone(),
         at: now,
-        calibration: match failure {
+        late_since,
+        calibration: match failure.or(wrong_filter) {
             Some(why) => LookUpCalibrationResult::Failed { why },
             None if probes.is_empty() => LookUpCalibrationResult::NoPaidRows,
             None => LookUpCalibrationResult::Confirmed,
@@ -246,6 +251,19 @@ pub fn build_calibration_report(
             .collect(),
         links,
     }
+}
+
+/// Returns the time of the earliest charge, if every row was created well after its charge.
+fn first_charge_of_late_rows(pairs: &[SampledRowAndCharge<'_>]) -> Option<Instant> {
+    let mut times = Vec::new();
+    for (row, found) in pairs {
+        let charged_at = found.charge.made_at()?;
+        if row.created_at <= CHARGE_TIME_TOLERANCE.after(charged_at) {
+            return None;
+        }
+        times.push(charged_at);
+    }
+    times.into_iter().min()
 }
 
 /// Returns whether a field of the charge holds the value of the row's column, or `None` if the field or the value is
