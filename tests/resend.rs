@@ -44,6 +44,24 @@ async fn one_plan_resends_each_event_once_and_lists_those_that_must_not_arrive()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_plan_counts_two_open_payments_of_one_order_as_one_double_charge() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell_many("a", 12).await;
+    shop.sql("UPDATE payments SET order_id = 'ord_a0' WHERE id = 'pay_a1'")
+        .await;
+    shop.stripe.change(
+        "pi_a1",
+        &json!({"metadata": {"order_id": "ord_a0", "payment_id": "pay_a1"}}),
+    );
+
+    let line = shop.place.run(&["check"]).output;
+    assert!(line.contains(" 1 charged twice"), "{line}");
+    let plan = shop.place.run(&["resume", "--all"]).output;
+    let words = Vec::from_iter(plan.split_whitespace()).join(" ");
+    assert!(words.contains(" 1 charged twice USD 25.00"), "{plan}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_subscribed_events_of_a_payment_are_sent_oldest_first() {
     let shop = WebhookShop::open(IDEMPOTENT).await;
     shop.sell("a", HOUR, Row::Pending).await;

@@ -138,7 +138,7 @@ impl BulkPaymentTaskRunner {
                 }
                 let bulk = planning.into_proposals(None).await;
                 let mut draft = draw_plan(session, &bulk.steps, bulk.gaps);
-                draft.plan = draft.plan.leaving_out(bulk.charged_left_out);
+                draft.plan = draft.plan.leaving_out(bulk.left_out);
                 return BulkTaskResponse::Planned(Box::new(draft));
             };
             progress.record_completed_batch(batch.len(), elapsed());

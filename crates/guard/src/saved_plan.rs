@@ -33,7 +33,7 @@ pub use completion::VerifiedPlanStepOutcome;
 pub use confirmed::{ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction};
 pub use draft::{ApprovalStanding, DraftPlan};
 pub use file::PlanFileError;
-pub use left_out::{ChargedLeftOut, KnownFinding, LeftOutReason};
+pub use left_out::{ChargedLeftOut, KnownFinding, LeftOut, LeftOutReason, PurchasesInState};
 pub use progress::BulkTaskProgress;
 pub use proposal::{
     BulkSelection, ProposedRecoveryStep, exclude_unbatchable_steps, select_bulk_steps,
@@ -257,8 +257,8 @@ impl SavedPlan {
     }
 
     #[must_use]
-    pub fn leaving_out(mut self, charged: Vec<ChargedLeftOut>) -> Self {
-        self.summary.charged_left_out = charged;
+    pub fn leaving_out(mut self, left_out: LeftOut) -> Self {
+        self.summary.left_out = left_out;
         self
     }
 

@@ -389,13 +389,7 @@ pub fn unresolved_records_by_index<'s>(
 fn enumerate_stuck_and_unknown_records(
     snapshot: &Snapshot,
 ) -> impl Iterator<Item = (usize, &Record)> {
-    snapshot
-        .stuck
-        .value()
-        .into_iter()
-        .chain(snapshot.unknown.value())
-        .flatten()
-        .enumerate()
+    snapshot.listed_records().enumerate()
 }
 
 /// Returns the most specific cause of an unresolved payment for which the snapshot has evidence.

@@ -1,9 +1,10 @@
 //! The purchases of an incident that are not over, each counted once under its state and its next step.
 //!
-//! The Overview's checklist, the lists that it opens, `findings`, `check` and the report all read this list. States and
-//! money come from the snapshot. Only a console adds lookups and steps, as a [`Desk`].
+//! The Overview's checklist, the lists that it opens, `findings`, `check`, the report and what a plan leaves out all read
+//! this list. States and money come from the findings. A console and a plan add their lookups through [`NextSteps`].
 
 mod findings;
+mod left_out;
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -19,17 +20,24 @@ use payments::record::Record;
 use payments::recovery::Correction;
 
 pub use findings::{FindingsByPurchase, PurchaseFindings};
+pub use left_out::left_out_of_plan;
 
-/// What an operator knows beyond the findings, and which steps are hers.
-pub trait Desk {
+/// Chooses each purchase's next step from a reader's lookups. A reader that only counts states keeps the defaults.
+pub trait NextSteps {
     fn newest_lookup(&self, record: &Record) -> Option<PaymentLookupSummary>;
+
     fn line_of_open_payment(
         &self,
-        record: &Record,
-        known: Option<&PaymentLookupSummary>,
+        _record: &Record,
+        _known: Option<&PaymentLookupSummary>,
         subject: Subject,
-    ) -> LineKey;
-    fn line_of_findings(&self, findings: &PurchaseFindings) -> LineKey;
+    ) -> LineKey {
+        LineKey::open(NextStep::LookUp, subject)
+    }
+
+    fn line_of_findings(&self, findings: &PurchaseFindings) -> LineKey {
+        LineKey::open(NextStep::LookUp, findings.subject())
+    }
 }
 
 /// The open payments that a snapshot lists.
@@ -157,11 +165,15 @@ pub struct Incident {
 }
 
 impl Incident {
-    pub fn new(open: &OpenPayments<'_>, findings: &FindingsByPurchase, desk: &impl Desk) -> Self {
+    pub fn new(
+        open: &OpenPayments<'_>,
+        findings: &FindingsByPurchase,
+        steps: &impl NextSteps,
+    ) -> Self {
         let mut list = Self::default();
         let mut doubled: HashSet<&OrderId> = HashSet::new();
         for record in &open.stuck {
-            let known = desk.newest_lookup(record);
+            let known = steps.newest_lookup(record);
             let is_twice =
                 known.as_ref().map(|known| known.state) == Some(PaymentState::ChargedTwice);
             // Two open payments of one order are one double charge.
@@ -173,14 +185,14 @@ impl Incident {
             {
                 list.records.insert(record.id.clone());
             } else if known.is_some() || findings.of_operation(&record.id).is_none() {
-                list.add_open_payment(record, known.as_ref(), desk);
+                list.add_open_payment(record, known.as_ref(), steps);
             }
         }
         for record in &open.without_risk {
-            if let Some(known) = desk.newest_lookup(record)
+            if let Some(known) = steps.newest_lookup(record)
                 && known.next.fits_bulk_plan()
             {
-                list.add_open_payment(record, Some(&known), desk);
+                list.add_open_payment(record, Some(&known), steps);
             }
         }
         let mut unlisted = open.unlisted;
@@ -202,7 +214,7 @@ impl Incident {
             let key = if is_unlisted {
                 LineKey::later(purchase.subject())
             } else {
-                desk.line_of_findings(purchase)
+                steps.line_of_findings(purchase)
             };
             list.add(key, &purchase.row, purchase.money());
         }
@@ -223,15 +235,10 @@ impl Incident {
 
     /// Returns the purchases that have a finding, for a reader that looks nothing up.
     pub fn of_findings(snapshot: &Snapshot) -> Self {
-        let findings = FindingsByPurchase::new(snapshot);
+        let findings = FindingsByPurchase::new(snapshot.open_findings());
         let mut seen = HashSet::new();
-        let listed = snapshot
-            .stuck
-            .value()
-            .into_iter()
-            .chain(snapshot.unknown.value())
-            .flatten();
-        let stuck = listed
+        let stuck = snapshot
+            .listed_records()
             .filter(|record| findings.of_operation(&record.id).is_some() && seen.insert(&record.id))
             .collect();
         Self::new(
@@ -330,14 +337,14 @@ impl Incident {
         &mut self,
         record: &Record,
         known: Option<&PaymentLookupSummary>,
-        desk: &impl Desk,
+        steps: &impl NextSteps,
     ) {
         let subject = known.map_or(Subject::Unasked, |known| Subject::Payment(known.state));
         let too_much = known
             .filter(|known| known.state == PaymentState::ChargedTwice)
             .and_then(|known| known.too_much.as_ref());
         self.add(
-            desk.line_of_open_payment(record, known, subject),
+            steps.line_of_open_payment(record, known, subject),
             record,
             too_much.or(record.money.as_ref()),
         );

@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
-use payments::balance::FindingKind;
 use payments::ids::{RecordId, Version};
 use payments::money::{Money, Totals};
 use payments::next_step::{NextStep, UnchargedStep};
@@ -42,9 +41,6 @@ impl PaymentLookupSummary {
         let expired_at = record.lease.until.filter(|until| *until <= now);
         let at = expired_at.map_or(history.at, |until| until.max(history.at));
         let balance = history.balance()?;
-        let twice =
-            (balance.discrepancies.iter()).filter(|one| one.kind == FindingKind::ChargedTwice);
-        let extra = twice.filter_map(|one| one.money.clone());
         let (mut state, mut next) = (
             PaymentState::from_balance(&balance),
             history.next_step(context, at),
@@ -62,7 +58,7 @@ impl PaymentLookupSummary {
             version: record.version.clone(),
             at: history.newest_provider_look_up()?.started_at,
             state,
-            too_much: extra.reduce(|sum, one| sum.checked_add(&one).unwrap_or(sum)),
+            too_much: balance.too_much(),
             next,
             in_group,
         })

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::alarm::{self, AlarmAssessment, AlarmThresholds};
 use crate::cause::{self, RecordsWithSameCause};
-use crate::incident::{Desk, FindingsByPurchase, Incident, OpenPayments};
+use crate::incident::{FindingsByPurchase, Incident, NextSteps, OpenPayments};
 use crate::snapshot::Snapshot;
 use payments::ids::RecordId;
 use payments::record::Record;
@@ -74,10 +74,10 @@ impl SnapshotWithAlarms {
 
     pub fn findings(&self) -> &FindingsByPurchase {
         self.findings
-            .get_or_init(|| FindingsByPurchase::new(&self.snapshot))
+            .get_or_init(|| FindingsByPurchase::new(self.snapshot.open_findings()))
     }
 
-    pub fn incident(&self, stuck_after: Seconds, desk: &impl Desk) -> Incident {
+    pub fn incident(&self, stuck_after: Seconds, steps: &impl NextSteps) -> Incident {
         let stuck = self.unresolved_records(stuck_after);
         let counted = self
             .snapshot
@@ -89,7 +89,7 @@ impl SnapshotWithAlarms {
             stuck,
             without_risk: self.listed_payments_not_at_risk(),
         };
-        Incident::new(&open, self.findings(), desk)
+        Incident::new(&open, self.findings(), steps)
     }
 
     fn find_stuck_or_unknown_record(&self, id: &RecordId) -> Option<&Record> {

@@ -340,6 +340,12 @@ fn default_reconciliation() -> DatabaseQueryOutcome<Reconciliation> {
 }
 
 impl Snapshot {
+    /// Returns the stuck records and then the open payments. An operation may be in both lists.
+    pub fn listed_records(&self) -> impl Iterator<Item = &Record> {
+        let lists = self.stuck.value().into_iter().chain(self.unknown.value());
+        lists.flatten()
+    }
+
     /// Returns the findings of live reconciliation that nobody has acknowledged.
     pub fn open_findings(&self) -> impl Iterator<Item = &ReconciliationFinding> {
         self.live.iter().flat_map(|summary| &summary.findings)

@@ -226,6 +226,15 @@ impl Balance {
         extra.filter_map(|entry| entry.charge.kept()).collect()
     }
 
+    /// Returns the money of the finding "charged twice", which is the amount that lists show for such a purchase.
+    pub fn too_much(&self) -> Option<Money> {
+        self.discrepancies
+            .iter()
+            .filter(|found| found.kind == FindingKind::ChargedTwice)
+            .filter_map(|found| found.money.clone())
+            .reduce(|sum, more| sum.checked_add(&more).unwrap_or(sum))
+    }
+
     /// Whether the first row stands for a charge without a row, which has been refunded and so needs nothing.
     pub fn is_refunded_charge_alone(&self) -> bool {
         self.rows

@@ -19,7 +19,7 @@ use engine::group::PlanningJob;
 use engine::rowless::RowlessCharge;
 use engine::session::{OperatorSession, RecordProcessingError};
 use guard::record_history::RecordWithHistory;
-use guard::saved_plan::{ChargedLeftOut, ProposedRecoveryStep, SavedPlan};
+use guard::saved_plan::{LeftOut, ProposedRecoveryStep, SavedPlan};
 use guard::server::unmapped_key_table_warning;
 use guard::uncharged::Chosen;
 use monitor::readiness::comparison::Occasion;
@@ -57,8 +57,8 @@ pub async fn run(
         keeping,
         step: args.step,
         gaps: Vec::new(),
-        left_out: 0,
-        charged_left_out: Vec::new(),
+        unpaid: 0,
+        left_out: LeftOut::default(),
         rowless: Vec::new(),
         why_no_backlog: None,
         caveat: None,
@@ -75,10 +75,10 @@ pub async fn run(
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
         planner.gaps.push(warning.to_string());
     }
-    let saved = save_plan(&proposals, &planner.charged_left_out, &session, variable)?;
+    let saved = save_plan(&proposals, &planner.left_out, &session, variable)?;
     if !args.json {
         planner.print_left_out(proposals.is_empty(), out);
-        report::print_plan(&proposals, &planner.charged_left_out, &saved, settings, out);
+        report::print_plan(&proposals, &planner.left_out, &saved, settings, out);
         if settings.acting == WriteMode::Off
             && proposals
                 .iter()
@@ -122,10 +122,10 @@ pub async fn run(
                 last_rehearsal.map(|last| last.to_json()).into(),
             );
             fields.insert("readiness".to_owned(), readiness.warnings().collect());
-            fields.insert("left_out".to_owned(), planner.left_out.into());
+            fields.insert("left_out".to_owned(), planner.unpaid.into());
             fields.insert(
                 "charged_left_out".to_owned(),
-                report::left_out_json(&planner.charged_left_out),
+                report::left_out_json(&planner.left_out.charged),
             );
             fields.insert(
                 "charges_without_row".to_owned(),
@@ -193,7 +193,7 @@ fn ids_with_unrecorded_charge(proposals: &[ProposedRecoveryStep]) -> Vec<&Record
 
 fn save_plan(
     proposals: &[ProposedRecoveryStep],
-    left_out: &[ChargedLeftOut],
+    left_out: &LeftOut,
     session: &OperatorSession,
     variable: EnvVarReader<'_>,
 ) -> Result<PlanSaveOutcome, Failure> {
@@ -212,7 +212,7 @@ fn save_plan(
     }
     let now = clock::now();
     let plan = SavedPlan::new(session.plan_origin(), proposals, &session.context, now)
-        .leaving_out(left_out.to_vec());
+        .leaving_out(left_out.clone());
     Ok(PlanSaveOutcome::Plan {
         id: PlanFiles::locate(variable)?.save(&plan, now)?,
         expires_at: plan.expires_at(),
@@ -246,8 +246,8 @@ struct ResumePlanner<'a> {
     /// still printed, but the command exits with code 3.
     gaps: Vec<String>,
     /// The number of open payments that were not asked about, because they are known to have no money.
-    left_out: usize,
-    charged_left_out: Vec<ChargedLeftOut>,
+    unpaid: usize,
+    left_out: LeftOut,
     rowless: Vec<RowlessCharge>,
     /// Why the mapping shows no open payments. Only charges without a row can then be found.
     why_no_backlog: Option<String>,
@@ -259,7 +259,7 @@ impl ResumePlanner<'_> {
     fn print_left_out(&self, is_empty: bool, out: &mut Out<'_>) {
         if is_empty && self.gaps.is_empty() {
             let is_all_clear =
-                self.step.is_none() && self.charged_left_out.is_empty() && self.caveat.is_none();
+                self.step.is_none() && self.left_out.charged.is_empty() && self.caveat.is_none();
             out.print_line(if is_all_clear {
                 "There is nothing to resume."
             } else if !self.rowless.is_empty() {
@@ -274,16 +274,16 @@ impl ResumePlanner<'_> {
             }
         }
         if is_empty {
-            report::print_charged_left_out(&self.charged_left_out, out);
+            report::print_charged_left_out(&self.left_out.charged, out);
         }
         rowless::print(&self.rowless, out);
         if let Some(caveat) = &self.caveat {
             out.print_line(caveat);
         }
-        if self.left_out > 0 {
+        if self.unpaid > 0 {
             out.print_line(&format!(
                 "{} open payments were left out, because the provider's lists show that they are abandoned, declined or still processing.",
-                self.left_out
+                self.unpaid
             ));
         }
     }
@@ -371,7 +371,7 @@ impl ResumePlanner<'_> {
         complete_proofs(self.session, &mut planning, out).await;
         let bulk = planning.into_proposals(None).await;
         self.gaps.extend(bulk.gaps);
-        self.charged_left_out = bulk.charged_left_out;
+        self.left_out = bulk.left_out;
         Ok(bulk.steps)
     }
 
@@ -415,7 +415,7 @@ impl ResumePlanner<'_> {
         let compared = candidates.map(|found| found.findings);
         let bulk = planning.into_proposals(compared).await;
         self.gaps.extend(bulk.gaps);
-        self.charged_left_out = bulk.charged_left_out;
+        self.left_out = bulk.left_out;
         self.rowless = engine::rowless::with_orders(&self.session.store, bulk.rowless).await?;
         Box::pin(engine::rowless::add_payers(
             &self.session.providers,
@@ -437,8 +437,8 @@ impl ResumePlanner<'_> {
     /// Returns the id of every record that is stuck or has an unknown outcome, without duplicates.
     async fn backlog_record_ids(&mut self) -> Result<Vec<RecordId>, Failure> {
         let backlog = Box::pin(self.session.read_payments_to_resume()).await;
-        let (backlog, left_out) = backlog.map_err(Failure::for_undetermined_result)?;
-        self.left_out = left_out;
+        let (backlog, unpaid) = backlog.map_err(Failure::for_undetermined_result)?;
+        self.unpaid = unpaid;
         if let (DatabaseQueryOutcome::Off { why }, DatabaseQueryOutcome::Off { .. }) =
             (&backlog.stuck, &backlog.unknown)
         {

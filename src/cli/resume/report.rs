@@ -11,7 +11,7 @@ use config::settings::Settings;
 use guard::approval::ApprovalRequirement;
 use guard::plan::PlanAssumptions;
 use guard::saved_plan::{
-    ApprovalReview, ChargedLeftOut, PlanEffects, PlanId, PlanStepReport, PlanStepResult,
+    ApprovalReview, ChargedLeftOut, LeftOut, PlanEffects, PlanId, PlanStepReport, PlanStepResult,
     PlanStepStatus, PlanSummary, ProposedRecoveryStep, Subtotal, WebhookNotes,
 };
 use payments::application::{ChargeEvents, FinishViaAppInstruction, RecordedPaidState};
@@ -134,7 +134,7 @@ pub fn print_watch_results(watched: &PaidStateByRecord, out: &mut Out<'_>) {
 
 pub fn print_plan(
     proposals: &[ProposedRecoveryStep],
-    left_out: &[ChargedLeftOut],
+    left_out: &LeftOut,
     saved: &PlanSaveOutcome,
     settings: &Settings,
     out: &mut Out<'_>,
@@ -169,7 +169,7 @@ pub fn print_plan(
         }
     }
     let mut summary = PlanSummary::from_proposals(proposals);
-    summary.charged_left_out = left_out.to_vec();
+    summary.left_out = left_out.clone();
     let webhooks = WebhookNotes::of(proposals);
     if is_large {
         out.print_line(&format!(
@@ -179,7 +179,12 @@ pub fn print_plan(
         print_payments_left_out_of_plan(&summary, out);
         print_list("Events to send again:", &webhooks.by_hand, out);
     } else {
-        print_charged_left_out(left_out, out);
+        // Each payment was printed with its own reason.
+        let counts = PlanSummary {
+            left_out: left_out.clone(),
+            ..PlanSummary::default()
+        };
+        print_payments_left_out_of_plan(&counts, out);
     }
     print_list(WebhookNotes::UNWANTED_HEADING, &webhooks.unwanted, out);
     out.print_line("");
@@ -295,25 +300,25 @@ fn print_list(heading: &str, items: &[String], out: &mut Out<'_>) {
 }
 
 fn print_payments_left_out_of_plan(summary: &PlanSummary, out: &mut Out<'_>) {
-    if summary.exceptions.is_empty() {
-        return print_charged_left_out(&summary.charged_left_out, out);
+    let rows = summary.rows_left_out();
+    if !rows.is_empty() {
+        out.print_line("Not part of the plan:");
     }
-    out.print_line("Not part of the plan:");
-    for subtotal in &summary.exceptions {
-        out.print_line(subtotal.table_row().trim_end());
-        for example in &subtotal.examples {
-            print_indented(example, out);
-        }
+    for row in rows {
+        out.print_line(row.trim_end());
     }
-    if let Some(row) = summary.row_of_other_findings() {
-        out.print_line(&row);
-    }
-    let charged: Vec<String> = summary
-        .charged_left_out
+    let examples = summary
+        .exceptions
+        .iter()
+        .flat_map(|group| group.examples.clone());
+    let reasons: Vec<String> = summary
+        .left_out
+        .charged
         .iter()
         .map(ChargedLeftOut::sentence)
+        .chain(examples)
         .collect();
-    print_list("Of these:", &charged, out);
+    print_list("Why some are left out:", &reasons, out);
 }
 
 /// Prints the resume plan that an approver has to decide on, including the totals and the excluded payments that the
@@ -393,7 +398,7 @@ impl ResumeResultPrinter {
             "waiting": plan_subtotals_json(&review.subtotals()),
             "totals": plan_subtotals_json(&stated.planned),
             "exceptions": plan_subtotals_json(&stated.exceptions),
-            "charged_left_out": left_out_json(&stated.charged_left_out),
+            "charged_left_out": left_out_json(&stated.left_out.charged),
         }));
     }
 

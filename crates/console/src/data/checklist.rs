@@ -4,7 +4,7 @@
 use super::ConsoleData;
 use guard::action::LoggedAction;
 use guard::payment_state::PaymentState;
-use monitor::incident::{Desk, Incident, LineKey, PurchaseFindings, Subject};
+use monitor::incident::{Incident, LineKey, NextSteps, PurchaseFindings, Subject};
 use monitor::lookup_summary::PaymentLookupSummary;
 use monitor::snapshot::Snapshot;
 use payments::balance::FindingKind;
@@ -12,7 +12,7 @@ use payments::ids::RecordId;
 use payments::next_step::{NextStep, ResumeKind};
 use payments::record::Record;
 
-impl Desk for ConsoleData {
+impl NextSteps for ConsoleData {
     fn newest_lookup(&self, record: &Record) -> Option<PaymentLookupSummary> {
         self.state_and_step(record)
     }

@@ -6,7 +6,7 @@ use super::ConsoleData;
 use guard::approval::ApprovalState;
 use guard::payment_state::PaymentState;
 use monitor::cause::Cause;
-use monitor::incident::{Desk as _, LineKey};
+use monitor::incident::{LineKey, NextSteps as _};
 use monitor::lookup_summary::PaymentLookupSummary;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::{OrderId, RecordId};

@@ -92,26 +92,17 @@ pub(super) fn truncated_list_lines(sentences: &[String], role: StyleRole) -> Vec
 }
 
 pub(super) fn excluded_payment_total_lines(summary: &PlanSummary) -> Vec<Line> {
-    let heading = summary
-        .exceptions
-        .first()
-        .map(|_| Line::new(StyleRole::Caution, "NOT PART OF THE PLAN"));
-    let rows = summary
-        .exceptions
-        .iter()
-        .map(Subtotal::table_row)
-        .chain(summary.row_of_other_findings())
-        .map(Line::plain);
-    let label = if heading.is_some() {
-        "OF THESE"
-    } else {
-        "LEFT OUT"
-    };
-    let charged = summary
-        .charged_left_out
-        .iter()
-        .map(|group| labelled_row(label, group.sentence()));
-    heading.into_iter().chain(rows).chain(charged).collect()
+    let mut lines: Vec<Line> = summary
+        .rows_left_out()
+        .into_iter()
+        .map(Line::plain)
+        .collect();
+    if !lines.is_empty() {
+        lines.insert(0, Line::new(StyleRole::Caution, "NOT PART OF THE PLAN"));
+    }
+    let reasons = summary.left_out.charged.iter();
+    lines.extend(reasons.map(|group| labelled_row("LEFT OUT", group.sentence())));
+    lines
 }
 
 /// Lists the writes and the warning of a plan for many payments.

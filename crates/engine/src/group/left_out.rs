@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use guard::saved_plan::{BulkSelection, ChargedLeftOut, KnownFinding};
+use guard::saved_plan::{BulkSelection, KnownFinding, LeftOut};
+use monitor::incident::left_out_of_plan;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::live::ReconciliationFinding;
 
+use crate::clock;
 use crate::session::OperatorSession;
 
 /// The number of findings whose rows are read again. The others are counted as the last comparison saw them.
@@ -14,11 +16,11 @@ const MAX_FINDINGS_READ_AGAIN: usize = 200;
 
 impl OperatorSession {
     /// Counts what a plan leaves out.
-    pub(super) async fn charged_left_out(
+    pub(super) async fn left_out(
         &self,
         selection: &BulkSelection,
         findings: &[KnownFinding],
-    ) -> Result<Vec<ChargedLeftOut>, StoreError> {
+    ) -> Result<LeftOut, StoreError> {
         let uncovered = selection.uncovered(findings).into_iter();
         let ids: Vec<RecordId> = uncovered
             .filter_map(|known| known.finding.record.clone())
@@ -32,7 +34,11 @@ impl OperatorSession {
         {
             rows.insert(record.detail.record.id.clone(), record.detail);
         }
-        Ok(selection.charged_left_out(findings, &rows))
+        let remaining = selection.remaining(findings, &rows);
+        Ok(LeftOut {
+            purchases: left_out_of_plan(selection, &remaining, clock::now().0),
+            charged: selection.charged_left_out(findings, &rows),
+        })
     }
 
     /// Returns the findings of the last comparison, without those of the planned payments.

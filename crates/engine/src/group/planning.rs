@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use guard::record_history::RecordWithHistory;
-use guard::saved_plan::{ChargedLeftOut, KnownFinding, ProposedRecoveryStep, select_bulk_steps};
+use guard::saved_plan::{KnownFinding, LeftOut, ProposedRecoveryStep, select_bulk_steps};
 use guard::uncharged::Chosen;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderName, RecordId};
@@ -46,7 +46,7 @@ struct Proving {
 
 pub struct BulkProposals {
     pub steps: Vec<ProposedRecoveryStep>,
-    pub charged_left_out: Vec<ChargedLeftOut>,
+    pub left_out: LeftOut,
     /// The unacknowledged charges without a row that have no step.
     pub rowless: Vec<ReconciliationFinding>,
     /// A sentence for each thing that could not be read or looked up.
@@ -318,20 +318,20 @@ impl<'a> PlanningJob<'a> {
                     rowless.push(known.finding.clone());
                 }
             }
-            self.session.charged_left_out(&selection, &findings).await
+            self.session.left_out(&selection, &findings).await
         };
-        let charged_left_out = match Box::pin(counting).await {
+        let left_out = match Box::pin(counting).await {
             Ok(counted) => counted,
             Err(why) => {
                 self.gaps.push(format!(
                     "NOT KNOWN: the charged payments that are left out could not be counted: {why}."
                 ));
-                Vec::new()
+                LeftOut::default()
             }
         };
         BulkProposals {
             steps: selection.steps,
-            charged_left_out,
+            left_out,
             rowless,
             gaps: self.gaps,
         }

@@ -32,13 +32,25 @@ pub struct ChargedLeftOut {
     pub reason: LeftOutReason,
     pub count: usize,
     pub money: Totals,
-    /// How many of them are not among the plan's exceptions, because it has no step at all for them.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub without_step: usize,
 }
 
-fn is_zero<T: Default + PartialEq>(value: &T) -> bool {
-    *value == T::default()
+/// A line of the incident's list. The state is stored as its label, because a plan only shows it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PurchasesInState {
+    pub state: String,
+    pub count: usize,
+    pub money: Totals,
+}
+
+/// What a plan for many payments leaves out.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LeftOut {
+    #[serde(rename = "purchases_left_out", skip_serializing_if = "Vec::is_empty")]
+    pub purchases: Vec<PurchasesInState>,
+    /// The reasons. They count payments and not purchases, as the released JSON does.
+    #[serde(rename = "charged_left_out", skip_serializing_if = "Vec::is_empty")]
+    pub charged: Vec<ChargedLeftOut>,
 }
 
 /// A finding of live reconciliation, which may be about a payment that the plan has not looked up.
@@ -118,6 +130,37 @@ impl KnownFinding {
 }
 
 impl BulkSelection {
+    /// Returns the payments that were looked up and still need something after this plan.
+    pub fn unplanned(&self) -> impl Iterator<Item = &ProposedRecoveryStep> {
+        self.steps
+            .iter()
+            .filter(|proposal| proposal.planned.is_none() && proposal.step != NextStep::Nothing)
+            .chain(&self.deferred)
+    }
+
+    /// Returns the findings that stay open after this plan. `rows` is as for [`Self::charged_left_out`].
+    pub fn remaining<'f>(
+        &self,
+        findings: &'f [KnownFinding],
+        rows: &BTreeMap<RecordId, RecordDetail>,
+    ) -> Vec<&'f ReconciliationFinding> {
+        let mut open: BTreeSet<RecordId> = self
+            .unplanned()
+            .map(|proposal| proposal.record.id.clone())
+            .collect();
+        for known in self.uncovered(findings) {
+            let id = known.finding.operation();
+            if known.reason(rows.get(&id)).is_some() {
+                open.insert(id);
+            }
+        }
+        findings
+            .iter()
+            .filter(|known| !known.is_acknowledged && open.contains(&known.finding.operation()))
+            .map(|known| &known.finding)
+            .collect()
+    }
+
     /// Returns the findings about purchases of which no payment was looked up.
     pub fn uncovered<'f>(&self, findings: &'f [KnownFinding]) -> Vec<&'f KnownFinding> {
         let records = self
@@ -158,9 +201,7 @@ impl BulkSelection {
             .collect();
         let mut tally = Tally::default();
         for proposal in &self.deferred {
-            tally
-                .add(LeftOutReason::Deferred, proposal.record.money.as_ref())
-                .without_step += 1;
+            tally.add(LeftOutReason::Deferred, proposal.record.money.as_ref());
         }
         for proposal in &self.steps {
             if let Some(reason) =
@@ -171,7 +212,7 @@ impl BulkSelection {
         }
         for known in self.uncovered(findings) {
             if let Some(reason) = known.reason(rows.get(&known.finding.operation())) {
-                tally.add(reason, known.finding.money.as_ref()).without_step += 1;
+                tally.add(reason, known.finding.money.as_ref());
             }
         }
         tally.0.into_values().collect()
@@ -205,17 +246,15 @@ fn reason_of_proposal(
 struct Tally(BTreeMap<LeftOutReason, ChargedLeftOut>);
 
 impl Tally {
-    fn add(&mut self, reason: LeftOutReason, money: Option<&Money>) -> &mut ChargedLeftOut {
+    fn add(&mut self, reason: LeftOutReason, money: Option<&Money>) {
         let sum = self.0.entry(reason).or_insert_with(|| ChargedLeftOut {
             reason,
             count: 0,
-            without_step: 0,
             money: Totals::default(),
         });
         sum.count += 1;
         if let Some(money) = money {
             sum.money.add(money);
         }
-        sum
     }
 }

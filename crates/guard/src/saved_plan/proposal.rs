@@ -13,6 +13,7 @@ use crate::uncharged::Obstacle;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{OrderId, ProviderRef, Tenant};
+use payments::money::Money;
 use payments::next_step::{NextStep, ResumeKind, UnchargedStep};
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
@@ -36,6 +37,8 @@ pub struct ProposedRecoveryStep {
     pub(super) order_tenant: Option<Tenant>,
     /// What the provider lookup has shown about the payment's money.
     pub state: Option<PaymentState>,
+    /// What the extra charges hold, if the purchase was charged twice.
+    pub too_much: Option<Money>,
     pub step: NextStep,
     /// The correction that is refused only because corrections are off.
     pub withheld: Option<Correction>,
@@ -77,6 +80,7 @@ impl ProposedRecoveryStep {
         } else {
             None
         };
+        let balance = if is_open { record.balance() } else { None };
         let mut proposal = Self {
             order_code: record.detail.terms.step_facts.order_code.clone(),
             order_tenant: record
@@ -86,11 +90,8 @@ impl ProposedRecoveryStep {
                 .order
                 .as_ref()
                 .and_then(|order| order.tenant.clone()),
-            state: if is_open {
-                PaymentState::from_newest_look_up(&record)
-            } else {
-                None
-            },
+            state: balance.as_ref().map(PaymentState::from_balance),
+            too_much: balance.and_then(|balance| balance.too_much()),
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
             ..Self::from_record_with_history(record, context, now)
@@ -225,6 +226,7 @@ impl ProposedRecoveryStep {
             order_code: None,
             order_tenant: None,
             state: None,
+            too_much: None,
             instruction: None,
             awaits_payment: false,
             retry: None,
@@ -254,6 +256,7 @@ impl ProposedRecoveryStep {
             order_code: None,
             order_tenant: None,
             state: None,
+            too_much: None,
             instruction: None,
             awaits_payment: false,
             retry: None,
@@ -333,6 +336,7 @@ impl ProposedRecoveryStep {
             unwanted_retry: self.unwanted_retry.take(),
             order_code: self.order_code.take(),
             state: self.state,
+            too_much: self.too_much.take(),
             ..Self::excluded_from_plan(self.record.clone(), NextStep::Escalate, why)
         };
     }

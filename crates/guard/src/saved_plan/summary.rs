@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use payments::next_step::StepInPlan;
 use serde::{Deserialize, Serialize};
 
-use super::{ChargedLeftOut, ProposedRecoveryStep};
+use super::{LeftOut, ProposedRecoveryStep};
 use crate::approval::ApprovalRequirement;
 use crate::payment_state::PaymentState;
 use crate::plan::{PlanAssumptions, PlannedWrite};
@@ -59,8 +59,8 @@ pub struct PlanSummary {
     pub retries: Vec<String>,
     #[serde(flatten)]
     pub effects: PlanEffects,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub charged_left_out: Vec<ChargedLeftOut>,
+    #[serde(flatten)]
+    pub left_out: LeftOut,
 }
 
 /// The writes and the warnings of several steps.
@@ -136,12 +136,7 @@ impl Subtotal {
 
     /// Formats the payment count, the recovery step and the total amount as one row of a table.
     pub fn table_row(&self) -> String {
-        format!(
-            "{:>6}  {:<24} {}",
-            self.count,
-            self.label(),
-            self.money_text()
-        )
+        table_row(self.count, self.label(), &self.money_text())
     }
 
     /// Formats the total amount, and says how many payments it leaves out because their amount is not known.
@@ -221,21 +216,27 @@ impl PlanSummary {
         merged.into_values().collect()
     }
 
-    /// Returns the row that completes the exceptions, so that they add up to all that the plan leaves out.
-    pub fn row_of_other_findings(&self) -> Option<String> {
-        let count: usize = self
-            .charged_left_out
+    /// Returns a row for each state of the purchases that are left out. A plan of an earlier release, or of one named
+    /// payment, has only its exceptions.
+    pub fn rows_left_out(&self) -> Vec<String> {
+        if self.left_out.purchases.is_empty() {
+            return self.exceptions.iter().map(Subtotal::table_row).collect();
+        }
+        self.left_out
+            .purchases
             .iter()
-            .map(|group| group.without_step)
-            .sum();
-        (count > 0 && !self.exceptions.is_empty())
-            .then(|| format!("{count:>6}  with other findings"))
+            .map(|line| table_row(line.count, &line.state, &line.money.to_string()))
+            .collect()
     }
 
     /// Returns the number of planned recovery steps and the total amount of their payments.
     pub fn planned_count_and_amount(&self) -> (usize, Totals) {
         sum_subtotals(&self.planned)
     }
+}
+
+fn table_row(count: usize, label: &str, money: &str) -> String {
+    format!("{count:>6}  {label:<24} {money}")
 }
 
 fn describe_retries<'p>(planned: impl Iterator<Item = &'p ProposedRecoveryStep>) -> Vec<String> {

@@ -100,13 +100,8 @@ pub(super) fn unresolved_payments_alarm(
 /// last 24 hours. Older records are ignored.
 fn estimate_incident_start(snapshot: &Snapshot) -> Option<Instant> {
     let day = ONE_DAY.before(snapshot.db_now);
-    let listed = snapshot
-        .stuck
-        .value()
-        .into_iter()
-        .chain(snapshot.unknown.value())
-        .flatten();
-    listed
+    snapshot
+        .listed_records()
         .map(|record| record.created_at)
         .filter(|at| *at > day)
         .min()

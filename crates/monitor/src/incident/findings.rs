@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::{Desk, LineKey, Subject};
+use super::{NextSteps, Subject};
 use crate::lookup_summary::PaymentLookupSummary;
-use crate::snapshot::Snapshot;
 use guard::payment_state::PaymentState;
 use payments::balance::FindingKind;
 use payments::ids::RecordId;
@@ -44,9 +43,9 @@ pub struct FindingsByPurchase {
 }
 
 impl FindingsByPurchase {
-    pub fn new(snapshot: &Snapshot) -> Self {
+    pub fn new<'f>(findings: impl IntoIterator<Item = &'f ReconciliationFinding>) -> Self {
         let mut grouped: BTreeMap<_, Vec<ReconciliationFinding>> = BTreeMap::new();
-        for finding in snapshot.open_findings() {
+        for finding in findings {
             grouped
                 .entry(finding.purchase())
                 .or_default()
@@ -84,7 +83,7 @@ impl FindingsByPurchase {
     }
 }
 
-impl Desk for FindingsByPurchase {
+impl NextSteps for FindingsByPurchase {
     /// Infers what a lookup would show. The plan may still refuse the step.
     fn newest_lookup(&self, record: &Record) -> Option<PaymentLookupSummary> {
         let purchase = self.of_operation(&record.id)?;
@@ -117,18 +116,5 @@ impl Desk for FindingsByPurchase {
                 None
             },
         })
-    }
-
-    fn line_of_open_payment(
-        &self,
-        _: &Record,
-        _: Option<&PaymentLookupSummary>,
-        subject: Subject,
-    ) -> LineKey {
-        LineKey::open(NextStep::LookUp, subject)
-    }
-
-    fn line_of_findings(&self, findings: &PurchaseFindings) -> LineKey {
-        LineKey::open(NextStep::LookUp, findings.subject())
     }
 }

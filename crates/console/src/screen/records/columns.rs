@@ -11,7 +11,7 @@ use crate::ui::widgets::rows::span_or_placeholder;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Span, StyleRole};
 use guard::payment_state::PaymentState;
-use monitor::incident::Desk as _;
+use monitor::incident::NextSteps as _;
 use payments::ids::RecordId;
 use payments::next_step::NextStep;
 use payments::record::Record;
