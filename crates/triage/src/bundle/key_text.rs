@@ -1,5 +1,5 @@
 //! Finds our idempotency key in the text of a provider's key. A bundle has nothing else to tie the two. In a live ticket
-//! the balance ties them first, and the text is left to name a cause and to place a contested charge.
+//! the text only helps to name a cause, and never decides whose a charge is.
 
 use std::collections::{BTreeSet, HashMap};
 

@@ -1,5 +1,5 @@
 //! Sorts the rows and charges of a case into purchases. A looked-up charge goes to the owner that the balance has
-//! found. For the others, such as a bundle's, our ids are looked for in free text.
+//! found. The others are placed by their ids, and only a bundle's by the text of their provider key.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -7,7 +7,7 @@ use super::charge_state::MergedCharge;
 use super::names::{ChargeAliases, non_empty_provider_ref};
 use super::owners::CaseOwner;
 use crate::bundle::key_text;
-use crate::case::{Payment, SupportCase};
+use crate::case::{Origin, Payment, SupportCase};
 use payments::ids::{Key, OrderId, ProviderRef, RecordId, Scope, Tenant};
 use payments::payment::PaymentStatus;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
@@ -71,6 +71,8 @@ pub(super) struct CaseRowIndex<'a> {
     homes: HashMap<(&'a str, Option<&'a str>), Option<&'a str>>,
     keys: HashMap<&'a str, BTreeSet<RecordId>>,
     places: HashMap<&'a str, BTreeSet<PurchaseGroupingKey>>,
+    /// The provider key of each operation, according to the mapping. A bundle has no mapping.
+    provider_keys: Option<HashMap<&'a str, &'a RecordId>>,
 }
 
 impl<'a> CaseRowIndex<'a> {
@@ -82,6 +84,7 @@ impl<'a> CaseRowIndex<'a> {
     ) -> Self {
         let mut index = Self {
             homes: resolve_order_scopes(case, payments),
+            provider_keys: (case.origin == Origin::Live).then(|| mapped_provider_keys(case)),
             ..Self::default()
         };
         for payment in payments {
@@ -160,7 +163,7 @@ impl<'a> CaseRowIndex<'a> {
                 .observed
                 .provider_key
                 .as_ref()
-                .and_then(|sent| self.extract_our_idempotency_key(sent.as_str()));
+                .and_then(|sent| self.sender_of(sent.as_str()));
             let stored = charge.ids().find_map(|id| storing.get(id));
             let without_payment = stored.filter(|id| !self.by_key.contains_key(id));
             if let (Some(order), Some(id)) = (order, sent.or(without_payment.cloned())) {
@@ -228,7 +231,10 @@ impl<'a> CaseRowIndex<'a> {
         let names_row = owner.key.is_some();
         ChargeAttribution {
             place: Some(owner.place),
-            key: named.key.or(owner.key),
+            key: named
+                .key
+                .or_else(|| self.extract_our_idempotency_key(charge_provider_key(seen)?))
+                .or(owner.key),
             payment: owner.payment.filter(records_charge),
             claimed_by,
             warning: if names_row { None } else { named.warning },
@@ -308,9 +314,7 @@ impl<'a> CaseRowIndex<'a> {
                 },
             );
         }
-        if let Some(id) =
-            charge_provider_key(seen).and_then(|sent| self.extract_our_idempotency_key(sent))
-        {
+        if let Some(id) = charge_provider_key(seen).and_then(|sent| self.sender_of(sent)) {
             let (place, payment) = (
                 Some(self.purchase_of_idempotency_key(&id)),
                 self.by_key.get(&id).copied().filter(free),
@@ -380,9 +384,27 @@ impl<'a> CaseRowIndex<'a> {
         (sure, at(unknown()))
     }
 
+    /// Returns the operation that has sent this provider key.
+    fn sender_of(&self, sent: &str) -> Option<RecordId> {
+        match &self.provider_keys {
+            Some(mapped) => mapped.get(sent).copied().cloned(),
+            None => self.extract_our_idempotency_key(sent),
+        }
+    }
+
     pub(super) fn extract_our_idempotency_key(&self, sent: &str) -> Option<RecordId> {
         key_text::find_our_key(sent, &self.keys)
     }
+}
+
+fn mapped_provider_keys(case: &SupportCase) -> HashMap<&str, &RecordId> {
+    let mut keys = HashMap::new();
+    for row in &case.operations.rows {
+        if let (Some(key), Some(operation)) = (&row.provider_key, &row.stored.operation) {
+            keys.insert(key.as_str(), operation);
+        }
+    }
+    keys
 }
 
 /// Returns the idempotency key that was sent to the provider for a charge, if it is not empty.

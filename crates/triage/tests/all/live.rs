@@ -318,6 +318,20 @@ fn a_provider_key_that_merely_contains_ours_ties_no_charge() {
 }
 
 #[test]
+fn a_charge_of_another_order_stays_there_although_its_key_contains_ours() {
+    let row = paid_row("shop-eu", "pay_1", "ch_1", 1_000);
+    let mut other = charge_of(&row);
+    other.provider_ref = ProviderRef::new("ch_2");
+    other.order = Some(OrderId::new("ord_5"));
+    other.details.stored_by.clear();
+    other.provider_key = Some(ProviderKey::new("other-service:7Q4K-91ab"));
+
+    let (_, verdict) = Ticket::new(vec![row.clone()], vec![charge_of(&row), other]).answer();
+    assert_ne!(verdict.verdict, DoubleChargeVerdict::ChargedTwice);
+    assert!(refunds(&verdict).is_empty());
+}
+
+#[test]
 fn masks_change_no_verdict_and_hide_the_rows_of_other_scopes_too() {
     let rows = vec![
         paid_row("lan@example.test", "lan@example.test/2", "ch_2", 1_000),
