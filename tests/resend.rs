@@ -49,16 +49,14 @@ async fn a_plan_counts_two_open_payments_of_one_order_as_one_double_charge() {
     shop.sell_many("a", 12).await;
     shop.sql("UPDATE payments SET order_id = 'ord_a0' WHERE id = 'pay_a1'")
         .await;
-    shop.stripe.change(
-        "pi_a1",
-        &json!({"metadata": {"order_id": "ord_a0", "payment_id": "pay_a1"}}),
-    );
+    shop.stripe
+        .change("pi_a1", &json!({"metadata": {"order_id": "ord_a0"}}));
 
     let line = shop.place.run(&["check"]).output;
     assert!(line.contains(" 1 charged twice"), "{line}");
     let plan = shop.place.run(&["resume", "--all"]).output;
     let words = Vec::from_iter(plan.split_whitespace()).join(" ");
-    assert!(words.contains(" 1 charged twice USD 25.00"), "{plan}");
+    assert!(words.contains(" 1 charged twice EUR 25.00"), "{plan}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -100,6 +98,37 @@ async fn a_handler_that_is_not_idempotent_gets_nothing_that_could_arrive_twice()
     let ran = shop.apply_with_approver(&shop.plan());
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_eq!(shop.sent(), ["evt_over"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_delivered_event_is_resent_only_by_name_and_with_an_approver() {
+    let shop = WebhookShop::open(RESEND).await;
+    for (name, age) in [
+        ("young", HOUR),
+        ("delivered", 2 * HOUR),
+        ("meanwhile", 4 * DAY),
+    ] {
+        shop.sell(name, age, Row::Pending).await;
+    }
+    let delivered = json!({"pending_webhooks": 0});
+    shop.stripe.change("evt_delivered", &delivered);
+    assert_step(&shop, "delivered", "refuse", "--step resend");
+
+    let planned = shop.json(&["resume", "--all", "--step", "resend"]);
+    let plan = planned["plan"].as_str().unwrap();
+    shop.apply(plan);
+    let review = shop.place.run(&["resume", "--approve", plan]).output;
+    assert!(
+        review.matches("Warning: Stripe shows no failed").count() == 1,
+        "{review}"
+    );
+    assert!(shop.sent().is_empty());
+
+    // The approver is told nothing of a delivery after the plan, so it does not cover that one.
+    shop.approve(plan);
+    shop.stripe.change("evt_meanwhile", &delivered);
+    let ran = shop.apply(plan);
+    assert_eq!(shop.sent(), ["evt_delivered"], "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

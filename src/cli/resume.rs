@@ -22,7 +22,7 @@ use config::settings::Settings;
 use engine::session::OperatorSession;
 use guard::saved_plan::PlanId;
 use payments::ids::OrderId;
-use payments::next_step::{ResumeKind, UnchargedStep};
+use payments::next_step::{NamedStep, ResumeKind};
 use payments::time::Seconds;
 use pgconnect::EnvVarReader;
 
@@ -33,7 +33,7 @@ pub(super) use report::MARK_AS_PAID_EXPLANATION;
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
     override_usage = "unstuck resume ORDER | SCOPE KEY [--order ORDER] | payment ID | --all [--watch TIME] [--json]\n       \
-        unstuck resume --all --step hand_back|not_charged --act [--json]\n       \
+        unstuck resume --all --step hand_back|not_charged|resend --act [--json]\n       \
         unstuck resume --apply PLAN --act --reason TEXT --ticket TICKET [--watch TIME] [--json]\n       \
         unstuck resume --approve PLAN [--act] [--json]",
     after_help = "Planning looks up payments at the provider and changes none of them. With --act it also \
@@ -56,10 +56,11 @@ pub struct ResumeArgs {
     /// every step that may lead to a charge
     #[arg(long)]
     pub all: bool,
-    /// Plan only this step, for records without a charge: hand_back lets your service retry, which
-    /// charges customers, and not_charged marks them as failed; needs --act
+    /// Ask for a step by name. For records without a charge, hand_back lets your service retry, which
+    /// charges customers, and not_charged marks them as failed; both need --act. resend also sends
+    /// webhooks that Stripe has delivered before
     #[arg(long, value_name = "STEP", conflicts_with_all = ["apply", "approve", "watch"], value_parser = parse_step)]
-    pub step: Option<UnchargedStep>,
+    pub step: Option<NamedStep>,
     /// Carry out a plan that you made on this machine
     #[arg(long, value_name = "PLAN", requires_all = ["reason", "ticket"])]
     pub apply: Option<PlanId>,
@@ -81,9 +82,14 @@ pub struct ResumeArgs {
     pub json: bool,
 }
 
-fn parse_step(text: &str) -> Result<UnchargedStep, &'static str> {
+fn parse_step(text: &str) -> Result<NamedStep, &'static str> {
+    if text == "resend" {
+        return Ok(NamedStep::Resend);
+    }
     let step = text.parse().ok().and_then(ResumeKind::uncharged);
-    step.ok_or("expected hand_back or not_charged. The other steps are planned without --step")
+    step.map(NamedStep::Uncharged).ok_or(
+        "expected hand_back, not_charged or resend. The other steps are planned without --step",
+    )
 }
 
 fn parse_order_id(text: &str) -> Result<OrderId, &'static str> {

@@ -21,7 +21,7 @@ use guard::saved_plan::{
 use guard::uncharged::Chosen;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::next_step::UnchargedStep;
+use payments::next_step::{NamedStep, UnchargedStep};
 
 /// The number of payments that are planned between two updates of the progress bar.
 const PLANNING_BATCH_SIZE: usize = 100;
@@ -125,7 +125,7 @@ impl BulkPaymentTaskRunner {
     ) -> BulkTaskResponse {
         // The run reads each charge again, so the plan may rest on saved evidence.
         let mut planning = PlanningJob::new(session, ids, LookupStorage::Memory)
-            .asking_for(step, Chosen::InGroup)
+            .asking_for(step.map(NamedStep::Uncharged), Chosen::InGroup)
             .with_batch_size(PLANNING_BATCH_SIZE);
         let mut progress = BulkTaskProgress::with_total(ids.len());
         while !self.stop.is_stop_requested() {

@@ -332,12 +332,18 @@ impl WebhookShop {
         let before = self.sent();
         let asked = self.apply(plan);
         assert!(asked.output.contains("awaiting_approval"), "{asked:?}");
+        self.approve(plan);
+        assert_eq!(self.sent(), before);
+        self.apply(plan)
+    }
+
+    #[track_caller]
+    pub fn approve(&self, plan: &str) {
         let mut approve = self.place.command(&["resume", "--approve", plan, "--act"]);
         approve
             .env("UNSTUCK_DATABASE_URL", &self.approver_url)
             .env("UNSTUCK_OPERATOR", "lee");
         let approved = Ran::from(approve.output().unwrap());
-        assert_eq!((approved.code, self.sent()), (0, before), "{approved:?}");
-        self.apply(plan)
+        assert_eq!(approved.code, 0, "{approved:?}");
     }
 }

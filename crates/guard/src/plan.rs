@@ -41,7 +41,9 @@ pub(super) use finishing::{
 };
 pub use payments::recovery::StepRefusal;
 pub use pending_command::planned_resend;
-pub(super) use pending_command::{COMMAND_HASH_PREFIX, plan_hash_part_for_external_command};
+pub(super) use pending_command::{
+    COMMAND_HASH_PREFIX, named_step, plan_hash_part_for_external_command, redelivers,
+};
 pub use pending_command::{PendingExternalCommand, planned_external_command};
 pub use phrase::ConfirmationPhrase;
 pub(super) use writes::planned_writes;

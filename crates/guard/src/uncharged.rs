@@ -4,7 +4,8 @@ use std::borrow::Cow;
 
 use crate::plan::{StepRefusal, current_recovery_decision};
 use crate::record_history::RecordWithHistory;
-use payments::next_step::{NextStep, UnchargedStep, Underway, check_resumable};
+use payments::application::Redelivery;
+use payments::next_step::{NamedStep, NextStep, UnchargedStep, Underway, check_resumable};
 use payments::policy::OperatorContext;
 use payments::recovery::{RecoveryStep, step_once_proven};
 use payments::terms::ResumeExecutor;
@@ -35,10 +36,16 @@ impl From<StepRefusal> for Obstacle {
 
 impl RecordWithHistory {
     /// Returns the record as the recovery table sees it when this step is asked for by name.
-    pub fn asking_for(&self, step: Option<UnchargedStep>) -> Cow<'_, Self> {
+    pub fn asking_for(&self, step: Option<NamedStep>) -> Cow<'_, Self> {
         let mut record = Cow::Borrowed(self);
-        if self.detail.terms.uncharged.requested != step {
-            record.to_mut().detail.terms.uncharged.requested = step;
+        match step {
+            Some(NamedStep::Uncharged(step)) => {
+                record.to_mut().detail.terms.uncharged.requested = Some(step)
+            }
+            Some(NamedStep::Resend) => {
+                record.to_mut().detail.terms.redelivery = Redelivery::Requested
+            }
+            None => {}
         }
         record
     }
@@ -69,7 +76,7 @@ impl RecordWithHistory {
         context: &OperatorContext,
         at: Instant,
     ) -> Result<(), Obstacle> {
-        let detail = &self.asking_for(Some(step)).detail;
+        let detail = &self.asking_for(Some(NamedStep::Uncharged(step))).detail;
         if let Some(request) = self.open_resume_request() {
             let why = format!(
                 "{} is {}, and has no result yet.",

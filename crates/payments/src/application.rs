@@ -29,8 +29,8 @@ pub use event::{
     ChargeEvents, Delivery, EventSearch, STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, WebhookEvent,
 };
 pub use resend::{
-    CONCURRENT_RESENDS, EndpointState, RESEND_COMPARES_BACK, RESEND_TIMEOUT, ResendCommand,
-    ResendRoute, STRIPE_CLI, STRIPE_CLI_MISSING, WebhookEndpoint, is_stripe_id,
+    CONCURRENT_RESENDS, EndpointState, RESEND_COMPARES_BACK, RESEND_TIMEOUT, Redelivery,
+    ResendCommand, ResendRoute, STRIPE_CLI, STRIPE_CLI_MISSING, WebhookEndpoint, is_stripe_id,
 };
 use template::PlaceholderValues;
 pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
@@ -209,6 +209,11 @@ impl FinishViaAppInstruction {
             charge: Some(charge),
         };
         if let Some(endpoint) = detail.resends_to() {
+            let mut resend = ResendCommand::for_charge(endpoint, charge)?;
+            let is_delivered = !charge.details.event.as_ref()?.is_undelivered();
+            if is_delivered && application.second_delivery == SecondDelivery::MayRepeatWork {
+                resend.redelivery = detail.terms.redelivery;
+            }
             return Some(Self {
                 sentences: application
                     .step
@@ -216,9 +221,7 @@ impl FinishViaAppInstruction {
                     .map(|text| text.fill_for_display(values))
                     .collect(),
                 event: charge.details.event.clone(),
-                command: Some(ResumeCommand::Resend(ResendCommand::for_charge(
-                    endpoint, charge,
-                )?)),
+                command: Some(ResumeCommand::Resend(resend)),
                 not_runnable: None,
             });
         }

@@ -74,6 +74,14 @@ pub enum UnchargedStep {
     LetRetry,
 }
 
+/// A step that is planned only if the operator asks for it by name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NamedStep {
+    Uncharged(UnchargedStep),
+    /// Resend webhooks, including those that Stripe has delivered.
+    Resend,
+}
+
 impl UnchargedStep {
     pub fn kind(self) -> ResumeKind {
         match self {

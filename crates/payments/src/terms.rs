@@ -14,7 +14,7 @@ mod uncharged;
 use serde::{Deserialize, Serialize};
 
 use super::application::{
-    ApplicationInstructionValues, FinishViaApplicationConfig, SecondDelivery,
+    ApplicationInstructionValues, FinishViaApplicationConfig, Redelivery, SecondDelivery,
 };
 use super::ids::{OrderId, ProviderKey, RecordId};
 use super::time::{Instant, Seconds};
@@ -53,6 +53,9 @@ pub struct PaymentMappingDetails {
     pub corrections: Corrections,
     #[serde(default, skip_serializing_if = "UnchargedTerms::is_empty")]
     pub uncharged: UnchargedTerms,
+    /// This belongs to a plan, and is never stored with a record.
+    #[serde(skip)]
+    pub redelivery: Redelivery,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan_facts: Option<Box<PlanFacts>>,
     /// The other payment operations whose provider idempotency key was found on a charge that seemed to belong to this
@@ -277,6 +280,7 @@ impl Default for PaymentMappingDetails {
             staging_charges: NonProductionChargeModes::Test,
             corrections: Corrections::Off,
             uncharged: UnchargedTerms::default(),
+            redelivery: Redelivery::Refused,
             plan_facts: None,
             key_owners: Vec::new(),
             application: None,

@@ -19,6 +19,7 @@ use mapping::named_query::NamedQuery;
 use mapping::profile::{QueryProfile, ResumeFunctionWrites};
 use monitor::store_error::StoreError;
 use payments::application::ApplicationInstructionValues;
+use payments::application::Redelivery;
 use payments::environment::Environment;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
@@ -213,6 +214,7 @@ impl IdempotencyRecordRow {
             staging_charges: terms.staging_charges,
             corrections: profile.corrections.clone(),
             uncharged: profile.uncharged.clone(),
+            redelivery: Redelivery::Refused,
             plan_facts: None,
             key_owners: Vec::new(),
             application: profile.application.clone().map(Box::new),

@@ -26,7 +26,7 @@ use monitor::readiness::comparison::Occasion;
 use payments::answer::DatabaseQueryOutcome;
 use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
-use payments::next_step::{NextStep, UnchargedStep};
+use payments::next_step::{NamedStep, NextStep};
 use payments::terms::Corrections;
 use payments::time::Seconds;
 use pgconnect::EnvVarReader;
@@ -37,6 +37,8 @@ const KEYWORD_BEFORE_PAYMENT_ID: &str = "payment";
 
 const CORRECTIONS_FOLLOW: &str = "The next plan searches for payments that need a correction, so plan again when this one is done.";
 
+const NO_ENDPOINT: &str = "--step resend needs the endpoint's id. Set resend = \"we_…\" in [finish], and run unstuck install --apply.";
+
 pub async fn run(
     args: &ResumeArgs,
     settings: &Settings,
@@ -44,8 +46,12 @@ pub async fn run(
     out: &mut Out<'_>,
 ) -> CommandResult {
     let session = super::open_session(settings, variable, out).await?;
-    if args.step.is_some() {
-        proof::check_can_store(settings, &session)?;
+    match args.step {
+        Some(NamedStep::Uncharged(_)) => proof::check_can_store(settings, &session)?,
+        Some(NamedStep::Resend) if session.server.resend_endpoint.is_none() => {
+            return Err(Failure::for_undetermined_result(NO_ENDPOINT));
+        }
+        Some(NamedStep::Resend) | None => {}
     }
     let keeping = if settings.acting == WriteMode::On && session.server.read_only.is_none() {
         LookupStorage::Database
@@ -69,7 +75,9 @@ pub async fn run(
                 .plan_single_record(id, args.order.as_ref(), out)
                 .await?,
         ],
-        None if args.step.is_some() => planner.plan_requested_step(out).await?,
+        None if matches!(args.step, Some(NamedStep::Uncharged(_))) => {
+            planner.plan_requested_step(out).await?
+        }
         None => planner.plan_whole_backlog(settings, variable, out).await?,
     };
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
@@ -241,7 +249,7 @@ fn apply_order_id_option(
 struct ResumePlanner<'a> {
     session: &'a OperatorSession,
     keeping: LookupStorage,
-    step: Option<UnchargedStep>,
+    step: Option<NamedStep>,
     /// A message for each thing that could not be determined during planning. If there is any, the recovery steps are
     /// still printed, but the command exits with code 3.
     gaps: Vec<String>,
@@ -391,7 +399,8 @@ impl ResumePlanner<'_> {
                 ids.append(&mut found.rowless);
             }
         }
-        let mut planning = PlanningJob::new(self.session, &ids, self.keeping);
+        let mut planning = PlanningJob::new(self.session, &ids, self.keeping)
+            .asking_for(self.step, Chosen::InGroup);
         look_up_all(self.session, &mut planning, ids.len(), out).await;
         let mut finished = Vec::new();
         if server.allows_corrections && planning.has_ordinary_steps() {

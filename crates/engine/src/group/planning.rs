@@ -9,7 +9,7 @@ use guard::saved_plan::{KnownFinding, LeftOut, ProposedRecoveryStep, select_bulk
 use guard::uncharged::Chosen;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderName, RecordId};
-use payments::next_step::{ResumeKind, UnchargedStep};
+use payments::next_step::{NamedStep, ResumeKind, UnchargedStep};
 use payments::time::Seconds;
 
 use crate::clock;
@@ -34,7 +34,7 @@ pub struct ProofPause {
     pub records: usize,
 }
 
-/// The state of a job that was asked for a step by name.
+/// The state of a job that was asked for a step without a charge.
 struct Proving {
     step: UnchargedStep,
     chosen: Chosen,
@@ -58,6 +58,7 @@ pub struct PlanningJob<'a> {
     storage: LookupStorage,
     /// The payments that are still to be looked up, oldest first.
     ids: Vec<RecordId>,
+    named: Option<NamedStep>,
     proving: Option<Proving>,
     at_once: usize,
     payers_read: usize,
@@ -72,6 +73,7 @@ impl<'a> PlanningJob<'a> {
             session,
             storage,
             ids: ids.to_vec(),
+            named: None,
             proving: None,
             at_once: LOOK_UP_BATCH_SIZE,
             payers_read: 0,
@@ -104,10 +106,11 @@ impl<'a> PlanningJob<'a> {
         }
     }
 
-    /// Plans only this step, if one is given. Its lookups are stored, because they are its proof.
+    /// Allows this step, if one is given. A step without a charge is planned alone, and its lookups are stored as its proof.
     #[must_use]
-    pub fn asking_for(self, step: Option<UnchargedStep>, chosen: Chosen) -> Self {
-        let Some(step) = step else {
+    pub fn asking_for(mut self, named: Option<NamedStep>, chosen: Chosen) -> Self {
+        self.named = named;
+        let Some(NamedStep::Uncharged(step)) = named else {
             return self;
         };
         let proving = Proving {
@@ -150,10 +153,13 @@ impl<'a> PlanningJob<'a> {
 
     fn propose(&mut self, record: RecordWithHistory, lookup: Evidence) -> ProposedRecoveryStep {
         let context = &self.session.context;
+        let record = match self.named {
+            Some(_) => record.asking_for(self.named).into_owned(),
+            None => record,
+        };
         let Some(proving) = &mut self.proving else {
             return ProposedRecoveryStep::new(record, lookup, context, clock::now());
         };
-        let record = record.asking_for(Some(proving.step)).into_owned();
         let checked = record.check_uncharged_step(proving.step, proving.chosen, context, record.at);
         if checked.is_ok()
             && let Some(pause) = record.pause_for_proof(context)

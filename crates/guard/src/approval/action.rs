@@ -6,7 +6,7 @@ use std::mem::discriminant;
 use super::request::{ApprovalRequest, ApprovalState, ResumeRequest};
 use crate::plan::{
     ConfirmationPhrase, GuardedCallArguments, OperatorInput, StepRefusal,
-    check_mapping_and_order_unchanged, plan_resume_as_lease_holder,
+    check_mapping_and_order_unchanged, named_step, plan_resume_as_lease_holder,
 };
 use crate::record_history::RecordWithHistory;
 use crate::saved_plan::PlanSummary;
@@ -123,7 +123,8 @@ fn check_approval_conditions(
             "Refuse the request, or look the payment up again.",
         ));
     }
-    let asking = history.asking_for(request.action.parse().ok().and_then(ResumeKind::uncharged));
+    let kind: Option<ResumeKind> = request.action.parse().ok();
+    let asking = history.asking_for(kind.and_then(|kind| named_step(kind, &plan.promises)));
     let asker = Holder::for_operator(&request.operator);
     let (own, evidence) = plan_resume_as_lease_holder(&asking, context, &asker)?;
     if discriminant(&own) != discriminant(&plan.change)

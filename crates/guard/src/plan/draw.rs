@@ -8,10 +8,10 @@ use super::binding::{mapping_version_for_change, plan_hash_inputs_for_mapping_an
 use super::{
     ConfirmationPhrase, Plan, StepRefusal, hash_plan_parts, plan_hash_part_for_external_command,
     plan_lines_for_uncharged_payment, plan_lines_to_record_charge, planned_external_command,
-    planned_resend, planned_writes,
+    planned_resend, planned_writes, redelivers,
 };
 use crate::plan::expect::PlanAssumptions;
-use payments::application::{FinishViaAppInstruction, ResumeCommand, SecondDelivery};
+use payments::application::{FinishViaAppInstruction, Redelivery, ResumeCommand, SecondDelivery};
 use payments::balance::PaymentRowState;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{EvidenceId, Holder};
@@ -755,6 +755,7 @@ fn describe_assumptions(
             Some(retry_warning(record_facts))
         } else {
             let warnings = [
+                redelivers(promises).then(|| Redelivery::WARNING.to_owned()),
                 served_order_warning(change, record_facts),
                 webhook_warning(change, record_facts),
             ];

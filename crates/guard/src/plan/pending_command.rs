@@ -3,6 +3,7 @@
 use super::{Armed, GuardedCallArguments};
 use crate::plan_line::PlanLine;
 use payments::application::{ResendCommand, ResumeCommand};
+use payments::next_step::{NamedStep, ResumeKind};
 
 /// The team's external command, after it has passed the safety checks. Only an [`Armed`] creates one, and the database
 /// lets the command start once per resume decision.
@@ -51,6 +52,19 @@ pub fn planned_resend(promises: &[PlanLine]) -> Option<&ResendCommand> {
     }
 }
 
+/// Whether these plan lines repeat a delivery to a handler that is not declared idempotent.
+pub(crate) fn redelivers(promises: &[PlanLine]) -> bool {
+    planned_resend(promises).is_some_and(|resend| !resend.redelivery.is_refused())
+}
+
+/// Returns the step that the author of a stored plan has asked for by name.
+pub(crate) fn named_step(kind: ResumeKind, promises: &[PlanLine]) -> Option<NamedStep> {
+    if redelivers(promises) {
+        return Some(NamedStep::Resend);
+    }
+    kind.uncharged().map(NamedStep::Uncharged)
+}
+
 /// The prefix that marks the team's external command among the inputs of a plan's hash.
 pub(crate) const COMMAND_HASH_PREFIX: &str = "command: ";
 
@@ -58,8 +72,13 @@ pub(crate) const COMMAND_HASH_PREFIX: &str = "command: ";
 /// bound to that command.
 pub(crate) fn plan_hash_part_for_external_command(promises: &[PlanLine]) -> Option<String> {
     let command = planned_external_command(promises)?;
+    let redelivery = if redelivers(promises) {
+        " (delivered before)"
+    } else {
+        ""
+    };
     Some(format!(
-        "{COMMAND_HASH_PREFIX}{} {command}",
+        "{COMMAND_HASH_PREFIX}{} {command}{redelivery}",
         command.timeout().0
     ))
 }

@@ -6,7 +6,7 @@ use crate::action::RequestedAction;
 use crate::approval::{ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
 use crate::plan::{
     Armed, ConfirmationPhrase, OperatorInput, StepRefusal, check_mapping_and_order_unchanged,
-    plan_requested_action,
+    named_step, plan_requested_action,
 };
 use crate::record_history::RecordWithHistory;
 use payments::evidence::Evidence;
@@ -182,7 +182,7 @@ impl ConfirmedPlan {
             ));
         }
         check_record_unchanged(step, record)?;
-        let record = &*record.asking_for(step.step.uncharged());
+        let record = &*record.asking_for(named_step(step.step, &step.promises));
         let plan = plan_requested_action(RequestedAction::Resume, record, context, now)?;
         if *plan.hash() != step.hash || plan.record().order != step.order {
             let why = "The provider was asked again, and its response no longer leads to the planned \

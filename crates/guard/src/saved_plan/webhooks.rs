@@ -110,7 +110,16 @@ pub(super) fn describe_resends<'p>(steps: impl Iterator<Item = &'p [PlanLine]>) 
     let endpoint = &resends.first()?.endpoint;
     let count: usize = resends.iter().map(|resend| resend.events.len()).sum();
     let events = if count == 1 { "event" } else { "events" };
-    Some(format!(
+    let sentence = format!(
         "Stripe's CLI resends {count} {events} to {endpoint}, and your handler writes the rows."
-    ))
+    );
+    let delivered = resends
+        .iter()
+        .filter(|resend| !resend.redelivery.is_refused());
+    Some(match delivered.count() {
+        0 => sentence,
+        count => {
+            format!("{sentence} For {count} of the payments, the handler has had the event before.")
+        }
+    })
 }

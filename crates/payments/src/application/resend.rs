@@ -97,6 +97,27 @@ pub struct ResendCommand {
     pub mode: Option<LiveOrTestMode>,
     pub account: Option<ProviderAccount>,
     pub api_base: Option<String>,
+    #[serde(default, skip_serializing_if = "Redelivery::is_refused")]
+    pub redelivery: Redelivery,
+}
+
+/// Whether an event that Stripe has delivered may go once more to a handler that is not declared idempotent.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Redelivery {
+    #[default]
+    Refused,
+    /// The operator has asked for it with `--step resend`.
+    Requested,
+}
+
+impl Redelivery {
+    pub const WARNING: &str = "Stripe shows no failed delivery, so the handler may have done part of its work and may \
+        now do it twice. Check the application's log first.";
+
+    pub fn is_refused(&self) -> bool {
+        *self == Self::Refused
+    }
 }
 
 /// Whether a text is an id of Stripe's with this prefix, so that no program can mistake it for an option or a path.
@@ -124,6 +145,7 @@ impl ResendCommand {
             mode: charge.mode,
             account: route.account.clone(),
             api_base: route.api_base.clone(),
+            redelivery: Redelivery::Refused,
         })
     }
 

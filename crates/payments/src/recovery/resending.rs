@@ -1,6 +1,7 @@
 //! Decides whether a payment that may be marked as paid may also have its webhook sent again.
 //!
-//! A handler trusts its event, so nothing is sent that it could apply twice, unless a person has declared it idempotent.
+//! A handler trusts its event, so nothing is sent that it could apply twice, unless a person has declared it idempotent
+//! or has asked for that by name.
 
 use super::{
     Correction, Decision, PROVIDER_RETRY_DELAY_SECONDS, RecoveryInputs, RecoveryStep, StepRefusal,
@@ -200,12 +201,12 @@ impl RecoveryInputs<'_> {
                 CHECK_THE_HANDLER,
             ));
         }
-        if !found.is_undelivered() {
+        if !found.is_undelivered() && terms.redelivery.is_refused() {
             return Some(refuse(
                 format!(
                     "Stripe shows no failed delivery of {events}, so the handler may have done part of its work."
                 ),
-                CHECK_THE_HANDLER,
+                format!("{CHECK_THE_HANDLER} If the handler did nothing, plan with --step resend."),
             ));
         }
         Some(RecoveryStep::Wait {

@@ -1,7 +1,7 @@
 //! Reads Stripe's events without asking about any charge: all that are undelivered, or just the newest.
 
 use payments::application::{
-    ResendCommand, STRIPE_KEEPS_EVENTS_FOR, UndeliveredEvent, is_stripe_id,
+    Redelivery, ResendCommand, STRIPE_KEEPS_EVENTS_FOR, UndeliveredEvent, is_stripe_id,
 };
 use payments::evidence::LiveOrTestMode;
 use payments::ids::ProviderRef;
@@ -64,6 +64,7 @@ impl HttpProvider {
             mode: is_live.then_some(LiveOrTestMode::Live),
             account: None,
             api_base: self.loopback_address(),
+            redelivery: Redelivery::Refused,
         })
     }
 }
