@@ -155,7 +155,7 @@ fn record_json(
             "not_after": waiting.not_after,
         })),
         "next_step": {
-            "row": decision.row,
+            "row": decision.row.number(),
             "word": step_of_table.list_name(),
             "title": action::recovery_step_title(&decision.step),
             "says": text::describe_next_step(&decision.step),

@@ -109,7 +109,7 @@ fn the_page_of_built_in_rules_is_current() {
 
 #[test]
 fn the_recovery_table_has_every_row_that_the_code_returns() {
-    let returned: BTreeSet<u8> = payments::recovery::Decision::RECOVERY_TABLE_ROWS.collect();
+    let returned: BTreeSet<u8> = payments::recovery::TableRow::numbers().collect();
     let text = page("docs/reference/recovery-table.md");
     let listed = rows(section(&text, "The table"));
     let listed: BTreeSet<u8> = listed

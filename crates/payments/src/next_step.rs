@@ -12,13 +12,10 @@ use serde::{Deserialize, Serialize};
 use crate::application::FinishViaAppInstruction;
 use crate::balance::{Balance, State};
 use crate::record::{RecordDetail, RecordStatus};
-use crate::recovery::{Correction, Decision, RecoveryStep, StepRefusal};
+use crate::recovery::{Correction, Decision, RecoveryStep, StepRefusal, TableRow};
 use crate::terms::PaymentRowInsertTiming;
 
 pub use in_plan::StepInPlan;
-
-/// The row of the recovery table that refuses a payment while somebody else holds its lease.
-const LEASE_ROW: u8 = 1;
 
 /// What to do next about a payment. An incident is worked through in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -114,7 +111,7 @@ impl Underway {
     /// against the request, which somebody may have to withdraw. A refusal for a lease says nothing about the evidence.
     pub fn holds_up(self, decision: &Decision) -> bool {
         let is_refused =
-            matches!(decision.step, RecoveryStep::Refuse(_)) && decision.row != LEASE_ROW;
+            matches!(decision.step, RecoveryStep::Refuse(_)) && decision.row != TableRow::Leased;
         match self {
             Self::Nothing => false,
             Self::Request => !is_refused && decision.step != RecoveryStep::NothingToDo,
@@ -153,7 +150,7 @@ impl NextStep {
             return Self::Escalate;
         }
         let owes_refund = balance.is_some_and(|balance| !balance.refunds_owed().is_empty());
-        let is_leased = decision.row == LEASE_ROW
+        let is_leased = decision.row == TableRow::Leased
             && !matches!(detail.record.status, RecordStatus::Unrecognised(_));
         match decision.step {
             RecoveryStep::Adopt { .. } => Self::Resume(ResumeKind::Adopt),

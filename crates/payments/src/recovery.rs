@@ -3,8 +3,7 @@
 //! docs/reference/recovery-table.md shows the table. The first line that matches wins. A row's number names a group of
 //! related cases, so the code does not test them in the order of their numbers.
 //!
-//! The console, the demo's recoverer and the tests all call [`next_step`]. [`Decision::row`] holds
-//! the number of the row, so that tests and screens can name it.
+//! The console, the demo's recoverer and the tests all call [`next_step`].
 
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +20,7 @@ mod other_attempts;
 mod overdue;
 mod paid_order;
 mod resending;
+mod row;
 mod served;
 
 use super::calibration::LookUpCalibrationResult;
@@ -39,6 +39,7 @@ pub use correction::Correction;
 pub use environment::next_step_in_environment;
 pub use not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 pub use overdue::explain_unprovable_charge_absence;
+pub use row::TableRow;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RecoveryStep {
@@ -140,24 +141,17 @@ impl StepRefusal {
     }
 }
 
-/// A recovery step, and the number of the row in the recovery decision table that chose it.
+/// A recovery step, and the row of the recovery table that chose it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
-    pub row: u8,
+    pub row: TableRow,
     pub step: RecoveryStep,
     /// The correction that the step would be if corrections were turned on. The step is then a refusal.
     pub withheld: Option<Correction>,
 }
 
 impl Decision {
-    /// The range of row numbers in the recovery table, the decision table that chooses a stuck payment's next step.
-    pub const RECOVERY_TABLE_ROWS: std::ops::RangeInclusive<u8> = 1..=18;
-
-    fn new(row: u8, step: RecoveryStep) -> Self {
-        debug_assert!(
-            Self::RECOVERY_TABLE_ROWS.contains(&row),
-            "row {row} is not in the table"
-        );
+    fn new(row: TableRow, step: RecoveryStep) -> Self {
         Self {
             row,
             step,
@@ -165,11 +159,11 @@ impl Decision {
         }
     }
 
-    fn refuse(row: u8, why: impl Into<String>, way_out: impl Into<String>) -> Self {
+    fn refuse(row: TableRow, why: impl Into<String>, way_out: impl Into<String>) -> Self {
         Self::new(row, RecoveryStep::Refuse(StepRefusal::new(why, way_out)))
     }
 
-    fn wait(row: u8, why: impl Into<String>, look_again: Instant) -> Self {
+    fn wait(row: TableRow, why: impl Into<String>, look_again: Instant) -> Self {
         Self::new(
             row,
             RecoveryStep::Wait {
@@ -285,7 +279,7 @@ pub fn lookups_proving_no_charge(
 
 /// Returns a refusal if the provider lookup's test search for known paid payments (its calibration) failed, because an
 /// empty response then proves nothing. Waiting would not change that.
-fn refuse_if_calibration_failed(row: u8, latest: &Evidence, seen: &str) -> Option<Decision> {
+fn refuse_if_calibration_failed(row: TableRow, latest: &Evidence, seen: &str) -> Option<Decision> {
     let LookUpCalibrationResult::Failed { why } = latest.provider_calibration_result()? else {
         return None;
     };
@@ -319,7 +313,7 @@ enum Proof {
 impl<'a> RecoveryInputs<'a> {
     fn decide(&self, caller: &Holder) -> Decision {
         if let Some(refusal) = self.refuse_if_leased_to_another(caller) {
-            return Decision::new(1, RecoveryStep::Refuse(refusal));
+            return Decision::new(TableRow::Leased, RecoveryStep::Refuse(refusal));
         }
         let decision = match &self.detail.record.status {
             RecordStatus::Done => self.decide_when_done(),
@@ -327,7 +321,7 @@ impl<'a> RecoveryInputs<'a> {
             RecordStatus::Unrecognised(word) => {
                 let why =
                     format!("The record has a status that unstuck does not recognise: {word}.");
-                return Decision::refuse(1, why, ESCALATION_ADVICE);
+                return Decision::refuse(TableRow::Leased, why, ESCALATION_ADVICE);
             }
         };
         let served =
@@ -340,7 +334,9 @@ impl<'a> RecoveryInputs<'a> {
     fn decide_by_latest_lookup(&self) -> Decision {
         let latest = match self.latest_usable_lookup() {
             Ok(latest) => latest,
-            Err(why) => return Decision::new(5, RecoveryStep::LookUpFirst { why }),
+            Err(why) => {
+                return Decision::new(TableRow::NoFreshLookup, RecoveryStep::LookUpFirst { why });
+            }
         };
         let decision = match &latest.outcome {
             LookupOutcome::Unreachable { why, retry_after_s } => {
@@ -349,7 +345,11 @@ impl<'a> RecoveryInputs<'a> {
                     "The provider gave no usable response ({why}), so the outcome is still not \
                      known."
                 );
-                Decision::wait(6, why, pause.after(latest.started_at))
+                Decision::wait(
+                    TableRow::ProviderUnreachable,
+                    why,
+                    pause.after(latest.started_at),
+                )
             }
             LookupOutcome::Found {
                 unanswered, others, ..
@@ -407,7 +407,7 @@ impl<'a> RecoveryInputs<'a> {
                     "A worker may still be running until {} and could overwrite a resume.",
                     time::format_time_dated_unless_today(gone, self.now)
                 );
-                Decision::wait(1, why, gone)
+                Decision::wait(TableRow::Leased, why, gone)
             }
             Some(_) | None => decision,
         }

@@ -4,18 +4,20 @@ use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome
 use payments::ids::{OrderId, ProviderKey};
 use payments::policy::OperatorContext;
 use payments::record::RecordDetail;
-use payments::recovery::{ChargeMismatch, Decision, RecoveryStep, StepRefusal, next_step};
+use payments::recovery::{
+    ChargeMismatch, Decision, RecoveryStep, StepRefusal, TableRow, next_step,
+};
 use payments::terms::{OperatorHoldKind, ResumeExecutor};
 use payments::time::age;
 
 use crate::history::{SampledOperationOutcome, SampledPaymentOperation};
 
-/// The number of the row in the recovery decision table that refuses a charge for its live or test mode, its amount or
-/// the payment that it belongs to.
-const MISMATCHED_CHARGE_RULE_NUMBER: u8 = 7;
-
-/// The numbers of the rows in the recovery decision table that refuse to resume because the order has another charge.
-const RECOVERY_ROWS_FOR_OTHER_ORDER_CHARGE: [u8; 3] = [4, 8, 9];
+/// The rows of the recovery table that refuse to resume because the order has another charge.
+const OTHER_CHARGE_ROWS: [TableRow; 3] = [
+    TableRow::OrderPaidByAnother,
+    TableRow::OtherCharge,
+    TableRow::PaidWithDoubt,
+];
 
 const STRIPE_STATUS_AFTER_DECLINE: &str = "requires_payment_method";
 
@@ -270,18 +272,16 @@ fn rehearsal_verdict_for_charge(
         }
         RecoveryStep::FinishAsFailed { .. } if is_declined => agreed,
         RecoveryStep::Refuse(refused)
-            if shares_order && RECOVERY_ROWS_FOR_OTHER_ORDER_CHARGE.contains(&decision.row) =>
+            if shares_order && OTHER_CHARGE_ROWS.contains(&decision.row) =>
         {
             RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::SharedOrder, refused.why)
         }
         RecoveryStep::Refuse(refused)
-            if !is_declined && RECOVERY_ROWS_FOR_OTHER_ORDER_CHARGE.contains(&decision.row) =>
+            if !is_declined && OTHER_CHARGE_ROWS.contains(&decision.row) =>
         {
             RehearsalVerdict::Differs(RehearsalLookUpProblem::OtherCharge(refused.why))
         }
-        RecoveryStep::Refuse(refused)
-            if is_declined && decision.row != MISMATCHED_CHARGE_RULE_NUMBER =>
-        {
+        RecoveryStep::Refuse(refused) if is_declined && decision.row != TableRow::ChargeDiffers => {
             RehearsalVerdict::NotJudged(
                 RehearsalInconclusiveReason::DeclineNotFinal,
                 settings_for_decline(&detail, charge, context)
@@ -291,7 +291,7 @@ fn rehearsal_verdict_for_charge(
         RecoveryStep::Refuse(refused)
             if !is_declined
                 && !charge.class.has_ever_moved_money()
-                && decision.row != MISMATCHED_CHARGE_RULE_NUMBER =>
+                && decision.row != TableRow::ChargeDiffers =>
         {
             RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::NotFinal, refused.why)
         }
@@ -313,7 +313,7 @@ fn rehearsal_verdict_for_charge(
         | RecoveryStep::NothingToDo => RehearsalVerdict::Differs(RehearsalLookUpProblem::Refused {
             why: format!(
                 "Row {} of the recovery table chooses another step than your service did.",
-                decision.row
+                decision.row.number()
             ),
             mismatch: None,
         }),

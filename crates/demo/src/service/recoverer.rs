@@ -289,5 +289,5 @@ fn explain_skipped_recovery(decision: &Decision) -> String {
         | RecoveryStep::FinishAsFailed { .. }
         | RecoveryStep::LetRetry => "The record changed while the recoverer was checking it.",
     };
-    format!("row {}: {why}", decision.row)
+    format!("row {}: {why}", decision.row.number())
 }

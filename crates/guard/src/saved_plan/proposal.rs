@@ -21,9 +21,6 @@ use payments::recovery::{Correction, Decision, RecoveryStep};
 use payments::terms::{ClientRetry, ResumeExecutor};
 use payments::time::{self, Instant, Now};
 
-/// The number of the last recovery rule that is decided by our database alone, whatever the provider would report.
-const LAST_RULE_DECIDED_WITHOUT_PROVIDER: u8 = 3;
-
 const PROOF_ADVICE: &str = "This lookup is not stored, so it does not count as proof. With --act and --step hand_back or \
     --step not_charged, unstuck resume makes both lookups by itself.";
 
@@ -203,7 +200,7 @@ impl ProposedRecoveryStep {
         let (step, why) = if decision.step == RecoveryStep::NothingToDo {
             (NextStep::Nothing, format!("The record is done. {why}"))
         } else if let RecoveryStep::Refuse(refused) = decision.step
-            && decision.row <= LAST_RULE_DECIDED_WITHOUT_PROVIDER
+            && decision.row.needs_no_lookup()
         {
             (NextStep::Escalate, format!("{refused} {why}"))
         } else {

@@ -10,7 +10,7 @@ use super::not_found::{
 };
 use super::{
     Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, OrderCover, Proof, RecoveryInputs,
-    RecoveryStep, StepRefusal, refuse_if_calibration_failed,
+    RecoveryStep, StepRefusal, TableRow, refuse_if_calibration_failed,
 };
 use crate::next_step::UnchargedStep;
 
@@ -24,18 +24,22 @@ impl RecoveryInputs<'_> {
             };
             let why = latest.reason_stored_id_not_found();
             let why = why.map_or_else(unexplained, UnknownIdReason::into_explanation);
-            return Decision::refuse(14, why, ESCALATION_ADVICE);
+            return Decision::refuse(TableRow::KnownChargeMissing, why, ESCALATION_ADVICE);
         }
         if self.detail.record.recovery_point == Some(RecoveryPoint::Charged) {
             return Decision::refuse(
-                14,
+                TableRow::KnownChargeMissing,
                 "The record says that the payment was charged, but the provider shows no \
                  charge.",
                 ESCALATION_ADVICE,
             );
         }
         if let Some(gone) = self.describe_charge_no_longer_found(&[], false) {
-            return Decision::refuse(14, gone, MANUAL_RECONCILIATION_ADVICE);
+            return Decision::refuse(
+                TableRow::KnownChargeMissing,
+                gone,
+                MANUAL_RECONCILIATION_ADVICE,
+            );
         }
         if let Some(why) = self
             .evidence
@@ -43,20 +47,22 @@ impl RecoveryInputs<'_> {
             .find_map(Evidence::describe_operator_objection)
         {
             return Decision::refuse(
-                14,
+                TableRow::KnownChargeMissing,
                 format!("{why} The lookups no longer prove that there is no charge."),
                 ESCALATION_ADVICE,
             );
         }
-        if let Some(refusal) =
-            refuse_if_calibration_failed(15, latest, "The provider shows no charge")
-        {
+        if let Some(refusal) = refuse_if_calibration_failed(
+            TableRow::AbsenceUnproven,
+            latest,
+            "The provider shows no charge",
+        ) {
             return refusal;
         }
         let Some(last_attempt) = self.detail.latest_possible_charge_request_time(self.policy)
         else {
             return Decision::refuse(
-                16,
+                TableRow::KeyRemembered,
                 "NOT FOUND, but our database does not show the latest time at which the \
                  payment may have been sent.",
                 "Escalate the record, or set last_send_after in [policy] and look up again.",
@@ -77,7 +83,7 @@ impl RecoveryInputs<'_> {
             self.guarantees,
             self.now,
         ) {
-            return Decision::wait(15, why, look_again);
+            return Decision::wait(TableRow::AbsenceUnproven, why, look_again);
         }
         self.decide_when_proven()
     }
@@ -88,7 +94,7 @@ impl RecoveryInputs<'_> {
         if self.detail.terms.uncharged.requested == Some(UnchargedStep::NotCharged) {
             may_be_sent = self.describe_possible_send();
             if may_be_sent.is_none() || self.cover == OrderCover::Full {
-                return Decision::new(18, RecoveryStep::FinishAsNotCharged);
+                return Decision::new(TableRow::NotCharged, RecoveryStep::FinishAsNotCharged);
             }
         }
         let (Some(retention), Some(first_use)) = (
@@ -97,7 +103,7 @@ impl RecoveryInputs<'_> {
         ) else {
             let why = "There is no charge, but it is not known how long the provider remembers the \
              idempotency key.";
-            return Decision::refuse(17, why, ESCALATION_ADVICE);
+            return Decision::refuse(TableRow::NoKeyGuarantee, why, ESCALATION_ADVICE);
         };
         let window_end = retention.after(first_use);
         let in_the_way = match (may_be_sent, self.describe_competing_payment()) {
@@ -106,7 +112,7 @@ impl RecoveryInputs<'_> {
             (None, None) if self.policy.key_margin.after(self.now) < window_end => {
                 let refusal = self.refuse_retry_command();
                 return Decision::new(
-                    16,
+                    TableRow::KeyRemembered,
                     refusal.map_or(RecoveryStep::LetRetry, RecoveryStep::Refuse),
                 );
             }
@@ -119,14 +125,14 @@ impl RecoveryInputs<'_> {
             .skew
             .after(self.guarantees.settle.after(window_end));
         if self.now > over {
-            return Decision::new(18, RecoveryStep::FinishAsNotCharged);
+            return Decision::new(TableRow::NotCharged, RecoveryStep::FinishAsNotCharged);
         }
         let why = format!(
             "There is no charge, but {in_the_way}. After {} the payment \
              can be marked as not charged.",
             time::format_hh_mm_dated_unless_today(over, self.now)
         );
-        Decision::wait(18, why, over)
+        Decision::wait(TableRow::NotCharged, why, over)
     }
 
     /// Says why a request of this record may be on its way to the provider. Returns `None` if none can have been sent.

@@ -9,7 +9,7 @@ use super::found::LookupWithCharges;
 use super::hits::Hit;
 use super::{
     ChargeMismatch, Correction, Decision, ESCALATION_ADVICE, RecoveryInputs, RecoveryStep,
-    StepRefusal,
+    StepRefusal, TableRow,
 };
 
 const RECOVERER_ADVICE: &str =
@@ -37,7 +37,7 @@ impl<'a> LookupWithCharges<'a> {
             .any(|hit| hit.is_own() && hit.has_pending_refund())
         {
             let why = format!("The refund of {} is still pending.", charge.provider_ref);
-            return Decision::wait(7, why, self.next_refund_lookup_time());
+            return Decision::wait(TableRow::ChargeDiffers, why, self.next_refund_lookup_time());
         }
         let ours = self.case.detail.record.money.as_ref();
         if let Some(ours) = ours.filter(|ours| ours.currency != charge.money().currency) {
@@ -48,11 +48,13 @@ impl<'a> LookupWithCharges<'a> {
             );
             let refusal =
                 StepRefusal::new(why, ESCALATION_ADVICE).with_mismatch(ChargeMismatch::Amount);
-            return Decision::new(7, RecoveryStep::Refuse(refusal));
+            return Decision::new(TableRow::ChargeDiffers, RecoveryStep::Refuse(refusal));
         }
         self.wait_or_refuse_if_inconclusive(charge)
             .or_else(|| self.refuse_if_no_payment_row(charge, false))
-            .unwrap_or_else(|| self.correct(7, Correction::RefundedRow, charge))
+            .unwrap_or_else(|| {
+                self.correct(TableRow::ChargeDiffers, Correction::RefundedRow, charge)
+            })
     }
 
     /// Returns the correction that marking the payment as paid would be, or `None` if it is an ordinary step.
@@ -73,7 +75,7 @@ impl<'a> LookupWithCharges<'a> {
     /// something shows that the old state is meant.
     pub(super) fn correct(
         &self,
-        row: u8,
+        row: TableRow,
         correction: Correction,
         charge: &ObservedCharge,
     ) -> Decision {

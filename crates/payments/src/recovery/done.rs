@@ -7,7 +7,7 @@ use super::super::terms::BookedIn;
 use super::super::time;
 use super::hits::OperationBalance;
 use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
-use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, RecoveryStep};
+use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, RecoveryStep, TableRow};
 
 impl RecoveryInputs<'_> {
     pub(super) fn decide_when_done(&self) -> Decision {
@@ -19,7 +19,7 @@ impl RecoveryInputs<'_> {
         by_balance
             .or_else(|| self.refuse_open_payment())
             .or_else(|| self.refuse_paid_row_without_charge())
-            .unwrap_or(Decision::new(3, RecoveryStep::NothingToDo))
+            .unwrap_or(Decision::new(TableRow::Done, RecoveryStep::NothingToDo))
     }
 
     /// Returns the newest lookup that was answered, with every charge that only earlier ones have found.
@@ -52,9 +52,10 @@ impl RecoveryInputs<'_> {
             return self.decide_without_discrepancy(&purchase, known);
         };
         Some(match (first.kind, &record.payment_status) {
-            (FindingKind::ChargedTwice, _) => {
-                Decision::new(2, RecoveryStep::Refuse(purchase.refuse_double_charge()))
-            }
+            (FindingKind::ChargedTwice, _) => Decision::new(
+                TableRow::DoneButNotClear,
+                RecoveryStep::Refuse(purchase.refuse_double_charge()),
+            ),
             (FindingKind::NotRecorded, Some(PaymentStatus::Failed))
             | (FindingKind::NoOrder, Some(PaymentStatus::Succeeded)) => {
                 self.correct_or_refuse(&purchase, first)
@@ -72,9 +73,10 @@ impl RecoveryInputs<'_> {
         let decision = self.decide_by_latest_lookup();
         let is_on = !self.detail.terms.corrections.is_off();
         match decision.step {
-            RecoveryStep::Correct { .. } | RecoveryStep::Refuse(_) => {
-                Decision { row: 2, ..decision }
-            }
+            RecoveryStep::Correct { .. } | RecoveryStep::Refuse(_) => Decision {
+                row: TableRow::DoneButNotClear,
+                ..decision
+            },
             RecoveryStep::LookUpFirst { .. } | RecoveryStep::Wait { .. } if is_on => decision,
             RecoveryStep::LookUpFirst { .. }
             | RecoveryStep::Wait { .. }
@@ -103,7 +105,11 @@ impl RecoveryInputs<'_> {
             if let (Owner::Contested { theirs, .. }, Some(_)) = (&entry.owner, entry.booked_by) {
                 let why =
                     format!("The record is done with charge {name}, which belongs to {theirs}.");
-                return Some(Decision::refuse(2, why, MANUAL_RECONCILIATION_ADVICE));
+                return Some(Decision::refuse(
+                    TableRow::DoneButNotClear,
+                    why,
+                    MANUAL_RECONCILIATION_ADVICE,
+                ));
             }
             balance
                 .open_ends
@@ -113,7 +119,7 @@ impl RecoveryInputs<'_> {
                         "The record is done, and {name} is being refunded. Do not refund it again."
                     );
                     Decision::wait(
-                        2,
+                        TableRow::DoneButNotClear,
                         why,
                         self.policy.not_found_gap_max.after(known.started_at),
                     )
@@ -127,7 +133,7 @@ impl RecoveryInputs<'_> {
             return None;
         }
         Some(Decision::refuse(
-            2,
+            TableRow::DoneButNotClear,
             "The record is done, but it is not known which payment it made.",
             "Search by the order, or map `record` on the payments.",
         ))
@@ -148,7 +154,7 @@ impl RecoveryInputs<'_> {
             )
         })?;
         Some(Decision::refuse(
-            2,
+            TableRow::DoneButNotClear,
             format!("The record is done, but its payment {payment} is still {status}."),
             "Escalate the record: someone has to close that payment in your application.",
         ))
@@ -177,7 +183,11 @@ impl RecoveryInputs<'_> {
         let why = format!(
             "Our database says SUCCEEDED, but two lookups, the last at {at}, found no charge."
         );
-        Some(Decision::refuse(2, why, MANUAL_RECONCILIATION_ADVICE))
+        Some(Decision::refuse(
+            TableRow::DoneButNotClear,
+            why,
+            MANUAL_RECONCILIATION_ADVICE,
+        ))
     }
 }
 
@@ -192,5 +202,5 @@ fn refuse(purchase: &OperationBalance<'_>, discrepancy: &Discrepancy) -> Decisio
         discrepancy.detail,
         charge.unwrap_or_default()
     );
-    Decision::refuse(2, why, MANUAL_RECONCILIATION_ADVICE)
+    Decision::refuse(TableRow::DoneButNotClear, why, MANUAL_RECONCILIATION_ADVICE)
 }

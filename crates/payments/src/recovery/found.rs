@@ -3,7 +3,7 @@
 use super::hits::{Hit, OperationBalance};
 use super::{
     Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, PROVIDER_RETRY_DELAY_SECONDS,
-    RecoveryInputs, RecoveryStep, StepRefusal, is_dead_beside_paid_order,
+    RecoveryInputs, RecoveryStep, StepRefusal, TableRow, is_dead_beside_paid_order,
     refuse_if_calibration_failed,
 };
 use crate::balance::{FindingKind, HOLD_EXPIRY_WARNING, Role};
@@ -35,11 +35,11 @@ impl<'a> LookupWithCharges<'a> {
         }
         let mut hits = self.hits.iter();
         if let Some(refusal) = hits.find_map(|hit| self.case.refuse_if_foreign(hit)) {
-            return Decision::new(7, RecoveryStep::Refuse(refusal));
+            return Decision::new(TableRow::ChargeDiffers, RecoveryStep::Refuse(refusal));
         }
         match self.purchase.discrepancies().next().map(|found| found.kind) {
             Some(FindingKind::ChargedTwice) => Decision::new(
-                8,
+                TableRow::OtherCharge,
                 RecoveryStep::Refuse(self.purchase.refuse_double_charge()),
             ),
             Some(FindingKind::RefundedStillOpen)
@@ -49,7 +49,7 @@ impl<'a> LookupWithCharges<'a> {
             }
             // Marking the row as failed would end the alarm, and leave the order placed without its money.
             Some(FindingKind::HoldLapsed) => Decision::refuse(
-                7,
+                TableRow::ChargeDiffers,
                 "The order was placed on a hold that has ended without a capture.",
                 "Escalate the record: someone has to collect the money or cancel the order.",
             ),
@@ -86,7 +86,7 @@ impl<'a> LookupWithCharges<'a> {
             .iter()
             .find_map(|hit| self.case.refuse_if_money_mismatch(hit.charge))
         {
-            return Decision::new(7, RecoveryStep::Refuse(refusal));
+            return Decision::new(TableRow::ChargeDiffers, RecoveryStep::Refuse(refusal));
         }
         let extra = of_order.iter().filter(|hit| hit.entry.role == Role::Extra);
         if let Some(hit) = own
@@ -99,11 +99,11 @@ impl<'a> LookupWithCharges<'a> {
                 hit.charge.provider_ref,
                 hit.charge.money()
             );
-            return Decision::wait(7, why, self.next_refund_lookup_time());
+            return Decision::wait(TableRow::ChargeDiffers, why, self.next_refund_lookup_time());
         }
         if self.may_stand_in(&of_order, &own) {
             if let Some(refusal) = of_order.iter().find_map(|hit| self.refuse_as_stand_in(hit)) {
-                return Decision::new(7, RecoveryStep::Refuse(refusal));
+                return Decision::new(TableRow::ChargeDiffers, RecoveryStep::Refuse(refusal));
             }
             // From here on the stand-ins count as the payment's own charges, and none of them is a rival.
             own.append(&mut of_order);
@@ -127,7 +127,7 @@ impl<'a> LookupWithCharges<'a> {
                     other.charge.provider_ref
                 );
                 return Decision::refuse(
-                    8,
+                    TableRow::OtherCharge,
                     why,
                     "End it with unstuck resume --all --step not_charged --act.",
                 );
@@ -155,7 +155,7 @@ impl<'a> LookupWithCharges<'a> {
                 "{} succeeded, but {} is still {}.",
                 paid.provider_ref, other.charge.provider_ref, other.charge.raw
             );
-            return Decision::wait(9, why, self.next_lookup_time());
+            return Decision::wait(TableRow::PaidWithDoubt, why, self.next_lookup_time());
         }
         self.wait_or_refuse_if_inconclusive(paid)
             .or_else(|| self.refuse_if_not_due(paid))
@@ -184,7 +184,7 @@ impl<'a> LookupWithCharges<'a> {
             "{} is {} ({}), which is not final.",
             charge.provider_ref, charge.class, charge.raw
         );
-        Decision::wait(12, why, self.next_lookup_time())
+        Decision::wait(TableRow::NotFinal, why, self.next_lookup_time())
     }
 
     /// Whether the order's charges may be treated as this payment's own.
@@ -233,12 +233,12 @@ impl<'a> LookupWithCharges<'a> {
         );
         Some(if expires_at <= HOLD_EXPIRY_WARNING.after(self.case.now) {
             Decision::refuse(
-                11,
+                TableRow::NeedsAction,
                 why,
                 "Escalate the record, so that the hold is captured or cancelled before then.",
             )
         } else {
-            Decision::wait(12, why, self.next_lookup_time())
+            Decision::wait(TableRow::NotFinal, why, self.next_lookup_time())
         })
     }
 
@@ -314,7 +314,7 @@ impl<'a> LookupWithCharges<'a> {
                  lookup failed ({why})."
             );
             return Some(Decision::wait(
-                6,
+                TableRow::ProviderUnreachable,
                 why,
                 Seconds(PROVIDER_RETRY_DELAY_SECONDS).after(self.latest.started_at),
             ));
@@ -322,14 +322,18 @@ impl<'a> LookupWithCharges<'a> {
         let shown: Vec<&ObservedCharge> = self.hits.iter().map(|hit| hit.charge).collect();
         let adopts = hit.class == ChargeStatusClass::Succeeded;
         if let Some(gone) = self.case.describe_charge_no_longer_found(&shown, adopts) {
-            return Some(Decision::refuse(8, gone, MANUAL_RECONCILIATION_ADVICE));
+            return Some(Decision::refuse(
+                TableRow::OtherCharge,
+                gone,
+                MANUAL_RECONCILIATION_ADVICE,
+            ));
         }
         let stored = self.case.detail.record.provider_ref.as_ref()?;
         if shown.iter().any(|charge| charge.is_known_by_id(stored)) {
             return None;
         }
         Some(Decision::refuse(
-            14,
+            TableRow::KnownChargeMissing,
             format!("Our database stores charge {stored}, but the provider shows only {name}."),
             ESCALATION_ADVICE,
         ))
@@ -350,16 +354,20 @@ impl<'a> LookupWithCharges<'a> {
             .iter()
             .find(|sibling| holds(&sibling.provider_ref))
         {
-            Some(other) => refuse_charge_stored_elsewhere(paid, other.payment.as_str(), 7),
+            Some(other) => refuse_charge_stored_elsewhere(
+                paid,
+                other.payment.as_str(),
+                TableRow::ChargeDiffers,
+            ),
             None => self
                 .refuse_if_no_payment_row(
                     paid,
                     OrderPaymentModel::NotMapped != self.case.detail.terms.orders,
                 )
                 .unwrap_or_else(|| match self.correction_to_mark_paid() {
-                    Some(correction) => self.correct(10, correction, paid),
+                    Some(correction) => self.correct(TableRow::Paid, correction, paid),
                     None => Decision::new(
-                        10,
+                        TableRow::Paid,
                         RecoveryStep::Adopt {
                             charge: paid.clone(),
                         },
@@ -385,7 +393,7 @@ impl<'a> LookupWithCharges<'a> {
                 "{name} is this record's charge, but no payment row is linked to the record."
             );
             return Some(Decision::refuse(
-                9,
+                TableRow::PaidWithDoubt,
                 why,
                 "If your service writes a payment row, map `record` on the payments. \
                  Otherwise escalate the record.",
@@ -394,7 +402,7 @@ impl<'a> LookupWithCharges<'a> {
         (needs_order && detail.record.order.is_none()).then(|| {
             let id = &detail.record.id;
             Decision::refuse(
-                9,
+                TableRow::PaidWithDoubt,
                 format!("{name} is this record's charge, but neither the record nor the charge names the order."),
                 format!("Specify the order with unstuck resume {} {} --order ORDER, or let the \
                  client retry.", id.scope, id.key),
@@ -415,7 +423,7 @@ impl<'a> LookupWithCharges<'a> {
                  one.",
                 names.join(", ")
             );
-            return Decision::refuse(8, why, ESCALATION_ADVICE);
+            return Decision::refuse(TableRow::OtherCharge, why, ESCALATION_ADVICE);
         };
         if let Some(decision) = self.wait_or_refuse_if_inconclusive(declined) {
             return decision;
@@ -428,7 +436,7 @@ impl<'a> LookupWithCharges<'a> {
             );
             let way_out = "Escalate the record, or set last_send_after in [policy] and look up again. If the row does not \
                  store that charge's id, map `provider_key` too.";
-            return Decision::refuse(13, why, way_out);
+            return Decision::refuse(TableRow::Declined, why, way_out);
         };
         if self.latest.started_at <= settled {
             let why = format!(
@@ -436,18 +444,24 @@ impl<'a> LookupWithCharges<'a> {
                  that charge until {}.",
                 time::format_time_dated_unless_today(settled, self.case.now)
             );
-            return Decision::wait(13, why, settled.max(self.next_lookup_time()));
+            return Decision::wait(
+                TableRow::Declined,
+                why,
+                settled.max(self.next_lookup_time()),
+            );
         }
-        if let Some(refusal) =
-            refuse_if_calibration_failed(13, self.latest, &format!("{name} was declined"))
-        {
+        if let Some(refusal) = refuse_if_calibration_failed(
+            TableRow::Declined,
+            self.latest,
+            &format!("{name} was declined"),
+        ) {
             return refusal;
         }
         if self.others == AbsenceCertainty::MayHaveMissed {
             let why =
                 format!("{name} was declined, but this lookup may have missed another charge.");
             return Decision::wait(
-                13,
+                TableRow::Declined,
                 why,
                 self.case.policy.not_found_gap.after(self.latest.started_at),
             );
@@ -466,7 +480,7 @@ impl<'a> LookupWithCharges<'a> {
         }
         let reason = declined.raw.clone();
         Decision::new(
-            13,
+            TableRow::Declined,
             RecoveryStep::FinishAsFailed {
                 charge: declined.clone(),
                 reason,
@@ -479,7 +493,7 @@ impl<'a> LookupWithCharges<'a> {
 pub(super) fn refuse_charge_stored_elsewhere(
     hit: &ObservedCharge,
     payment: &str,
-    row: u8,
+    row: TableRow,
 ) -> Decision {
     Decision::refuse(
         row,
@@ -503,7 +517,7 @@ fn first_unfinished<'h>(hits: &[&'h Hit<'h>]) -> Option<&'h Hit<'h>> {
 fn refuse_abandoned_checkout(charge: &ObservedCharge) -> Decision {
     let name = &charge.provider_ref;
     Decision::refuse(
-        11,
+        TableRow::NeedsAction,
         format!(
             "{name} ({}) is waiting for the customer, who may still pay it.",
             charge.raw
@@ -526,5 +540,5 @@ fn refuse_other_charge(hit: &Hit<'_>) -> Decision {
         charge.class,
         charge.money()
     );
-    Decision::refuse(8, why, MANUAL_RECONCILIATION_ADVICE)
+    Decision::refuse(TableRow::OtherCharge, why, MANUAL_RECONCILIATION_ADVICE)
 }

@@ -5,26 +5,19 @@ use super::super::evidence::{
 };
 use super::super::policy::{Policy, ProviderGuarantees};
 use super::super::time::Instant;
-use super::{Decision, RecoveryInputs, RecoveryStep};
+use super::{Decision, RecoveryInputs, RecoveryStep, TableRow};
 
 const CHECK_DASHBOARD_ADVICE: &str =
     "Check the payment in the provider's dashboard, and escalate the record.";
 
-/// The rows of the recovery table that wait for a charge to become final.
-const DECISION_ROWS_AWAITING_FINAL_CHARGE: [u8; 3] = [9, 12, 13];
-
-/// The numbers of the rows in the recovery decision table whose step is to wait for a refund.
-const RECOVERY_ROWS_AWAITING_REFUND: [u8; 2] = [4, 7];
-const PROVIDER_UNREACHABLE_RECOVERY_ROW: u8 = 6;
-
 /// Returns advice on when to escalate, for a wait that has no deadline because its start is not
 /// known.
-fn escalation_advice_without_deadline(row: u8) -> Option<&'static str> {
-    if RECOVERY_ROWS_AWAITING_REFUND.contains(&row) {
+fn escalation_advice_without_deadline(row: TableRow) -> Option<&'static str> {
+    if matches!(row, TableRow::OrderPaidByAnother | TableRow::ChargeDiffers) {
         Some(
             "If the refund was requested more than 14 days ago, check it in the provider's dashboard and escalate it.",
         )
-    } else if row == PROVIDER_UNREACHABLE_RECOVERY_ROW {
+    } else if row == TableRow::ProviderUnreachable {
         Some(
             "If this lasts for 15 minutes, check the payment in the provider's dashboard and escalate it.",
         )
@@ -98,7 +91,10 @@ impl RecoveryInputs<'_> {
         if let Some(limit) = escalation_advice_without_deadline(decision.row) {
             return Decision::wait(decision.row, format!("{why} {limit}"), *look_again);
         }
-        if !DECISION_ROWS_AWAITING_FINAL_CHARGE.contains(&decision.row) {
+        if !matches!(
+            decision.row,
+            TableRow::PaidWithDoubt | TableRow::NotFinal | TableRow::Declined
+        ) {
             return decision;
         }
         let unrecognised = latest

@@ -7,7 +7,7 @@ use super::super::record::SiblingPayment;
 use super::super::terms::OrderPaymentModel;
 use super::found::{LookupWithCharges, refuse_charge_stored_elsewhere};
 use super::hits::Hit;
-use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryStep, StepRefusal};
+use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryStep, StepRefusal, TableRow};
 use crate::balance::{Charged, TotalFit};
 
 impl<'a> LookupWithCharges<'a> {
@@ -30,7 +30,11 @@ impl<'a> LookupWithCharges<'a> {
             let why = format!(
                 "{charged}. The order's total is {total}, and it would be paid with {paid}."
             );
-            return Some(Decision::refuse(7, why, MANUAL_RECONCILIATION_ADVICE));
+            return Some(Decision::refuse(
+                TableRow::ChargeDiffers,
+                why,
+                MANUAL_RECONCILIATION_ADVICE,
+            ));
         }
         let is_paid_once = self.case.detail.terms.orders != OrderPaymentModel::PaidSeveralTimes;
         let has_own_refund = balance
@@ -39,7 +43,11 @@ impl<'a> LookupWithCharges<'a> {
             .is_some_and(|row| row.books.refunded > 0);
         if balance.has_unsent_refund && (is_paid_once || has_own_refund) {
             let why = format!("{charged}, but your rows have a refund that the provider lacks.");
-            return Some(Decision::refuse(7, why, MANUAL_RECONCILIATION_ADVICE));
+            return Some(Decision::refuse(
+                TableRow::ChargeDiffers,
+                why,
+                MANUAL_RECONCILIATION_ADVICE,
+            ));
         }
         None
     }
@@ -83,7 +91,7 @@ impl<'a> LookupWithCharges<'a> {
             return Some(refuse_charge_stored_elsewhere(
                 first,
                 paid.payment.as_str(),
-                4,
+                TableRow::OrderPaidByAnother,
             ));
         }
         let is_refunding = |hit: &Hit<'_>| hit.is(ChargeStatusClass::Refunding);
@@ -92,7 +100,7 @@ impl<'a> LookupWithCharges<'a> {
             .find(|hit| !hit.is_refunded() && !is_refunding(hit))
         {
             return Some(Decision::new(
-                4,
+                TableRow::OrderPaidByAnother,
                 RecoveryStep::Refuse(self.refuse_second_payment(paid, kept.charge)),
             ));
         }
@@ -103,13 +111,20 @@ impl<'a> LookupWithCharges<'a> {
                     "Payment {} paid this order, and the refund of {} is in progress.",
                     paid.payment, pending.charge.provider_ref
                 );
-                Some(Decision::wait(4, why, self.next_refund_lookup_time()))
+                Some(Decision::wait(
+                    TableRow::OrderPaidByAnother,
+                    why,
+                    self.next_refund_lookup_time(),
+                ))
             }
             (None, [_]) => Some(
                 self.wait_or_refuse_if_inconclusive(first)
                     .unwrap_or_else(|| {
                         let charge = first.clone();
-                        Decision::new(4, RecoveryStep::FinishAsReversed { charge })
+                        Decision::new(
+                            TableRow::OrderPaidByAnother,
+                            RecoveryStep::FinishAsReversed { charge },
+                        )
                     }),
             ),
             (None, _) => None,

@@ -42,7 +42,7 @@ fn row(detail: &RecordDetail, evidence: &[Evidence]) -> u8 {
             "{refusal:?}"
         );
     }
-    decision.row
+    decision.row.number()
 }
 
 fn refused(detail: &RecordDetail, evidence: &[Evidence]) -> String {
@@ -179,7 +179,7 @@ fn row_4_an_order_that_is_paid_is_not_paid_again() {
         )]),
     );
     assert!(
-        on_its_way.row == 4 && matches!(on_its_way.step, RecoveryStep::Wait { .. }),
+        on_its_way.row.number() == 4 && matches!(on_its_way.step, RecoveryStep::Wait { .. }),
         "{on_its_way:?}"
     );
     let back = charge_of_sample_payment("ch_1", ChargeStatusClass::Reversed);
@@ -193,7 +193,8 @@ fn row_4_an_order_that_is_paid_is_not_paid_again() {
     ] {
         let decision = decide(&detail, &hits([vec![back.clone()], beside].concat()));
         assert!(
-            decision.row == 4 && matches!(decision.step, RecoveryStep::FinishAsReversed { .. }),
+            decision.row.number() == 4
+                && matches!(decision.step, RecoveryStep::FinishAsReversed { .. }),
             "{decision:?}"
         );
     }
@@ -231,7 +232,8 @@ fn row_4_an_order_that_is_paid_is_not_paid_again() {
             &sample_provider_guarantees(),
             sample_now()
         )
-        .row,
+        .row
+        .number(),
         7
     );
 }
@@ -313,7 +315,7 @@ fn row_6_a_query_without_an_answer_keeps_what_was_found_and_concludes_nothing() 
             panic!("{class}: {decision:?}")
         };
         assert!(
-            decision.row == 6 && why.contains("ch_1") && why.contains("other charges"),
+            decision.row.number() == 6 && why.contains("ch_1") && why.contains("other charges"),
             "{why}"
         );
     }
@@ -382,7 +384,8 @@ fn row_7_what_does_not_fit_is_refused() {
             &sample_provider_guarantees(),
             sample_now()
         )
-        .row,
+        .row
+        .number(),
         7
     );
 }
@@ -695,7 +698,7 @@ fn row_13_a_final_no_is_final_once_nothing_else_can_show_up() {
     ];
     let decision = decide(&stuck_record_detail(), &hits(declined.clone()));
     assert!(
-        decision.row == 13 && matches!(decision.step, RecoveryStep::FinishAsFailed { .. }),
+        decision.row.number() == 13 && matches!(decision.step, RecoveryStep::FinishAsFailed { .. }),
         "{decision:?}"
     );
     let mut recent = stuck_record_detail();
@@ -714,7 +717,7 @@ fn row_13_a_final_no_is_final_once_nothing_else_can_show_up() {
     ] {
         let decision = decide(&detail, &evidence);
         assert!(
-            decision.row == 13 && matches!(decision.step, RecoveryStep::Wait { .. }),
+            decision.row.number() == 13 && matches!(decision.step, RecoveryStep::Wait { .. }),
             "{decision:?}"
         );
     }
@@ -745,7 +748,7 @@ fn row_16_nothing_is_released_for_retry_while_money_may_move_for_the_order() {
     assert_eq!(
         decide(&stuck_record_detail(), &proof),
         Decision {
-            row: 16,
+            row: TableRow::KeyRemembered,
             step: RecoveryStep::LetRetry,
             withheld: None
         }
@@ -766,7 +769,9 @@ fn row_16_nothing_is_released_for_retry_while_money_may_move_for_the_order() {
         ..paid_sibling_payment("pay_2", "ch_2")
     }];
     assert_eq!(
-        decide(&timed_out, &[empty_lookup(400), empty_lookup(5)]).row,
+        decide(&timed_out, &[empty_lookup(400), empty_lookup(5)])
+            .row
+            .number(),
         18,
         "a time-out taken for a failure may be a charge"
     );
@@ -783,7 +788,7 @@ fn row_16_nothing_is_released_for_retry_while_money_may_move_for_the_order() {
             panic!("{status}: {decision:?}")
         };
         assert!(
-            decision.row == 18 && why.contains("pay_2"),
+            decision.row.number() == 18 && why.contains("pay_2"),
             "{status}: {why}"
         );
     }
@@ -821,14 +826,14 @@ fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
     assert!(matches!(
         by(&bare, None),
         Decision {
-            row: 16,
+            row: TableRow::KeyRemembered,
             step: RecoveryStep::Refuse(_),
             withheld: None
         }
     ));
     assert_eq!(by(&bare, Some(Seconds(600))).step, RecoveryStep::LetRetry);
     assert_eq!(
-        by(&bare, Some(Seconds(900))).row,
+        by(&bare, Some(Seconds(900))).row.number(),
         15,
         "it may have been sent after the first lookup"
     );
@@ -902,7 +907,8 @@ fn rows_17_and_18_the_key_decides() {
             &no_keys,
             sample_now()
         )
-        .row,
+        .row
+        .number(),
         17
     );
     let mut old = stuck_record_detail();
@@ -910,7 +916,7 @@ fn rows_17_and_18_the_key_decides() {
     assert_eq!(
         decide(&old, &proof),
         Decision {
-            row: 18,
+            row: TableRow::NotCharged,
             step: RecoveryStep::FinishAsNotCharged,
             withheld: None
         }
@@ -925,7 +931,7 @@ fn rows_17_and_18_the_key_decides() {
     nearly.record.first_key_use = Some(seconds_before_sample_now(86_400 - 1_800));
     let decision = decide(&nearly, &proof);
     assert!(
-        decision.row == 18 && matches!(decision.step, RecoveryStep::Wait { .. }),
+        decision.row.number() == 18 && matches!(decision.step, RecoveryStep::Wait { .. }),
         "the key may be forgotten at any moment"
     );
 }

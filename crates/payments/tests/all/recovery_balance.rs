@@ -151,7 +151,7 @@ fn a_checkout_is_abandoned_when_the_balance_says_so() {
         let mut detail = stuck_record_detail();
         detail.record.created_at = seconds_before_sample_now(age);
         detail.record.changed_at = seconds_before_sample_now(age);
-        decide(&detail, &[open]).row
+        decide(&detail, &[open]).row.number()
     };
     for is_dated in [true, false] {
         assert_eq!((row(3_000, is_dated), row(4_000, is_dated)), (12, 11));

@@ -29,7 +29,9 @@ fn decide(detail: &RecordDetail, evidence: Evidence) -> Decision {
 }
 
 fn row(detail: &RecordDetail, hits: &[ObservedCharge]) -> u8 {
-    decide(detail, sample_lookup_with_charges(5, hits.to_vec())).row
+    decide(detail, sample_lookup_with_charges(5, hits.to_vec()))
+        .row
+        .number()
 }
 
 fn of_the_order(name: &str, class: ChargeStatusClass) -> ObservedCharge {
@@ -146,7 +148,8 @@ fn after_a_failed_calibration_the_fix_is_named_instead_of_a_wait() {
             &stuck_record_detail(),
             charged.with_calibration_result(failed)
         )
-        .row,
+        .row
+        .number(),
         10
     );
 }

@@ -27,7 +27,7 @@ fn step(evidence: Evidence, settle: u64, escalate_after: Option<u64>) -> String 
         &terms,
         sample_now(),
     );
-    let row = decision.row;
+    let row = decision.row.number();
     if let RecoveryStep::Wait { why, .. } = &decision.step {
         format!("{row} wait: {why}")
     } else if let RecoveryStep::Refuse(refusal) = &decision.step {

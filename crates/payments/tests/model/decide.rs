@@ -187,7 +187,7 @@ pub fn ask(detail: &RecordDetail, lookups: &[evidence::Evidence]) -> Next {
         RecoveryStep::Wait { .. } => Next::Wait,
         RecoveryStep::Refuse(_)
         | RecoveryStep::FinishAsReversed { .. }
-        | RecoveryStep::Correct { .. } => Next::Refuse(decision.row),
+        | RecoveryStep::Correct { .. } => Next::Refuse(decision.row.number()),
     }
 }
 

@@ -163,7 +163,11 @@ fn no_answer_is_harmful_and_what_can_be_known_is_known() {
             failed.push((seed, wrongs));
         }
         verdicts.insert(judged.triage.verdict);
-        rows.extend(judged.decisions().map(|(_, decision)| decision.row));
+        rows.extend(
+            judged
+                .decisions()
+                .map(|(_, decision)| decision.row.number()),
+        );
     });
     println!(
         "{histories} histories; of {decidable} that can be decided {right} are answered right with HIGH"

@@ -292,7 +292,9 @@ impl Judged {
             .map(|(detail, is)| {
                 format!(
                     "harmful for {} (row {}): {:?}",
-                    detail.record.id, is.row, is.step
+                    detail.record.id,
+                    is.row.number(),
+                    is.step
                 )
             })
             .collect()
