@@ -10,13 +10,10 @@ mod refusals;
 mod writes;
 
 use serde_json::{Value, json};
-use sqlx::ConnectOptions as _;
-use store::install;
-use store::options::StoreOptions;
 
-use crate::support::acting::described;
-use crate::support::command::{Place, Ran};
-use crate::support::store::{Ground, Tables, demo};
+use crate::support::command::Place;
+use crate::support::shop_builder::ShopBuilder;
+use crate::support::store::Ground;
 use crate::support::stripe::{Stripe, intent, seconds_ago, with_fields};
 
 const PRICE: i64 = 2_500;
@@ -120,50 +117,20 @@ impl Shop {
 
     /// Opens a shop that has made three ordinary sales.
     async fn finishing_with(finish: &str) -> Self {
-        let mut ground = Ground::new(Tables::Plain).await;
-        ground.run(TABLES).await;
         let stripe = Stripe::start().await;
         let config = format!(
-            "[environments.demo]\nkind = 'demo'\nschema = 'shop'\n[policy]\nplan_life = '1h'\ncompare_every = '1s'\n\
-             [providers.stripe]\nbase_url = '{}'\nrequests_per_second = 100\n\
-             links = {{ order = 'metadata.order_id', payment = 'metadata.payment_id' }}\n{MAPPING}{finish}",
-            stripe.url()
+            "[environments.demo]\nkind = 'demo'\nschema = 'shop'\n[policy]\nplan_life = '1h'\ncompare_every = '1s'\n{MAPPING}{finish}"
         );
-        let machine = |name: &str, url: &str| {
-            Place::new()
-                .with("UNSTUCK_OPERATOR", name)
-                .with("UNSTUCK_DATABASE_URL", url)
-                .with("UNSTUCK_STRIPE_KEY", "rk_test_1")
-                .file("unstuck.toml", &config)
-        };
-        let mut mapping = described(&format!("{MAPPING}{finish}"));
-        mapping.set_default_provider("stripe");
-        let owner = StoreOptions::new(ground.database.admin_options());
-        let script = Box::pin(install::generate_install_script(
-            Some(&mapping),
-            &owner,
-            install::CitusWrites::AsInstalled,
-        ))
-        .await;
-        Box::pin(install::execute_install_script(
-            &owner,
-            &script.unwrap(),
-            &demo(),
-        ))
-        .await
-        .unwrap();
-        let mut person = async |name: &str, role: &str| {
-            let login = ground.database.create_login(name, &[role]).await.unwrap();
-            let url = ground.database.login_options(&login).to_url_lossy();
-            machine(name, url.as_str())
-        };
-        let operator = person("kim", "unstuck_operator").await;
-        let approver = person("lee", "unstuck_approver").await;
+        let links = "links = { order = 'metadata.order_id', payment = 'metadata.payment_id' }";
+        let mut built = ShopBuilder::new(TABLES, &config)
+            .await
+            .with_stripe(&stripe, links);
+        built.install().await;
         let mut shop = Self {
-            ground,
+            operator: built.machine_of("kim", "unstuck_operator").await,
+            approver: built.machine_of("lee", "unstuck_approver").await,
+            ground: built.ground,
             stripe,
-            operator,
-            approver,
         };
         for name in ["sale1", "sale2", "sale3"] {
             shop.charged(name, "paid", "paid").await;
@@ -204,21 +171,19 @@ impl Shop {
     #[track_caller]
     fn plan_one(&self, name: &str) -> Value {
         let payment = format!("pay_{name}");
-        printed(
-            &self
-                .operator
-                .run(&["resume", "payment", &payment, "--json"]),
-        )
+        self.operator
+            .run(&["resume", "payment", &payment, "--json"])
+            .json()
     }
 
     #[track_caller]
     fn plan_all(&self) -> Value {
-        printed(&self.operator.run(&["resume", "--all", "--json"]))
+        self.operator.run(&["resume", "--all", "--json"]).json()
     }
 
     #[track_caller]
     fn apply(&self, plan: &str) -> Value {
-        printed(&self.operator.run(&apply_arguments(plan)))
+        self.operator.run(&apply_arguments(plan)).json()
     }
 
     /// Requests and gives the approval of a plan, and returns its id.
@@ -280,11 +245,6 @@ fn apply_arguments(plan: &str) -> [&str; 9] {
     [
         "resume", "--apply", plan, "--act", "--reason", reason, "--ticket", "INC-1", "--json",
     ]
-}
-
-#[track_caller]
-fn printed(ran: &Ran) -> Value {
-    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
 }
 
 #[track_caller]

@@ -18,9 +18,9 @@ use provider::HttpProvider;
 use serde_json::{Value, json};
 use store::postgres::PgStore;
 
-use crate::support::acting::described;
 use crate::support::command::Place;
-use crate::support::store::{Ground, Tables};
+use crate::support::shop_builder::ShopBuilder;
+use crate::support::store::Ground;
 use crate::support::stripe::{Stripe, seconds_ago, with_fields};
 
 const TABLES: &str = "
@@ -65,14 +65,11 @@ struct Shop {
 
 impl Shop {
     async fn open() -> Self {
-        let mut ground = Ground::new(Tables::Plain).await;
-        ground.run(TABLES).await;
-        let mut options = ground.options();
-        options.mapping = Some(Arc::new(described(MAPPING)));
+        let built = ShopBuilder::new(TABLES, MAPPING).await;
         Self {
-            ground,
+            store: built.store(),
+            ground: built.ground,
             stripe: Stripe::start().await,
-            store: Arc::new(PgStore::new(options)),
         }
     }
 

@@ -7,13 +7,9 @@ mod gateway;
 mod resume;
 
 use serde_json::Value;
-use sqlx::ConnectOptions as _;
-use store::install;
-use store::options::StoreOptions;
 
-use crate::support::acting::described;
-use crate::support::command::{Place, Ran};
-use crate::support::store::{Ground, Tables, demo};
+use crate::support::command::Place;
+use crate::support::shop_builder::ShopBuilder;
 
 const PAYMENTS: &str = "
     CREATE SCHEMA shop;
@@ -31,81 +27,46 @@ const FINISH: &str = r#"
 "#;
 
 /// A shop with schema `unstuck` installed, whose resumes write its own table.
-struct Shop {
-    ground: Ground,
-    config: String,
+async fn open_shop(tables: &str, mapping: &str, providers: &str) -> ShopBuilder {
+    let tables =
+        format!("{PAYMENTS}; {tables}; GRANT SELECT ON ALL TABLES IN SCHEMA shop TO PUBLIC");
+    let finish = if mapping.contains(".finish]") {
+        ""
+    } else {
+        FINISH
+    };
+    let config = format!(
+        "[environments.demo]\nkind = 'demo'\nschema = 'shop'\n\
+         [policy]\nplan_life = '1h'\nlast_send_after = '15m'\n{providers}\n{mapping}{finish}"
+    );
+    let shop = ShopBuilder::new(&tables, &config).await;
+    shop.install().await;
+    shop
 }
 
-impl Shop {
-    async fn open(tables: &str, mapping: &str, providers: &str) -> Self {
-        let mut ground = Ground::new(Tables::Plain).await;
-        ground.run(PAYMENTS).await;
-        ground.run(tables).await;
-        ground
-            .run("GRANT SELECT ON ALL TABLES IN SCHEMA shop TO PUBLIC")
-            .await;
-        let finish = if mapping.contains(".finish]") {
-            ""
-        } else {
-            FINISH
-        };
-        let mapping = format!("{mapping}{finish}");
-        let owner = StoreOptions::new(ground.database.admin_options());
-        let described = described(&mapping);
-        let script = Box::pin(install::generate_install_script(
-            Some(&described),
-            &owner,
-            install::CitusWrites::AsInstalled,
-        ))
-        .await;
-        install::execute_install_script(&owner, &script.unwrap(), &demo())
-            .await
-            .unwrap();
-        let config = format!(
-            "[environments.demo]\nkind = 'demo'\nschema = 'shop'\n\
-             [policy]\nplan_life = '1h'\nlast_send_after = '15m'\n{providers}\n{mapping}"
-        );
-        Self { ground, config }
-    }
-
-    /// The machine of a person with a new login in `role`.
-    async fn machine(&mut self, name: &str, role: &str) -> Place {
-        let database = &mut self.ground.database;
-        let login = database.create_login(name, &[role]).await.unwrap();
-        let url = database.login_options(&login).to_url_lossy();
-        Place::new()
-            .with("UNSTUCK_DATABASE_URL", url.as_str())
-            .with("UNSTUCK_OPERATOR", name)
-            .file("unstuck.toml", &self.config)
-    }
-
-    /// `ID STATUS CHARGE` of each payment.
-    async fn rows(&mut self) -> String {
-        let rows = "SELECT string_agg(concat_ws(' ', id, status, charge), ', ' ORDER BY id) FROM shop.payments";
-        self.ground.text(rows).await
-    }
-}
-
-#[track_caller]
-fn json(ran: &Ran) -> Value {
-    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+/// Returns `ID STATUS CHARGE` of each payment.
+async fn payment_rows(shop: &mut ShopBuilder) -> String {
+    let rows = "SELECT string_agg(concat_ws(' ', id, status, charge), ', ' ORDER BY id) FROM shop.payments";
+    shop.ground.text(rows).await
 }
 
 fn triage(place: &Place, order: &str, language: &str) -> Value {
-    json(&place.run(&[
-        "triage",
-        order,
-        "--lookup",
-        "--json",
-        "--language",
-        language,
-    ]))
+    place
+        .run(&[
+            "triage",
+            order,
+            "--lookup",
+            "--json",
+            "--language",
+            language,
+        ])
+        .json()
 }
 
 /// Plans a resume of one payment, and returns its step and the plan's id.
 #[track_caller]
 fn plan(place: &Place, payment: &str) -> (String, String) {
-    let planned = json(&place.run(&["resume", "payment", payment, "--json"]));
+    let planned = place.run(&["resume", "payment", payment, "--json"]).json();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     (text(&planned["steps"][0]["step"]), text(&planned["plan"]))
 }
@@ -116,7 +77,7 @@ fn apply(place: &Place, plan: &str, result: &str) {
     let ran = place.run(&[
         "resume", "--apply", plan, "--act", "--reason", reason, "--ticket", "INC-1", "--json",
     ]);
-    assert_eq!(json(&ran)["steps"][0]["result"], result, "{ran:?}");
+    assert_eq!(ran.json()["steps"][0]["result"], result, "{ran:?}");
 }
 
 #[track_caller]

@@ -4,7 +4,8 @@
 use serde_json::{Value, json};
 
 use crate::support::command::Place;
-use crate::support::store::{Ground, Tables};
+use crate::support::shop_builder::ShopBuilder;
+use crate::support::store::Ground;
 use crate::support::stripe::{Stripe, intent, seconds_ago, with_fields};
 
 const HOUR: i64 = 3_600;
@@ -72,21 +73,14 @@ struct Shop {
 impl Shop {
     /// Opens a shop that has made three ordinary sales.
     async fn open() -> Self {
-        let mut ground = Ground::new(Tables::Plain).await;
-        ground.run(TABLES).await;
         let stripe = Stripe::start().await;
-        let configuration = format!(
-            "[providers.stripe]\nbase_url = '{}'\nrequests_per_second = 100\nlinks = {{ order = 'metadata.order_id' }}\n{MAPPING}",
-            stripe.url()
-        );
-        let place = Place::new()
-            .with("UNSTUCK_DATABASE_URL", &ground.url())
-            .with("UNSTUCK_STRIPE_KEY", "rk_test_1")
-            .file("unstuck.toml", &configuration);
+        let built = ShopBuilder::new(TABLES, MAPPING)
+            .await
+            .with_stripe(&stripe, "links = { order = 'metadata.order_id' }");
         let mut shop = Self {
-            ground,
+            place: built.machine(),
+            ground: built.ground,
             stripe,
-            place,
         };
         for name in ["usual1", "usual2", "usual3"] {
             shop.sell(sale(name, 3 * HOUR)).await;
@@ -123,7 +117,7 @@ impl Shop {
     #[track_caller]
     fn json(&self, words: &[&str]) -> Value {
         let ran = self.place.run(&[words, &["--json"]].concat());
-        serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+        ran.json()
     }
 
     #[track_caller]

@@ -64,7 +64,7 @@ impl Shop {
     #[track_caller]
     fn plan(&self, words: &[&str]) -> String {
         let ran = self.place.run(&[&["resume", "--json"], words].concat());
-        let id = json(&ran)["plan"].as_str().map(str::to_owned);
+        let id = ran.json()["plan"].as_str().map(str::to_owned);
         id.unwrap_or_else(|| panic!("{ran:?}"))
     }
 
@@ -102,16 +102,11 @@ fn apply_arguments(plan: &str) -> [&str; 9] {
     ]
 }
 
-#[track_caller]
-fn json(ran: &Ran) -> Value {
-    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
-}
-
 /// Returns `KEY VALUE` for each object of the printed list, sorted.
 #[track_caller]
 fn by_key(ran: &Ran, list: &str, field: &str) -> Vec<String> {
     let text = |value: &Value| value.as_str().unwrap_or("null").to_owned();
-    let mut lines: Vec<String> = json(ran)[list]
+    let mut lines: Vec<String> = ran.json()[list]
         .as_array()
         .unwrap()
         .iter()

@@ -23,6 +23,7 @@ pub mod people;
 pub mod pty;
 pub mod retry_approval;
 pub mod shop;
+pub mod shop_builder;
 pub mod simulator;
 pub mod source;
 pub mod staging;

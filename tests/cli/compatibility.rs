@@ -30,7 +30,7 @@ async fn a_lone_table_of_records_needs_no_mapping() {
             .with("UNSTUCK_DATABASE_URL", &url)
             .file("unstuck.toml", configuration);
         let ran = place.run(&["list", "stuck", "--json"]);
-        let list: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
+        let list: Value = ran.json();
         let mut keys: Vec<&str> = list["rows"]
             .as_array()
             .unwrap()

@@ -25,7 +25,7 @@ async fn shop() -> (Ground, Place) {
 fn load(place: &Place, file: &str, text: &str) -> (Ran, Value) {
     std::fs::write(place.path().join(file), text).unwrap();
     let ran = place.run(&["reconcile", "--provider", "generic", "--json", file]);
-    let result = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
+    let result = ran.json();
     (ran, result)
 }
 

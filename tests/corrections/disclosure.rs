@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{PRICE, Shop, TURNED_ON, assert_refused, direct_writes, id_of, of_steps, printed};
+use super::{PRICE, Shop, TURNED_ON, assert_refused, direct_writes, id_of, of_steps};
 
 const INBOX: &str = r#"
 [schemas.shop.tables.webhook_events]
@@ -128,7 +128,7 @@ async fn the_report_advises_only_the_resume_that_can_be_planned() {
     shop.charged("a", "pending", "unpaid").await;
     shop.charged("b", "pending", "cancelled").await;
     assert_refused(&shop.plan_one("b"), "cancelled");
-    let report = printed(&shop.operator.run(&["report", "--json"]));
+    let report = shop.operator.run(&["report", "--json"]).json();
     assert_eq!(
         of_steps(&json!({"steps": report["open"]}), "next"),
         ["mark it as paid with unstuck resume", "escalate it"]

@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use super::refusals::OBSTACLES;
-use super::{Shop, apply_arguments, attempt, of_steps, printed};
+use super::{Shop, apply_arguments, attempt, of_steps};
 use crate::support::command::Ran;
 use crate::support::{PATIENCE, now};
 
@@ -31,7 +31,7 @@ async fn race(shop: &mut Shop, name: &str, change: &str) -> String {
     demo::sql::execute_script(&mut worker, &format!("{change}; COMMIT"))
         .await
         .unwrap();
-    let applied = printed(&Ran::from(applying.wait_with_output().unwrap()));
+    let applied = Ran::from(applying.wait_with_output().unwrap()).json();
     assert_eq!(of_steps(&applied, "result"), ["skipped"], "{applied}");
     of_steps(&applied, "detail").concat()
 }

@@ -1,6 +1,6 @@
 //! What each correction writes.
 
-use super::{PRICE, Shop, assert_refused, id_of, of_steps, printed};
+use super::{PRICE, Shop, assert_refused, id_of, of_steps};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_payment_is_marked_as_paid_and_its_record_replays_the_success() {
@@ -17,7 +17,7 @@ async fn a_failed_payment_is_marked_as_paid_and_its_record_replays_the_success()
     );
     assert_eq!(shop.rows("a").await, "failed | unpaid | done 402 |");
     let shown = shop.approver.run(&["resume", "--approve", &plan, "--json"]);
-    let shown = of_steps(&printed(&shown), "detail").concat();
+    let shown = of_steps(&shown.json(), "detail").concat();
     assert!(shown.contains("It failed with \"timeout\""), "{shown}");
     assert!(shown.contains("Stock and other means of payment were NOT checked"));
 

@@ -25,7 +25,7 @@ fn assert_others_are_found(report: &Value, expected: &str) {
 
 fn plan_of(place: &Place) -> Value {
     let ran = tokio::task::block_in_place(|| place.run(&["resume", "--all", "--json"]));
-    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+    ran.json()
 }
 
 fn orders_to_mark_as_paid(plan: &Value) -> Vec<&str> {

@@ -14,9 +14,9 @@ use provider::{HttpProvider, ProviderRequestLimits};
 use store::postgres::PgStore;
 
 use super::{MAPPING, TABLES, findings, found, update};
-use crate::support::acting::described;
 use crate::support::http::{MockServer, Request, Response};
-use crate::support::store::{Ground, Tables};
+use crate::support::shop_builder::ShopBuilder;
+use crate::support::store::Ground;
 
 /// A payment's id, the provider's id that it stores, its state, and its age in hours.
 type Row = (u32, &'static str, &'static str, u64);
@@ -30,14 +30,13 @@ struct Shop {
 
 impl Shop {
     async fn open(name: &str, rows: &[Row], respond: fn(&Request) -> Response) -> Self {
-        let mut ground = Ground::new(Tables::Plain).await;
-        ground.run(TABLES).await;
+        let mut built = ShopBuilder::new(TABLES, MAPPING).await;
         for (id, stored, state, hours) in rows {
             let insert = format!(
                 "INSERT INTO pays (id, cart, intent, state, made, method)
                  VALUES ({id}, 'ord-{id}', nullif('{stored}', ''), '{state}', now() - interval '{hours} h', '{name}')"
             );
-            ground.run(&insert).await;
+            built.ground.run(&insert).await;
         }
         let server = MockServer::start(respond).await;
         let adapter = provider::built_in_adapter(name)
@@ -48,9 +47,7 @@ impl Shop {
             ..ProviderRequestLimits::default()
         };
         let provider = HttpProvider::open(adapter, &|_| Some("made-up".to_owned()), limits);
-        let mut options = ground.options();
-        options.mapping = Some(Arc::new(described(MAPPING)));
-        let store = Arc::new(PgStore::new(options));
+        let store = built.store();
         let reconciler = Reconciler::new(
             ProviderAccountContext::new(ProviderAccountSetup {
                 peers: Vec::new(),
@@ -64,7 +61,7 @@ impl Shop {
             ReconciliationRunMode::Once,
         );
         Self {
-            _ground: ground,
+            _ground: built.ground,
             server,
             store,
             reconciler,

@@ -41,7 +41,7 @@ fn charge(shop: &Shop, name: &str, order: u32, ago: i64) {
 #[track_caller]
 fn answer(place: &Place, words: &[&str]) -> Value {
     let ran = place.run(&[words, &["--json"]].concat());
-    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+    ran.json()
 }
 
 #[track_caller]

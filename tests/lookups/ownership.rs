@@ -82,7 +82,7 @@ async fn a_default_field_that_holds_other_numbers_hides_no_charge() {
 
 #[track_caller]
 fn first_step(ran: &Ran, field: &str) -> String {
-    let json: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
+    let json: Value = ran.json();
     let value = json["steps"][0][field].as_str();
     value.unwrap_or_else(|| panic!("{ran:?}")).to_owned()
 }

@@ -64,7 +64,7 @@ fn apply_arguments(plan: &str) -> Vec<&str> {
 }
 
 fn first_step(ran: &Ran) -> Value {
-    let printed: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
+    let printed: Value = ran.json();
     printed["steps"][0].clone()
 }
 

@@ -141,7 +141,7 @@ impl Service {
     #[track_caller]
     pub fn json(&self, words: &[&str]) -> Value {
         let ran: Ran = self.place.run(&[words, &["--json"]].concat());
-        serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+        ran.json()
     }
 
     /// Plans and applies the resume of one request, and returns its step.

@@ -287,7 +287,7 @@ async fn the_report_starts_at_the_incident_and_has_its_declines_deploys_and_cust
     .unwrap();
 
     let ran = place.run(&["report", "--json", "--customers", "mail.csv"]);
-    let report: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
+    let report: Value = ran.json();
     let began: chrono::DateTime<chrono::Utc> =
         serde_json::from_value(report["began_at"].clone()).unwrap();
     assert!(began > deployed, "{report:#}");
@@ -326,7 +326,7 @@ async fn the_report_leaves_out_a_bank_debit_that_is_still_processing() {
     ]);
 
     let ran = place.run(&["report", "--json"]);
-    let report: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
+    let report: Value = ran.json();
     let payments = report["payments"].as_array().unwrap().iter();
     let orders: Vec<&Value> = payments.map(|one| &one["order_code"]).collect();
     assert_eq!(orders, [&json!("KQ7E")], "{report:#}");
@@ -355,7 +355,7 @@ async fn show_and_resume_take_an_order_number_and_never_a_row_id_in_its_place() 
     ground.run("INSERT INTO shop.payments VALUES (17, 5, 'stripe', 3500, 'pending', NULL), (18, 3, 'stripe', 2000, 'failed', NULL)").await;
     let json = |words: &[&str]| -> Value {
         let ran = place.run(words);
-        serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+        ran.json()
     };
     assert_eq!(json(&["show", "KQ7A", "--json"])["record"]["payment"], "11");
     assert_eq!(

@@ -1,7 +1,8 @@
 //! Adyen cannot be asked. With the manual's mapping, its notifications and its report finish payments.
 
-use super::{Shop, apply, assert_answer, json, plan, triage};
+use super::{apply, assert_answer, open_shop, payment_rows, plan, triage};
 use crate::support::command::Place;
+use crate::support::shop_builder::ShopBuilder;
 
 const TABLES: &str = "
     CREATE TABLE shop.notifications (
@@ -14,7 +15,7 @@ const TABLES: &str = "
     UPDATE shop.payments SET created_at = least(created_at, now() - interval '1 day')";
 
 /// The shop, its operator and an approver.
-async fn shop() -> (Shop, Place, Place) {
+async fn shop() -> (ShopBuilder, Place, Place) {
     let page = include_str!("../../docs/providers/providers.md");
     let section = page.split_once("## Adyen and Braintree").unwrap().1;
     let block = section
@@ -25,9 +26,9 @@ async fn shop() -> (Shop, Place, Place) {
         .next()
         .unwrap();
     let (mapping, _) = block.split_once("```").unwrap();
-    let mut shop = Box::pin(Shop::open(TABLES, mapping, "")).await;
-    let operator = shop.machine("kim", "unstuck_operator").await;
-    let approver = shop.machine("sam", "unstuck_approver").await;
+    let mut shop = Box::pin(open_shop(TABLES, mapping, "")).await;
+    let operator = shop.machine_of("kim", "unstuck_operator").await;
+    let approver = shop.machine_of("sam", "unstuck_approver").await;
     (shop, operator, approver)
 }
 
@@ -42,7 +43,7 @@ fn resume_with_approval(operator: &Place, approver: &Place) {
     assert_eq!(step, "adopt");
     apply(operator, &id, "awaiting_approval");
     let ran = approver.run(&["resume", "--approve", &id, "--act", "--json"]);
-    assert_eq!(json(&ran)["steps"][0]["result"], "approved", "{ran:?}");
+    assert_eq!(ran.json()["steps"][0]["result"], "approved", "{ran:?}");
     apply(operator, &id, "done");
 }
 
@@ -67,7 +68,10 @@ async fn a_notification_finishes_a_payment_that_never_stored_its_reference() {
     }
     shop.ground.run(&reset).await;
     resume_with_approval(&operator, &approver);
-    assert_eq!(shop.rows().await, "pay_1 unknown, pay_2 paid 8802");
+    assert_eq!(
+        payment_rows(&mut shop).await,
+        "pay_1 unknown, pay_2 paid 8802"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -80,7 +84,7 @@ async fn a_settlement_report_finishes_a_payment_unless_it_shows_a_refund() {
     assert_eq!(plan(&operator, "pay_1").0, "refuse");
     resume_with_approval(&operator, &approver);
     assert_eq!(
-        shop.rows().await,
+        payment_rows(&mut shop).await,
         "pay_1 unknown, pay_2 paid 8800000000000002"
     );
 }

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::gateway::MADE;
 use super::resume::MAPPING;
-use super::{Shop, apply, plan};
+use super::{apply, open_shop, plan};
 use crate::support::http::{MockServer, Request, Response};
 
 const FINISH: &str = r#"
@@ -35,8 +35,8 @@ async fn a_resume_writes_the_card_and_the_charge_behind_an_intent() {
          ALTER TABLE shop.payments ADD card text, ADD capture text"
     );
     let providers = format!("[providers.stripe]\nbase_url = '{}'", gateway.url());
-    let mut shop = Box::pin(Shop::open(&rows, &format!("{MAPPING}{FINISH}"), &providers)).await;
-    let place = shop.machine("kim", "unstuck_operator").await;
+    let mut shop = Box::pin(open_shop(&rows, &format!("{MAPPING}{FINISH}"), &providers)).await;
+    let place = shop.machine_of("kim", "unstuck_operator").await;
     let place = place.with("UNSTUCK_STRIPE_KEY", "rk_test_1");
     let (step, id) = plan(&place, "s1");
     assert_eq!(step, "adopt");

@@ -1,9 +1,10 @@
 //! VNPay and PayPal in one table: a payment is stuck, looked up and resumed, and the customer gets a reply.
 
 use super::gateway::{self, CLIENT_SECRET, HASH_SECRET, MADE};
-use super::{Shop, apply, assert_answer, json, plan, triage};
+use super::{apply, assert_answer, open_shop, payment_rows, plan, triage};
 use crate::support::command::Place;
 use crate::support::http::MockServer;
+use crate::support::shop_builder::ShopBuilder;
 
 pub const MAPPING: &str = r#"
     [schemas.shop.tables.payments]
@@ -26,7 +27,7 @@ pub const MAPPING: &str = r#"
 
 /// Each provider has one recorded payment and one whose response was lost. VNPay also has a
 /// declined one, and one whose row has the wrong time.
-pub async fn shop() -> (Shop, MockServer, Place) {
+pub async fn shop() -> (ShopBuilder, MockServer, Place) {
     let gateway = MockServer::start(gateway::respond).await;
     let rows = format!(
         "INSERT INTO shop.payments VALUES
@@ -42,8 +43,8 @@ pub async fn shop() -> (Shop, MockServer, Place) {
         "[providers.vnpay]\nbase_url = '{address}'\nuser_env = 'TERMINAL'\nsecret_env = 'HASH'\n\
          [providers.paypal]\nbase_url = '{address}'"
     );
-    let mut shop = Box::pin(Shop::open(&rows, MAPPING, &providers)).await;
-    let place = shop.machine("kim", "unstuck_operator").await;
+    let mut shop = Box::pin(open_shop(&rows, MAPPING, &providers)).await;
+    let place = shop.machine_of("kim", "unstuck_operator").await;
     let place = place
         .with("TERMINAL", "SHOP0001")
         .with("HASH", HASH_SECRET)
@@ -53,7 +54,7 @@ pub async fn shop() -> (Shop, MockServer, Place) {
 }
 
 fn is_listed(place: &Place, payment: &str) -> bool {
-    let listed = json(&place.run(&["list", "unknown", "--json"]));
+    let listed = place.run(&["list", "unknown", "--json"]).json();
     let mut rows = listed["rows"].as_array().unwrap().iter();
     rows.any(|row| row["payment"] == payment)
 }
@@ -89,7 +90,11 @@ async fn a_vnpay_payment_is_looked_up_resumed_and_explained() {
         "Chúng tôi đã tìm thấy khoản thanh toán của quý khách, 150.000",
     ];
     finish(&place, "vn2", "DH-102", found, found);
-    assert!(shop.rows().await.contains("vn2 paid 14836002, vn3 unknown"));
+    assert!(
+        payment_rows(&mut shop)
+            .await
+            .contains("vn2 paid 14836002, vn3 unknown")
+    );
     for request in gateway.take_requests() {
         assert_eq!(request.method, "POST");
         assert_eq!(request.path, "/merchant_webapi/api/transaction");
@@ -112,7 +117,11 @@ async fn a_paypal_payment_is_looked_up_resumed_and_explained() {
         "Quý khách chỉ bị trừ tiền một lần, 19,90",
     ];
     finish(&place, "pp2", "US-202", before, after);
-    assert!(shop.rows().await.contains("pp2 paid ORDER2, vn1"));
+    assert!(
+        payment_rows(&mut shop)
+            .await
+            .contains("pp2 paid ORDER2, vn1")
+    );
     gateway.take_requests();
     triage(&place, "US-202", "en");
     let mut others = gateway.take_requests();
@@ -146,7 +155,11 @@ async fn a_decline_ends_a_payment_and_an_unprovable_absence_is_escalated() {
         reasons.contains("cannot prove") && reasons.contains("vnp_CreateDate"),
         "{reasons}"
     );
-    assert!(shop.rows().await.ends_with("vn3 failed, vn4 unknown"));
+    assert!(
+        payment_rows(&mut shop)
+            .await
+            .ends_with("vn3 failed, vn4 unknown")
+    );
 
     let by_hand = "UPDATE shop.payments SET status = 'failed' WHERE id = 'vn4'";
     shop.ground.run(by_hand).await;
@@ -164,7 +177,7 @@ async fn wrong_credentials_give_the_providers_message_and_no_verdict() {
         ("US-202", "Client Authentication failed"),
     ] {
         let ran = place.run(&["triage", order, "--lookup", "--json"]);
-        assert_eq!(json(&ran)["lookup"]["outcome"], "unreachable", "{ran:?}");
+        assert_eq!(ran.json()["lookup"]["outcome"], "unreachable", "{ran:?}");
         assert_eq!(ran.code, 3, "{ran:?}");
         assert!(
             ran.output.contains(message) && !format!("{ran:?}").contains("WRONG"),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Shop, assert_results, by_key, json};
+use super::{Shop, assert_results, by_key};
 use crate::support::store::Tables;
 
 const POLICY: &str = "not_found_gap = '1s'\nplan_life = '1h'";
@@ -52,7 +52,7 @@ async fn a_retry_request_is_asked_for_approved_and_applied_once() {
 async fn the_approvers_own_look_up_must_lead_to_the_same_step() {
     let mut shop = after_first_look_up().await;
     let approver = shop.colleague("sam", "unstuck_approver", POLICY).await;
-    let asked = json(&shop.apply(&shop.plan(&["acme", "k-102"])));
+    let asked = shop.apply(&shop.plan(&["acme", "k-102"])).json();
     let request = asked["steps"][0]["request"].as_str().unwrap();
     shop.provider.charge("ch_late", "k-102", 4200);
     let ran = approver.run(&["resume", "--approve", request, "--act", "--json"]);
@@ -70,6 +70,6 @@ async fn all_leaves_a_step_that_may_charge_out_of_its_plan() {
         by_key(&ran, "steps", "step"),
         ["k-102 hand_back", "k-106 adopt"]
     );
-    let plan = json(&ran)["plan"].as_str().unwrap().to_owned();
+    let plan = ran.json()["plan"].as_str().unwrap().to_owned();
     assert_results(&shop.apply(&plan), 0, &["k-106 done"]);
 }

@@ -1,6 +1,6 @@
 //! `unstuck list`.
 
-use super::{Shop, by_key, json};
+use super::{Shop, by_key};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_lists_leave_out_young_payments_and_live_leases() {
@@ -54,7 +54,7 @@ async fn a_list_goes_beyond_the_consoles_first_page() {
              FROM generate_series(1, 300) n",
         )
         .await;
-    let listed = json(&shop.place.run(&["list", "stuck", "--json"]));
+    let listed = shop.place.run(&["list", "stuck", "--json"]).json();
     let rows = listed["rows"].as_array().unwrap();
     assert_eq!(rows.len(), 302);
     assert_eq!(rows[0].get("payment"), Some(&serde_json::Value::Null));

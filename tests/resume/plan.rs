@@ -2,7 +2,7 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 
-use super::{Shop, by_key, json};
+use super::{Shop, by_key};
 use crate::support::store::Tables;
 use crate::support::webhook_shop::{HOUR, Row, WebhookShop};
 
@@ -17,7 +17,7 @@ async fn planning_writes_only_a_private_file() {
     assert_eq!((shop.rows().await, shop.log_rows().await), before);
 
     let directory = shop.place.path().join(".local/state/unstuck/plans");
-    let file = directory.join(format!("{}.json", json(&ran)["plan"].as_str().unwrap()));
+    let file = directory.join(format!("{}.json", ran.json()["plan"].as_str().unwrap()));
     for path in [directory, file] {
         assert_eq!(path.metadata().unwrap().permissions().mode() & 0o077, 0);
     }
@@ -40,7 +40,7 @@ async fn steps_that_change_nothing_make_no_plan() {
     ] {
         let ran = shop.place.run(&["resume", "acme", key, "--json"]);
         assert_eq!(by_key(&ran, "steps", "step"), [format!("{key} {step}")]);
-        assert!(json(&ran)["plan"].is_null(), "{ran:?}");
+        assert!(ran.json()["plan"].is_null(), "{ran:?}");
         assert_eq!(ran.code, code, "{ran:?}");
     }
     let missing = shop.place.run(&["resume", "acme", "k-999"]);
@@ -66,8 +66,8 @@ async fn without_install_the_steps_are_printed_and_there_is_no_plan() {
     let shop = Shop::with(Tables::Plain, "").await;
     let ran = shop.place.run(&["resume", "acme", "k-106", "--json"]);
     assert_eq!(by_key(&ran, "steps", "step"), ["k-106 adopt"]);
-    assert!(json(&ran)["plan"].is_null(), "{ran:?}");
-    assert!(json(&ran)["why_no_plan"].is_string(), "{ran:?}");
+    assert!(ran.json()["plan"].is_null(), "{ran:?}");
+    assert!(ran.json()["why_no_plan"].is_string(), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -85,7 +85,7 @@ async fn one_plan_never_adopts_twice_for_an_order() {
         by_key(&ran, "steps", "step"),
         ["k-102 refuse", "k-106 refuse"]
     );
-    assert!(json(&ran)["plan"].is_null(), "{ran:?}");
+    assert!(ran.json()["plan"].is_null(), "{ran:?}");
 }
 
 #[test]
@@ -125,7 +125,7 @@ async fn a_charge_without_a_row_is_a_finding_only_while_there_is_no_plan() {
     shop.sell("open", HOUR, Row::Pending).await;
     let ran = shop.place.run(&["resume", "--all", "--json"]);
     assert_eq!(
-        json(&ran)["charges_without_row"].as_array().unwrap().len(),
+        ran.json()["charges_without_row"].as_array().unwrap().len(),
         1,
         "{ran:?}"
     );

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
+use serde_json::Value;
 use tempfile::TempDir;
 
 use super::launch::{Launch, binary};
@@ -69,6 +70,13 @@ pub struct Ran {
     pub code: i32,
     pub output: String,
     pub complained: String,
+}
+
+impl Ran {
+    #[track_caller]
+    pub fn json(&self) -> Value {
+        serde_json::from_str(&self.output).unwrap_or_else(|_| panic!("{self:?}"))
+    }
 }
 
 impl From<Output> for Ran {

@@ -278,7 +278,7 @@ impl KeyedService {
 
     pub fn json(&self, words: &[&str]) -> Value {
         let ran = self.place.run(&[words, &["--json"]].concat());
-        serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+        ran.json()
     }
 
     pub fn plan(&self, step: &str) -> Value {

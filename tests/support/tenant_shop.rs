@@ -208,7 +208,7 @@ impl TenantShop {
     /// Returns the output of `resume --all --json`.
     pub fn plan_all(&self) -> Value {
         let ran = tokio::task::block_in_place(|| self.place.run(&["resume", "--all", "--json"]));
-        serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+        ran.json()
     }
 
     pub fn apply_arguments(plan: &Value) -> [&str; 9] {

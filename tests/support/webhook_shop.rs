@@ -296,7 +296,7 @@ impl WebhookShop {
     #[track_caller]
     pub fn json(&self, words: &[&str]) -> Value {
         let ran = self.place.run(&[words, &["--json"]].concat());
-        serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+        ran.json()
     }
 
     #[track_caller]

@@ -60,13 +60,8 @@ async fn incident_in(environment: &str, count: i64, policy: &str) -> Shop {
     shop
 }
 
-#[track_caller]
-fn parsed(ran: &Ran) -> Value {
-    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
-}
-
 async fn plan_all(operator: &Operator) -> (String, Value) {
-    let plan = parsed(&operator.run(&["resume", "--all", "--json"]).await);
+    let plan = operator.run(&["resume", "--all", "--json"]).await.json();
     let id = plan["plan"].as_str().unwrap_or_else(|| panic!("{plan}"));
     (id.to_owned(), plan)
 }
@@ -163,7 +158,7 @@ async fn the_report_is_closed_only_when_every_payment_agrees_with_the_provider()
             .collect()
     };
     let ran = operator.run(&["report", "--since", "2h", "--json"]).await;
-    let before = parsed(&ran);
+    let before = ran.json();
     assert_eq!((ran.code, &before["closed"]), (1, &json!(false)), "{ran:?}");
     assert_eq!(
         outcomes(&before),
@@ -182,7 +177,7 @@ async fn the_report_is_closed_only_when_every_payment_agrees_with_the_provider()
         .run(&["report", "--ticket", "INC-7", "--json"])
         .await;
     assert_eq!(
-        outcomes(&parsed(&ran)),
+        outcomes(&ran.json()),
         json!([["paid", 27], ["not_paid", 3]])
     );
     assert_eq!(ran.code, 0, "{ran:?}");
@@ -204,7 +199,7 @@ async fn the_report_is_closed_only_when_every_payment_agrees_with_the_provider()
         .run(&["report", "--ticket", "INC-7", "--json"])
         .await;
     assert_eq!(
-        (ran.code, &parsed(&ran)["open"][0]["key"]),
+        (ran.code, &ran.json()["open"][0]["key"]),
         (1, &json!(key(0))),
         "{ran:?}"
     );

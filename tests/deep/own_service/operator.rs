@@ -118,7 +118,7 @@ impl Operator {
         command.args(arguments).envs(self.variables.clone());
         spawn_blocking(move || {
             let ran = Ran::from(command.output().unwrap());
-            let json = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
+            let json = ran.json();
             Report { json, ran }
         })
     }
