@@ -1,5 +1,10 @@
 //! One round of live reconciliation. It chooses each step and applies the step's results to the
 //! state.
+//!
+//! Where the window takes more than two requests, a round lists only the newest minutes, with the new refunds and
+//! disputes. Without a usable list of those, the window is listed again every hour, or less often in a large shop. At most
+//! 1,000 periods before the window are watched. At Square and Razorpay, disputes are read once for every six pages of
+//! charges. With more than five connected accounts, one without a payment in the last hour is listed once an hour.
 
 mod by_row;
 mod changes;
