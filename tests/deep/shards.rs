@@ -126,6 +126,8 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
         .enumerate()
     {
         query = match kind.name() {
+            // This is the JSON of a charge without a row.
+            "TEXT" if is("get_record.sql") && nth == 4 => query.bind(None::<&str>),
             "TEXT" if is("get_paid") => query.bind("lab"),
             "TEXT" => query.bind(if nth == 0 && !is("get_find") {
                 "acme"

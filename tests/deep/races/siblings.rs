@@ -63,7 +63,13 @@ async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
         .await
         .unwrap_err()
         .to_string();
-    assert!(refused.contains("is for the same order"), "{refused}");
+    // Once the settle time has passed, the refusal says how to end the record instead.
+    let reasons = [
+        "is for the same order",
+        "Another payment has paid the order",
+    ];
+    assert!(reasons.iter().any(|why| refused.contains(why)), "{refused}");
+    assert!(refused.contains(&charge), "{refused}");
     assert_eq!(shop.provider_control().list_order_charges("ord_1").len(), 1);
     assert!(shop.asked_by_consoles() >= 3);
     shop.close().await;
