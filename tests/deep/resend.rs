@@ -24,7 +24,7 @@ async fn shop_with_real_cli() -> WebhookShop {
     let home = shop.place.path();
     // The real program is started only for a command that names the mock.
     let wrapper = format!(
-        "#!/bin/sh\ncase \"$*\" in *--api-base={}) exec '{}' \"$@\";; esac\nexit 9\n",
+        "#!/bin/sh\ncase \"$* \" in *' --api-base={} '*) exec '{}' \"$@\";; esac\nexit 9\n",
         shop.api.url(),
         real.display()
     );
