@@ -76,24 +76,28 @@ pub struct PlanEffects {
 impl PlanEffects {
     pub(super) fn of<'p>(steps: impl Iterator<Item = &'p PlanAssumptions>) -> Self {
         let mut counts: BTreeMap<&PlannedWrite, usize> = BTreeMap::new();
-        let mut warnings = Vec::new();
+        let mut warnings: BTreeMap<Vec<&str>, (usize, &str)> = BTreeMap::new();
         for step in steps {
             for write in &step.writes {
                 *counts.entry(write).or_default() += 1;
             }
-            warnings.extend(&step.warning);
+            if let Some(warning) = &step.warning {
+                // Warnings that differ only in their ids and times count as one.
+                let words = warning
+                    .split(' ')
+                    .filter(|word| word.chars().all(char::is_alphabetic));
+                warnings.entry(words.collect()).or_insert((0, warning)).0 += 1;
+            }
         }
         Self {
             writes: counts
                 .iter()
                 .map(|(write, count)| format!("{count} × {write}"))
                 .collect(),
-            warning: warnings.first().map(|first| {
-                format!(
-                    "This applies to {} of the payments. {first}",
-                    warnings.len()
-                )
-            }),
+            warning: warnings
+                .values()
+                .map(|(count, first)| format!("This applies to {count} of the payments. {first}"))
+                .reduce(|all, next| format!("{all} {next}")),
         }
     }
 }

@@ -6,8 +6,8 @@ use guard::plan::{OperatorInput, StepRefusal, plan_requested_action};
 use guard::record_history::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use guard::saved_plan::{
-    ConfirmedPlan, FirstOrContinuedRun, PlanOrigin, PlanStepNextAction, ProposedRecoveryStep,
-    SavedPlan, exclude_unbatchable_steps,
+    ConfirmedPlan, FirstOrContinuedRun, PlanOrigin, PlanStepNextAction, PlanSummary,
+    ProposedRecoveryStep, SavedPlan, exclude_unbatchable_steps,
 };
 use payments::evidence::{ChargeStatusClass, LookupOutcome, ObservedCharge};
 use payments::ids::{Operator, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Version};
@@ -352,5 +352,34 @@ fn a_lookup_that_was_made_for_the_plan_is_shown_without_a_number() {
     assert!(
         relies_on[1].starts_with("this plan's lookup ("),
         "{relies_on:?}"
+    );
+}
+
+#[test]
+fn a_summary_has_each_kind_of_warning_with_its_own_count() {
+    let warnings = [
+        "Event evt_1 may arrive.",
+        "The order is shipped.",
+        "Event evt_2 may arrive.",
+    ];
+    let mut proposals = Vec::new();
+    for (record, warning) in euros(3).into_iter().zip(warnings) {
+        let lookup = record.evidence[0].clone();
+        let mut proposal = ProposedRecoveryStep::new(
+            record,
+            lookup,
+            &sample_operator_context(),
+            Now(sample_now()),
+        );
+        proposal.assumptions.as_mut().unwrap().warning = Some(warning.to_owned());
+        proposals.push(proposal);
+    }
+    assert_eq!(
+        PlanSummary::from_proposals(&proposals)
+            .effects
+            .warning
+            .unwrap(),
+        "This applies to 2 of the payments. Event evt_1 may arrive. \
+         This applies to 1 of the payments. The order is shipped."
     );
 }
