@@ -222,6 +222,10 @@ async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
     citus
         .run("UPDATE idempotency_keys SET locked_until = now() + interval '1 hour' WHERE key = 'k-103'")
         .await;
+    // This event would become late between them, so it is late in both.
+    citus
+        .run("UPDATE outbox SET created_at = now() - interval '2 minutes' WHERE type = 'payment.receipt'")
+        .await;
     citus.install().await;
     citus
         .run("CREATE ROLE console LOGIN IN ROLE unstuck_operator")
