@@ -25,7 +25,7 @@ async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_reported() {
         before.to_rfc3339()
     ))
     .await;
-    Console::showing(reported).shows("21 s earlier   deploy checkout 7.1");
+    Console::showing(reported).shows("13:40:56Z      deploy checkout 7.1");
     for (command, why) in [
         ("exit 4", "exit status: 4"),
         ("echo yesterday a b", "an invalid line (line 1)"),
