@@ -55,7 +55,7 @@ async fn a_plan_counts_two_open_payments_of_one_order_as_one_double_charge() {
     let line = shop.place.run(&["check"]).output;
     assert!(line.contains(" 1 charged twice"), "{line}");
     let plan = shop.place.run(&["resume", "--all"]).output;
-    let words = Vec::from_iter(plan.split_whitespace()).join(" ");
+    let words = plan.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(words.contains(" 1 charged twice EUR 25.00"), "{plan}");
 }
 

@@ -40,10 +40,10 @@ impl RecordWithHistory {
         let mut record = Cow::Borrowed(self);
         match step {
             Some(NamedStep::Uncharged(step)) => {
-                record.to_mut().detail.terms.uncharged.requested = Some(step)
+                record.to_mut().detail.terms.uncharged.requested = Some(step);
             }
             Some(NamedStep::Resend) => {
-                record.to_mut().detail.terms.redelivery = Redelivery::Requested
+                record.to_mut().detail.terms.redelivery = Redelivery::Requested;
             }
             None => {}
         }
