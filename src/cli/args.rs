@@ -252,7 +252,8 @@ pub struct TriageArgs {
     /// Search only this scope, such as a tenant, user or client
     #[arg(long)]
     pub scope: Option<String>,
-    /// Look up each payment at the provider first (it is only read; nothing is stored)
+    /// Look up each payment at the provider first (it is only read; nothing is stored). In a
+    /// terminal this is the default for text
     #[arg(long)]
     pub lookup: bool,
     #[command(flatten)]

@@ -1,6 +1,7 @@
 //! `unstuck triage`: finds out whether a customer was charged twice, and why. It only reads, and
 //! changes nothing.
 
+mod choices;
 mod find;
 mod gather;
 mod open_bundle;
@@ -67,6 +68,7 @@ pub async fn run(
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
+    let args = &gather::with_lookup_in_terminal(args, all);
     let languages = all
         .first()
         .map(|settings| settings.team.languages.clone())
@@ -102,7 +104,7 @@ pub async fn run(
         {
             Err(TriageSearchError::Nothing(_)) => DatabaseSearchResult::Nothing,
             // The exact id is not here, so the search goes on elsewhere.
-            Err(incomplete @ TriageSearchError::NoExactMatch(_)) => {
+            Err(incomplete) if incomplete.is_no_match() => {
                 gap.get_or_init(|| incomplete);
                 DatabaseSearchResult::Nothing
             }

@@ -32,7 +32,7 @@ async fn an_order_of_two_tenants_and_an_amount_are_for_a_person_to_choose() {
         &both,
         1,
         &[
-            "4 candidates",
+            "2 candidates",
             "--scope acme",
             "--scope globex",
             "EUR 14.00",

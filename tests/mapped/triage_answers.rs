@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::opened;
 use crate::support::command::Place;
 use crate::support::store::Ground;
-use crate::support::stripe::{Stripe, intent};
+use crate::support::stripe::{Fault, Stripe, intent};
 
 const TABLES: &str = "
     CREATE TABLE orders (id int PRIMARY KEY, code text, email text);
@@ -216,6 +216,178 @@ async fn an_email_address_gives_a_script_its_candidates() {
         "hand_over",
         "2 candidates",
     );
+}
+
+/// Returns the first command that a list of candidates prints, as arguments.
+fn printed_command(list: &str) -> Vec<&str> {
+    let (_, line) = list.split_once("  unstuck ").expect(list);
+    line.split("   ").next().unwrap().split(' ').collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_address_with_one_order_is_answered_with_a_lookup_and_listed_for_a_script() {
+    let (mut ground, _stripe, place) = shop().await;
+    ground
+        .run("INSERT INTO shop.payments VALUES (17, 3, 'stripe', 2000, 'failed', NULL, now() - interval '41 minutes')")
+        .await;
+    let answered = place.run(&["triage", "c@example.org", "--lookup"]);
+    assert!(answered.output.contains("pi_other"), "{answered:?}");
+
+    let listed = place.run(&["triage", "c@example.org", "--lookup", "--json"]);
+    let answer: Value = listed.json();
+    assert_eq!(
+        (listed.code, answer["candidates"].as_array().unwrap().len()),
+        (1, 2)
+    );
+    assert!(
+        listed.complained.contains("1 candidate found"),
+        "{listed:?}"
+    );
+    assert!(listed.complained.contains("failed, paid"), "{listed:?}");
+    assert_eq!(
+        printed_command(&listed.complained),
+        ["triage", "KQ7C", "--lookup"]
+    );
+
+    let other_amount = place.run(&["triage", "c@example.org paid EUR 35.00", "--lookup"]);
+    assert_eq!(other_amount.code, 1, "{other_amount:?}");
+    assert_eq!(printed_command(&other_amount.complained)[1], "KQ7C");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_command_of_an_uncertain_payment_number_gives_its_answer() {
+    let (mut ground, _stripe, place) = shop().await;
+    ground
+        .run("UPDATE shop.payments SET order_id = NULL WHERE id = 13")
+        .await;
+    let listed = place.run(&["triage", "13", "--lookup"]);
+    let command = [printed_command(&listed.complained), vec!["--json"]].concat();
+    let answer: Value = place.run(&command).json();
+    assert_eq!(answer["charges"], json!(["pi_other"]), "{answer:#}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_address_that_only_the_provider_has_leads_to_its_order() {
+    let (_ground, stripe, place) = shop().await;
+    let created = stripe.object("pi_other")["created"].clone();
+    for (id, email) in [
+        ("cus_eve", "Eve+shop@Example.net"),
+        ("cus_steve", "steve+shop@example.net"),
+    ] {
+        stripe.add(json!({"id": id, "email": email, "created": created}));
+    }
+    stripe.change("pi_unstored", &json!({"customer": "cus_eve"}));
+    stripe.change("pi_stray", &json!({"customer": "cus_steve"}));
+
+    let answered = place.run(&["triage", "eve+shop@example.net", "--lookup"]);
+    assert!(
+        answered.output.contains("KQ7E") && answered.output.contains("pi_unstored"),
+        "{answered:?}"
+    );
+    assert!(
+        !format!("{answered:?}").contains("pi_stray"),
+        "{answered:?}"
+    );
+
+    stripe.set_fault(Some(Fault::NoSearch));
+    let untied = place.run(&["triage", "steve+shop@example.net", "--lookup"]);
+    assert_eq!(untied.code, 1, "{untied:?}");
+    assert!(
+        untied
+            .complained
+            .contains("the charge pi_stray of EUR 9.00"),
+        "{untied:?}"
+    );
+
+    stripe.set_fault(Some(Fault::Forbidden("customers")));
+    let forbidden = place.run(&["triage", "eve+shop@example.net", "--lookup"]);
+    assert_eq!(forbidden.code, 1, "{forbidden:?}");
+    assert!(
+        forbidden
+            .complained
+            .contains("the key may not read customers"),
+        "{forbidden:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_order_without_a_payment_row_is_named_and_wins_over_a_row_id() {
+    let (mut ground, _stripe, place) = shop().await;
+    ground
+        .run("INSERT INTO shop.orders VALUES (7, 'KQ7G', 'g@example.org'), (8, '13', 'c@example.org')")
+        .await;
+    for text in ["KQ7G", "my order kq7g is unpaid", "g@example.org"] {
+        let ran = place.run(&["triage", text]);
+        assert_eq!(ran.code, 1, "{ran:?}");
+        assert!(
+            ran.complained.contains("Order KQ7G has no payment"),
+            "{ran:?}"
+        );
+    }
+    let collision = place.run(&["triage", "13", "--json"]);
+    let answer: Value = collision.json();
+    assert_eq!(
+        (collision.code, &answer["verdict"]),
+        (1, &json!("not_known"))
+    );
+    let returning = place.run(&["triage", "c@example.org", "--lookup"]);
+    for ran in [collision, returning] {
+        assert!(
+            format!("{ran:?}").contains("Order 13 has no payment"),
+            "{ran:?}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn four_bare_digits_are_a_card_before_they_are_a_row_id() {
+    let (mut ground, _stripe, place) = shop().await;
+    ground
+        .run(
+            "ALTER TABLE shop.payments ADD last4 text; UPDATE shop.payments SET last4 = '4242' WHERE id = 13;
+             UPDATE shop.payments SET id = 4242 WHERE id = 16",
+        )
+        .await;
+    let config = place.path().join("unstuck.toml");
+    let text = std::fs::read_to_string(&config).unwrap();
+    std::fs::write(
+        config,
+        text.replace("provider_ref =", "card_last4 = \"last4\"\nprovider_ref ="),
+    )
+    .unwrap();
+    let listed = place.run(&["triage", "4242", "--lookup"]);
+    assert!(listed.complained.contains("2 candidates"), "{listed:?}");
+    assert_eq!(printed_command(&listed.complained)[1], "KQ7C");
+    let script: Value = place.run(&["triage", "4242", "--json"]).json();
+    assert_eq!(script["order_code"], "KQ7F", "{script:#}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_reply_names_the_parts_that_add_up_to_the_total() {
+    let (mut ground, stripe, place) = shop().await;
+    ground
+        .run(
+            "ALTER TABLE shop.orders ADD total int DEFAULT 2000; UPDATE shop.orders SET total = 2900 WHERE id = 3;
+             INSERT INTO shop.payments VALUES (17, 3, 'stripe', 900, 'paid', 'pi_stray')",
+        )
+        .await;
+    stripe.change("pi_stray", &json!({"metadata": {"code": "KQ7C"}}));
+    let config = place.path().join("unstuck.toml");
+    let text = std::fs::read_to_string(&config).unwrap();
+    std::fs::write(
+        config,
+        text.replace("code = \"code\"", "code = \"code\"\ntotal = \"total\""),
+    )
+    .unwrap();
+    let answer = ask(&place, "KQ7C", "charged_once", "tell_customer", "pi_stray");
+    let reply = answer["customer_text"].as_str().unwrap();
+    for words in [
+        "paid in parts, together EUR 29.00 (",
+        "EUR 20.00",
+        "EUR 9.00",
+    ] {
+        assert!(reply.contains(words), "{reply}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

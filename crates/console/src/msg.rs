@@ -23,6 +23,7 @@ use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
 use triage::refunds::RefundSheet;
+use triage::search_result::SearchResult;
 use triage::verdict::DoubleChargeCause;
 
 /// The result of reading a record in full. It is `None` if the record does not exist.
@@ -113,10 +114,7 @@ pub enum BulkTaskResponse {
 #[serde(rename_all = "snake_case")]
 pub enum TicketScreenResponse {
     /// The records that match a search.
-    Found(
-        SearchSequenceNumber,
-        Result<Vec<PaymentSearchMatch>, StoreError>,
-    ),
+    Found(SearchSequenceNumber, Result<SearchResult, StoreError>),
     /// The support case for the order of an idempotency record, or `None` if no evidence about it was found.
     Case(RecordId, Result<Option<Box<SupportCase>>, StoreError>),
     /// The provider's responses about a record's order.

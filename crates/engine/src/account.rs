@@ -142,6 +142,11 @@ impl ProviderAccountContext {
         self.unselected_databases.is_empty()
     }
 
+    /// Whether one database has all the rows of this account's charges.
+    pub(crate) fn has_one_database(&self) -> bool {
+        self.has_all_databases() && self.databases.len() <= 1
+    }
+
     pub(crate) fn databases(&self) -> SharedDatabases {
         SharedDatabases::new(self.databases.clone())
     }

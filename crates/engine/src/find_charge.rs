@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::calibration::calibrate_provider;
-use super::{clock, payer, rowless};
+use super::{clock, customer_search, payer, rowless};
 use crate::account::ProviderAccountContext;
 use monitor::store_error::StoreError;
 use payments::calibration::LookUpCalibrationResult;
@@ -14,6 +14,7 @@ use payments::names::PaymentDisplayInfo;
 use payments::time::Instant;
 use store::postgres::PgStore;
 use triage::candidates::{MatchedField, PaymentSearchMatch, SearchMatchKind};
+use triage::search_result::SearchResult;
 use triage::search_term::SearchTerm;
 
 /// A charge that was found at a provider, and the database rows that match its other ids or its
@@ -92,7 +93,7 @@ pub async fn find_charge(
     failure.map_or(Ok(None), Err)
 }
 
-async fn has_finding(
+pub(crate) async fn has_finding(
     store: &PgStore,
     account: &ProviderAccountContext,
     charge: &ObservedCharge,
@@ -104,7 +105,7 @@ async fn has_finding(
         .any(|finding| charge.is_known_by_id(&finding.charge))
 }
 
-fn match_of_charge(charge: &ObservedCharge) -> PaymentSearchMatch {
+pub(crate) fn match_of_charge(charge: &ObservedCharge) -> PaymentSearchMatch {
     PaymentSearchMatch {
         id: RecordId::of_charge(&charge.provider_ref),
         order: charge.order.clone(),
@@ -159,27 +160,23 @@ async fn find_rows_for_charge(
     Ok(Vec::new())
 }
 
-/// Searches the database, and asks the providers if the search term is a provider's charge id that
-/// no row stores.
+/// Searches the database and the charges without a row, and asks the providers about an e-mail address or about a
+/// charge id that no row stores.
 ///
 /// The Ticket screen can only open our purchases, so any other charge is described in the error.
 pub async fn search_database_then_providers(
     store: &PgStore,
     providers: &[Arc<ProviderAccountContext>],
     term: &SearchTerm,
-) -> Result<Vec<PaymentSearchMatch>, StoreError> {
-    let found = store.search_payments(term).await?;
-    if !found.is_empty() {
-        return Ok(found);
+) -> Result<SearchResult, StoreError> {
+    let mut result = Box::pin(customer_search::search_term(store, providers, term)).await?;
+    // An address may find a returning customer's earlier payments, while the ticket is about a charge without a row.
+    if (result.matches.iter()).all(|found| found.matched != SearchMatchKind::Id) {
+        let terms = std::slice::from_ref(term);
+        (result.matches).extend(Box::pin(rowless::search(store, providers, terms)).await?);
     }
-    let named = Box::pin(rowless::search(
-        store,
-        providers,
-        std::slice::from_ref(term),
-    ))
-    .await?;
-    let (true, Some(id)) = (named.is_empty(), term.provider_id()) else {
-        return Ok(named);
+    let (true, Some(id)) = (result.matches.is_empty(), term.provider_id()) else {
+        return Ok(result);
     };
     match Box::pin(find_charge(store, providers, &id)).await {
         Ok(Some(found)) if found.candidates.is_empty() => {
@@ -198,9 +195,9 @@ pub async fn search_database_then_providers(
             );
             Err(StoreError::CannotAnswer { why })
         }
-        Ok(Some(found)) => Ok(found.candidates),
+        Ok(Some(found)) => Ok(found.candidates.into()),
         // Another word of the message may still name the order, and the screen says that finding nothing proves nothing.
-        Ok(None) | Err(FindChargeError::Unanswered { .. }) => Ok(Vec::new()),
+        Ok(None) | Err(FindChargeError::Unanswered { .. }) => Ok(result),
         Err(FindChargeError::Store(error)) => Err(error),
     }
 }

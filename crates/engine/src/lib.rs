@@ -11,6 +11,7 @@ pub mod batches;
 pub mod calibration;
 pub mod changes;
 pub mod clock;
+pub mod customer_search;
 pub mod executor;
 #[cfg(debug_assertions)]
 mod fault;

@@ -196,10 +196,20 @@ pub async fn search(
     let mut texts = Vec::new();
     for term in terms {
         match term {
-            SearchTerm::Id(text) | SearchTerm::Respelled(text) => texts.push(text),
+            // An address is searched for as a hint, together with the rows that have it.
+            SearchTerm::Id(text) | SearchTerm::Respelled(text) if !text.contains('@') => {
+                texts.push(text);
+            }
             SearchTerm::Hint(text) if text.contains('@') => texts.push(text),
-            SearchTerm::Hint(_) | SearchTerm::OrderNumber(_) | SearchTerm::Paid(_) => {}
+            SearchTerm::Id(_)
+            | SearchTerm::Respelled(_)
+            | SearchTerm::Hint(_)
+            | SearchTerm::OrderNumber(_)
+            | SearchTerm::Paid(_) => {}
         }
+    }
+    if texts.is_empty() {
+        return Ok(Vec::new());
     }
     let mut findings = Vec::new();
     for account in providers {

@@ -33,6 +33,7 @@ use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
 use triage::refunds::RefundSheet;
+use triage::search_result::SearchResult;
 use triage::search_term::SearchTerm;
 use triage::verdict::DoubleChargeCause;
 
@@ -126,11 +127,11 @@ impl Worker {
         self.connected_store()?.search_payments(term).await
     }
 
-    /// Searches the database, and then asks the providers about a charge id that no row stores.
+    /// Searches the database, and then asks the providers about an address or a charge id that no row stores.
     pub async fn search_records_and_providers(
         &self,
         term: &SearchTerm,
-    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+    ) -> Result<SearchResult, StoreError> {
         search_database_then_providers(&*self.connected_store()?, &self.providers, term).await
     }
 

@@ -58,6 +58,8 @@ pub enum NamedQuery {
     Names,
     /// Searches for payments by their amount within a time range.
     FindPaid,
+    /// Searches for orders by their number or e-mail address, whether or not they have a payment.
+    FindOrder,
     /// Finds the payments that the given provider charges belong to.
     Booked,
     /// Lists the payments whose refund was booked in a time range.

@@ -106,7 +106,7 @@ impl HttpProvider {
         Err(ListNotRead::Failed)
     }
 
-    async fn read_list_page(
+    pub(crate) async fn read_list_page(
         &self,
         target: &str,
         account: Option<&ProviderAccount>,

@@ -49,7 +49,12 @@ impl Adapter {
             }
         }
         if self.is_stripe() {
-            requests.push(format!("GET {}", crate::events::STRIPE_ENDPOINTS_PATH));
+            let paths = [
+                crate::events::STRIPE_ENDPOINTS_PATH,
+                crate::customer::STRIPE_CUSTOMER_SEARCH_PATH,
+                crate::customer::STRIPE_CUSTOMER_LIST_PATH,
+            ];
+            requests.extend(paths.map(|path| format!("GET {path}")));
         }
         requests
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::postgres::PgStore;
 use super::reading::{ReadOnlyConnection, SqlParameter};
 use super::rows::{Field, ResultRowReader};
+use crate::rows;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::{OrderId, RecordId};
@@ -12,6 +13,7 @@ use payments::names::PaymentDisplayInfo;
 use payments::time::Instant;
 use triage::candidates::{MAX_SEARCH_CANDIDATES, MatchedField, PaymentSearchMatch};
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
+use triage::search_result::{FoundOrder, SearchRemark, SearchResult};
 use triage::search_term::{
     AmountAndDateTerm, SearchTerm, TypedOrderNumber, alternative_id_spellings,
 };
@@ -23,6 +25,11 @@ const MAX_AMOUNT_MATCHES_PER_DAY: i64 = 200;
 
 /// How many of the newest paid orders show the prefixes of a shop's order numbers.
 const ORDER_NUMBER_SAMPLE: usize = 200;
+
+/// How many orders are read for one search term, the newest first.
+const MAX_ORDERS_PER_TERM: usize = 5;
+
+rows! { FoundOrder { id: "order_id", number: "order_number", status } }
 
 fn search_text_parameter(text: &str) -> SqlParameter {
     SqlParameter::Text(text.trim().replace('\0', ""))
@@ -75,7 +82,88 @@ impl PgStore {
         Ok(found)
     }
 
-    async fn add_names(&self, found: &mut [PaymentSearchMatch]) -> Result<(), StoreError> {
+    /// Finds what [`Self::search_payments`] finds, and also the orders that have no payment row.
+    pub async fn search_payments_and_orders(
+        &self,
+        term: &SearchTerm,
+    ) -> Result<SearchResult, StoreError> {
+        let mut result = SearchResult::from(self.search_payments(term).await?);
+        let orders = match Box::pin(self.search_orders(term, &result)).await {
+            // The payments were searched, and finding nothing is never taken for a proof.
+            Err(StoreError::CannotAnswer { .. } | StoreError::TimedOut { .. }) => Vec::new(),
+            orders => orders?,
+        };
+        for order in orders {
+            if result.has_match_of(&order.id) {
+                continue;
+            }
+            // A record that has no payment yet is found only by its order's id.
+            let mut own = self.search_by_id(order.id.as_str()).await?;
+            own.retain(|row| {
+                row.field == MatchedField::Order && row.order.as_ref() == Some(&order.id)
+            });
+            if term.address().is_some() {
+                for row in &mut own {
+                    (row.field, row.matched) = (MatchedField::Email, MatchedField::Email.kind());
+                }
+            }
+            result.doubt_row_ids(order.number.as_str());
+            if own.is_empty() {
+                result.add_remark(SearchRemark::OrderWithoutPayment(order));
+            }
+            self.add_names(&mut own).await?;
+            result.matches.extend(own);
+        }
+        Ok(result)
+    }
+
+    /// Returns the orders that a term names, unless the matches among the payments leave no room for one.
+    async fn search_orders(
+        &self,
+        term: &SearchTerm,
+        known: &SearchResult,
+    ) -> Result<Vec<FoundOrder>, StoreError> {
+        let numbers = match term {
+            SearchTerm::Hint(_) if let Some(address) = term.address() => {
+                return self
+                    .read_orders(SqlParameter::Null, search_text_parameter(address))
+                    .await;
+            }
+            SearchTerm::Id(id) if !known.has_more_than_row_ids(id) => vec![id.clone()],
+            SearchTerm::Respelled(id) if known.matches.is_empty() => alternative_id_spellings(id),
+            SearchTerm::OrderNumber(number) if known.matches.is_empty() => {
+                self.spellings_of(number).await?.into_iter().collect()
+            }
+            SearchTerm::Id(_)
+            | SearchTerm::Respelled(_)
+            | SearchTerm::OrderNumber(_)
+            | SearchTerm::Hint(_)
+            | SearchTerm::Paid(_) => Vec::new(),
+        };
+        let mut orders = Vec::new();
+        for number in numbers {
+            orders.extend(
+                self.read_orders(search_text_parameter(&number), SqlParameter::Null)
+                    .await?,
+            );
+        }
+        Ok(orders)
+    }
+
+    async fn read_orders(
+        &self,
+        number: SqlParameter,
+        address: SqlParameter,
+    ) -> Result<Vec<FoundOrder>, StoreError> {
+        let given = [number, address, SqlParameter::int(MAX_ORDERS_PER_TERM)];
+        let (orders, _) = self
+            .run_interactive_query(NamedQuery::FindOrder, &given)
+            .await?;
+        Ok(orders)
+    }
+
+    /// Adds the order's number, the customer and the status to each match.
+    pub async fn add_names(&self, found: &mut [PaymentSearchMatch]) -> Result<(), StoreError> {
         let ids: Vec<_> = found
             .iter()
             .map(|one| (one.payment.as_ref(), one.order.as_ref()))
@@ -173,11 +261,11 @@ impl PgStore {
         self.search_by_email_or_card_digits(id).await
     }
 
-    /// Searches for an order by each spelling that the numbers of the newest orders suggest.
-    async fn search_by_order_number(
+    /// Returns the spellings of an order number that the numbers of the newest orders suggest.
+    async fn spellings_of(
         &self,
         number: &TypedOrderNumber,
-    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+    ) -> Result<BTreeSet<String>, StoreError> {
         let rows = match self
             .newest_paid_payments(number.sample, ORDER_NUMBER_SAMPLE)
             .await
@@ -189,9 +277,15 @@ impl PgStore {
         let names = self.customer_details_by_ids(&ids).await?;
         let known = (names.iter().zip(&rows))
             .filter_map(|(names, row)| names.order_code.as_ref().or(row.order.as_ref()));
-        let spellings = number.spellings(known.map(OrderId::as_str));
+        Ok(number.spellings(known.map(OrderId::as_str)))
+    }
+
+    async fn search_by_order_number(
+        &self,
+        number: &TypedOrderNumber,
+    ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
         let mut all = Vec::new();
-        for spelling in spellings {
+        for spelling in self.spellings_of(number).await? {
             let mut found = self.search_by_id(&spelling).await?;
             self.add_names(&mut found).await?;
             found.retain(|one| one.is_found_by_order_number(&spelling));

@@ -57,17 +57,20 @@ impl PaymentSearchMatch {
         !self.id.is_keyless_payment()
     }
 
-    /// Whether the match says whose payment this is, as an id or an e-mail address does.
-    fn identifies_customer(&self) -> bool {
-        match self.matched {
-            SearchMatchKind::Id => true,
-            SearchMatchKind::Hint => self.field == MatchedField::Email,
-            SearchMatchKind::Word | SearchMatchKind::Amount => false,
-        }
+    /// Whether an address of the search text led to this payment, although our database has another one for it.
+    pub fn has_other_address_than(&self, asked: &str) -> bool {
+        let own = self.names.email.as_ref();
+        self.field == MatchedField::Email
+            && own.is_some_and(|own| !asked.to_lowercase().contains(&own.to_lowercase()))
+    }
+
+    /// Whether this is a charge that has no payment row.
+    pub fn is_charge_without_row(&self) -> bool {
+        self.id.as_charge().is_some() && self.payment.is_none()
     }
 
     /// Returns the reason why this search result may be another customer's payment. `asked` is the search text.
-    pub fn weak_match_reason(&self, asked: &str) -> Option<&'static str> {
+    pub fn doubt(&self, asked: &str) -> Option<MatchDoubt> {
         let is_number = asked.trim().bytes().all(|byte| byte.is_ascii_digit());
         let has_other_digits = |code: &OrderId| {
             code.as_str()
@@ -80,18 +83,42 @@ impl PaymentSearchMatch {
                     && self.names.order_code.as_ref().is_some_and(has_other_digits)
                     && self.is_found_by_row_id(asked) =>
             {
-                Some("That is no order number, and only an internal id equals it")
+                Some(MatchDoubt::InternalId)
             }
-            SearchMatchKind::Word => {
-                Some("A word of the message matches, but may mean something else")
+            SearchMatchKind::Word if self.field == MatchedField::Email => {
+                Some(MatchDoubt::OtherAmountOrDay)
             }
-            SearchMatchKind::Amount => Some("Matched by amount and date only"),
-            SearchMatchKind::Hint if !self.identifies_customer() => {
-                Some("Matched by card digits, which many cards share")
+            SearchMatchKind::Word => Some(MatchDoubt::Word),
+            SearchMatchKind::Amount => Some(MatchDoubt::AmountAndDay),
+            SearchMatchKind::Hint if self.field != MatchedField::Email => {
+                Some(MatchDoubt::CardDigits)
             }
             SearchMatchKind::Id | SearchMatchKind::Hint => None,
         }
     }
+}
+
+/// Why a match may not be the order that the customer means. The slightest doubt comes first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
+pub enum MatchDoubt {
+    #[strum(
+        serialize = "Found by card digits, which many cards share: this may be another customer."
+    )]
+    CardDigits,
+    #[strum(
+        serialize = "The address matches, and the amount or date does not: this may be another order."
+    )]
+    OtherAmountOrDay,
+    #[strum(serialize = "Found by amount and date only: this may be another customer.")]
+    AmountAndDay,
+    #[strum(
+        serialize = "Found by a word that may mean something else: this may be another customer."
+    )]
+    Word,
+    #[strum(
+        serialize = "That is an internal id, and no order number: this may be another customer."
+    )]
+    InternalId,
 }
 
 /// Formats the payments of one customer for a table: order, amount, time and status.

@@ -9,13 +9,16 @@
 pub mod bundle;
 pub mod candidates;
 pub mod case;
+pub mod command;
 pub mod inquiry;
 pub mod lanes;
+pub mod matched_order;
 mod next;
 pub mod others;
 pub mod page;
 pub mod refunds;
 pub mod reply;
+pub mod search_result;
 pub mod search_term;
 pub mod sequence;
 pub mod verdict;

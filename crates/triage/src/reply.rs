@@ -39,9 +39,10 @@ pub fn customer_reply_text(
     } else {
         amount_for_reply(case, triage)
     };
+    let amount = amount.filter(|paid| names_money && has_known_minor_units(paid));
     language.render_reply(
         message,
-        amount.filter(|paid| names_money && has_known_minor_units(paid)),
+        amount.map(|sum| language.format_amount(&sum, &parts_of_payment(case, triage))),
         first
             .filter(|_| names_money)
             .and_then(|at| language.format_date(at, case.zone.as_ref())),
@@ -119,6 +120,9 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
             DoubleChargeVerdict::ChargedOnce,
             Some(ChargedOnceNote::Replayed | ChargedOnceNote::EventAppliedTwice),
         ) => CustomerReplyKind::ShownTwice,
+        (DoubleChargeVerdict::ChargedOnce, None) if triage.is_paid_in_parts() => {
+            CustomerReplyKind::InParts
+        }
         (DoubleChargeVerdict::ChargedOnce, None) => CustomerReplyKind::Once,
         (DoubleChargeVerdict::ChargedTwice, _) => CustomerReplyKind::Twice,
         (DoubleChargeVerdict::NotCharged, _)
@@ -267,16 +271,27 @@ fn rows_of_charges<'a>(
     names.map(move |name| rows.get(&Some(name)).copied())
 }
 
+fn amount_taken(charge: Option<&Charge>) -> Option<Money> {
+    let charge = charge?;
+    charge
+        .money_of(charge.observed.money.captured.or(charge.amount()))
+        .filter(|money| money.minor > 0)
+}
+
+/// Returns what each charge took, if the purchase was paid in parts and they add up to the amount of the reply.
+fn parts_of_payment(case: &SupportCase, triage: &SupportCaseVerdict) -> Vec<Money> {
+    if !triage.is_paid_in_parts() || !partial_refunds(case, triage).is_empty() {
+        return Vec::new();
+    }
+    rows_of_charges(case, triage)
+        .filter_map(amount_taken)
+        .collect()
+}
+
 /// Returns the amount to name in the customer reply. It is the net amount if the customer was charged once, possibly in
 /// parts, and otherwise the amount of each charge, if all are equal.
 fn amount_for_reply(case: &SupportCase, triage: &SupportCaseVerdict) -> Option<Money> {
-    let took = |charge: Option<&Charge>| {
-        let charge = charge?;
-        charge
-            .money_of(charge.observed.money.captured.or(charge.amount()))
-            .filter(|money| money.minor > 0)
-    };
-    let mut parts = rows_of_charges(case, triage).map(took);
+    let mut parts = rows_of_charges(case, triage).map(amount_taken);
     let first = parts.next()??;
     if triage.verdict != DoubleChargeVerdict::ChargedOnce {
         let same = parts.all(|other| other.as_ref() == Some(&first))

@@ -47,6 +47,12 @@ pub enum SearchTerm {
 }
 
 impl SearchTerm {
+    /// Returns the e-mail address, if the term is one.
+    pub fn address(&self) -> Option<&str> {
+        let Self::Hint(hint) = self else { return None };
+        hint.contains('@').then_some(hint)
+    }
+
     /// Returns the search term as a provider's id, if it has that form: a short prefix, an underscore and a long
     /// suffix.
     pub fn provider_id(&self) -> Option<ProviderRef> {
@@ -133,6 +139,8 @@ pub struct SearchTermQueue {
     unused: Vec<String>,
     /// The rows whose internal id equals an order number of the message. They count only if no order has that number.
     row_id_matches: Vec<PaymentSearchMatch>,
+    /// The search for a card's digits, if the whole text may be those and has found only internal ids.
+    card_digits: Option<SearchTerm>,
     /// Whether the text is more than one word.
     is_sentence: bool,
 }
@@ -205,6 +213,7 @@ impl SearchTermQueue {
             searched: Some(text.to_owned()),
             unused,
             row_id_matches: Vec::new(),
+            card_digits: None,
             is_sentence: text.contains(char::is_whitespace),
             given: Some(given),
         }
@@ -221,22 +230,16 @@ impl SearchTermQueue {
         {
             found.retain(|one| !one.is_found_by_row_id(term));
         }
-        // Where payments have no order, a customer's number is that of a table that we do not see.
-        let is_number = |term: &String| {
-            term.trim_start_matches('#')
-                .bytes()
-                .all(|byte| byte.is_ascii_digit())
-        };
-        for one in found
-            .iter_mut()
-            .filter(|_| self.searched.as_ref().is_some_and(is_number))
-        {
-            if one.matched == SearchMatchKind::Id
-                && one.field == MatchedField::Payment
-                && one.order.is_none()
+        if let Some(term) = &self.searched {
+            let card_digits = SearchTerm::Hint(term.clone());
+            if self.tried == 0
+                && self.more.contains(&card_digits)
+                && !found.is_empty()
+                && found.iter().all(|row| row.is_found_by_row_id(term))
             {
-                one.matched = SearchMatchKind::Word;
+                self.card_digits = Some(card_digits);
             }
+            doubt_number_of_orderless_payments(term, &mut found);
         }
         let found = self.mark_uncertain_matches(found);
         let found = self.defer_row_id_matches(found);
@@ -275,6 +278,11 @@ impl SearchTermQueue {
         }
     }
 
+    /// Whether the whole text has found internal ids, and is now tried as the digits of a card.
+    pub fn tries_card_digits_next(&self) -> bool {
+        self.card_digits.is_some()
+    }
+
     /// Returns the numbers, ids, card digits and addresses in the text that contributed to no result.
     pub fn unused_terms(&self) -> &[String] {
         &self.unused
@@ -282,7 +290,10 @@ impl SearchTermQueue {
 
     /// Marks a search result as uncertain if the word that found it may mean something else, or if its amount or date
     /// differs from the message's.
-    fn mark_uncertain_matches(&self, found: Vec<PaymentSearchMatch>) -> Vec<PaymentSearchMatch> {
+    fn mark_uncertain_matches(
+        &self,
+        mut found: Vec<PaymentSearchMatch>,
+    ) -> Vec<PaymentSearchMatch> {
         let Some(given) = &self.given else {
             return found;
         };
@@ -323,11 +334,15 @@ impl SearchTermQueue {
             | SearchMatchKind::Amount
             | SearchMatchKind::Hint => one,
         };
-        found
-            .into_iter()
-            .filter(|one| one.matched != SearchMatchKind::Hint || fits(one))
-            .map(mark)
-            .collect()
+        let is_address = self.term.as_ref().and_then(SearchTerm::address).is_some();
+        if is_address && !found.iter().any(fits) {
+            // The customer's own orders are likelier than those of strangers who paid that amount.
+            for row in &mut found {
+                row.matched = SearchMatchKind::Word;
+            }
+        }
+        found.retain(|row| row.matched != SearchMatchKind::Hint || fits(row));
+        found.into_iter().map(mark).collect()
     }
 
     /// Returns the next search term to try, or `None` when the search is over. `found` is the number of results that
@@ -350,7 +365,7 @@ impl SearchTermQueue {
             self.more.clear();
         }
         self.tried = self.tried.saturating_add(1);
-        let term = self.more.pop_front()?;
+        let term = self.card_digits.take().or_else(|| self.more.pop_front())?;
         let word = |id: &str| self.words.iter().find(|word| word.text == id);
         self.current = match &term {
             SearchTerm::Id(id) => word(id).cloned(),
@@ -390,6 +405,22 @@ impl SearchTermQueue {
             "nothing matches exactly, and the search for {id:?} in other spellings timed out. \
              Type it as it is stored, or create the indexes that unstuck doctor suggests."
         ))
+    }
+}
+
+/// Where payments have no order, a customer's number is that of a table that we do not see.
+fn doubt_number_of_orderless_payments(term: &str, found: &mut [PaymentSearchMatch]) {
+    let digits = term.trim_start_matches('#');
+    if !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+        return;
+    }
+    for row in found {
+        if row.matched == SearchMatchKind::Id
+            && row.field == MatchedField::Payment
+            && row.order.is_none()
+        {
+            row.matched = SearchMatchKind::Word;
+        }
     }
 }
 

@@ -199,6 +199,13 @@ impl OrderVerdict {
 }
 
 impl SupportCaseVerdict {
+    /// Whether one purchase has several charges, none of which is one too many.
+    pub fn is_paid_in_parts(&self) -> bool {
+        self.verdict == DoubleChargeVerdict::ChargedOnce
+            && self.orders.len() <= 1
+            && self.charges.len() > 1
+    }
+
     /// Lists the orders that the verdict is about, by the numbers that customers quote. Returns `None` if no row names
     /// an order.
     pub fn format_order_numbers(&self) -> Option<String> {

@@ -43,6 +43,7 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_evidence" => "stored lookups",
         "get_names" => "order numbers and customers",
         "get_find" => "search by id",
+        "get_find_order" => "search for orders without a payment",
         "get_find_paid" => "search by amount",
         "get_case" => "triage",
         "get_booked" => "live reconciliation of charges",

@@ -1,10 +1,11 @@
 //! Builds a triage case: finds the records, reads them, and looks them up at the provider if
 //! requested.
 
+use std::io::IsTerminal as _;
 use std::sync::Arc;
 
-use super::args::TriageArgs;
-use super::find::{TriageSearchError, choose_records_for_charge, find_matching_records};
+use super::args::{TriageArgs, TriageFormatArgs};
+use super::find::{Lookup, Question, Reader, Search, TriageSearchError};
 use super::provider_id;
 use crate::cli::connect;
 use config::settings::Settings;
@@ -17,6 +18,7 @@ use payments::policy::OperatorContext;
 use pgconnect::EnvVarReader;
 use store::postgres::PgStore;
 use triage::case::{Charge, ProviderLookupSummary, SupportCase};
+use triage::command::TriageCommand;
 use triage::inquiry::summarise_provider_lookups;
 use triage::verdict::{SupportCaseVerdict, decide_support_case_verdict};
 
@@ -24,7 +26,7 @@ use triage::verdict::{SupportCaseVerdict, decide_support_case_verdict};
 pub(super) struct TriagedSupportCase {
     pub id: RecordId,
     /// The command that reproduces this verdict.
-    command: String,
+    command: TriageCommand,
     pub case: SupportCase,
     pub triage: SupportCaseVerdict,
     pub store: Arc<PgStore>,
@@ -40,18 +42,36 @@ impl TriagedSupportCase {
     /// Returns the command that reproduces the verdict, with personal data masked.
     pub(super) fn masked_command(&self) -> String {
         SensitiveDataMasker::default()
-            .mask_personal_data_in_id(&self.command)
+            .mask_personal_data_in_id(&self.command.to_string())
             .into_owned()
     }
 }
 
-/// Quotes a word for a shell, if necessary.
-pub(super) fn quote_shell_argument(text: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:@%+=,".contains(c);
-    if !text.is_empty() && !text.starts_with('-') && text.chars().all(plain) {
-        text.to_owned()
-    } else {
-        format!("'{}'", text.replace('\'', "'\\''"))
+/// Returns the arguments with `--lookup`, if a person reads the text in a terminal and a provider can be asked.
+pub(super) fn with_lookup_in_terminal(args: &TriageArgs, all: &[Settings]) -> TriageArgs {
+    let is_text = args.form == TriageFormatArgs::default();
+    let has_provider = all.iter().any(|settings| !settings.providers.is_empty());
+    TriageArgs {
+        lookup: args.lookup || (is_text && has_provider && std::io::stdout().is_terminal()),
+        ..args.clone()
+    }
+}
+
+fn question<'a>(args: &'a TriageArgs, what: &'a str) -> Question<'a> {
+    let is_person = !args.form.json && (args.lookup || std::io::stdout().is_terminal());
+    Question {
+        what,
+        scope: args.scope.as_deref(),
+        reader: if is_person {
+            Reader::Person
+        } else {
+            Reader::Script
+        },
+        lookup: if args.lookup || args.refunds.is_some() {
+            Lookup::On
+        } else {
+            Lookup::Off
+        },
     }
 }
 
@@ -69,35 +89,38 @@ pub(super) enum TriageSearchExtent {
 pub(super) async fn find_and_triage_case(
     args: &TriageArgs,
     what: &str,
-    search: TriageSearchExtent,
+    extent: TriageSearchExtent,
     settings: &Settings,
     variable: EnvVarReader<'_>,
 ) -> Result<TriagedSupportCase, TriageSearchError> {
     let store = connect::build_store_for_command(settings)
         .map_err(|error| TriageSearchError::NotKnown(error.to_string()))?;
     let store: Arc<PgStore> = Arc::new(store);
-    let asks = args.lookup || args.refunds.is_some();
+    let question = question(args, what);
+    let asks = question.lookup == Lookup::On;
     let (providers, mut unanswered) = if asks {
         connect::open_provider_accounts(settings, &store, variable)
     } else {
         Default::default()
     };
-    let scope = args.scope.as_deref();
     let context = settings.safety_check_context();
-    let mut unused = Vec::new();
-    let (ids, searched) = match find_matching_records(&store, what, scope, &mut unused).await {
-        Err(no_match @ (TriageSearchError::Nothing(_) | TriageSearchError::NoExactMatch(_)))
-            if asks && search != TriageSearchExtent::Database =>
-        {
-            let found = provider_id::find_charge_named_in_text(&store, &providers, what)
+    let mut search = Box::pin(Search::run(&store, &providers, question)).await?;
+    // A returning customer's address finds the earlier payments, and the ticket is most likely about such a charge.
+    if asks && search.is_open_to_choice() {
+        search.prepend(provider_id::find_rowless_charges(&store, &providers, what).await?);
+    }
+    let unused = search.unused.clone();
+    let (ids, searched) = match search.choose() {
+        Err(error) if error.is_no_match() && asks && extent != TriageSearchExtent::Database => {
+            let found = provider_id::find_charge_named_in_text(&store, &providers, question)
                 .await?
-                .ok_or(no_match)?;
-            if found.candidates.is_empty() && search == TriageSearchExtent::AnyCharge {
+                .ok_or(error)?;
+            if found.candidates.is_empty() && extent == TriageSearchExtent::AnyCharge {
                 let case = provider_id::case_for_unmatched_charge(&found, what);
                 let name = found.charge.provider_ref.as_str();
                 return Ok(TriagedSupportCase {
                     id: RecordId::new(found.provider.as_str(), name),
-                    command: format!("unstuck triage {} --lookup", quote_shell_argument(name)),
+                    command: TriageCommand::for_text(name).with_lookup(),
                     triage: decide_support_case_verdict(&case),
                     case,
                     store,
@@ -107,17 +130,15 @@ pub(super) async fn find_and_triage_case(
                     unused,
                 });
             }
-            let ids = choose_records_for_charge(&found.candidates, what, scope)?;
+            let ids = Search::with_matches(question, found.candidates.clone()).choose()?;
             (ids, Some(found))
         }
-        // A returning customer's address finds the earlier payments, and the ticket is most likely about this charge.
-        Err(TriageSearchError::Several(candidates, unused)) if asks => {
-            let rowless = provider_id::find_rowless_charges(&store, &providers, what).await?;
-            let candidates = rowless.into_iter().chain(candidates).collect();
-            return Err(TriageSearchError::Several(candidates, unused));
+        ids => {
+            unanswered.extend(search.remarks().iter().map(ToString::to_string));
+            (ids?, None)
         }
-        ids => (ids?, None),
     };
+    Box::pin(engine::rowless::load_operations(&store, &providers, &ids)).await;
     let (mut inquiry, id) = read_support_case_for_records(&store, &ids, what).await?;
     // The order's own lookup may miss the charge that was searched for, which must be part of the
     // verdict.
@@ -149,12 +170,15 @@ pub(super) async fn find_and_triage_case(
         // Without the zone, the reply names its day in UTC and says so.
         case.zone = store.shop_time_zone(at).await.unwrap_or_default();
     }
+    let command = TriageCommand::for_record(&id);
     Ok(TriagedSupportCase {
-        command: format!(
-            "unstuck triage {} --scope {}",
-            quote_shell_argument(id.key.as_str()),
-            quote_shell_argument(id.scope.as_str())
-        ),
+        command: match id.as_charge() {
+            Some(charge) if store.rowless_charge(&id).is_some() => {
+                TriageCommand::for_text(charge.as_str()).with_lookup()
+            }
+            Some(_) | None if asks => command.with_lookup(),
+            Some(_) | None => command,
+        },
         id,
         case,
         triage,
@@ -172,9 +196,7 @@ async fn read_support_case_for_records(
     ids: &[RecordId],
     what: &str,
 ) -> Result<(SupportCaseData, RecordId), TriageSearchError> {
-    let read = SupportCaseData::read_for_idempotency_records(store, ids)
-        .await
-        .map_err(|error| TriageSearchError::NotKnown(error.to_string()))?;
+    let read = SupportCaseData::read_for_idempotency_records(store, ids).await?;
     let (Some(mut inquiry), Some(id)) = (read, ids.first().cloned()) else {
         return Err(TriageSearchError::NotKnown(format!(
             "{what:?} was found, but is not linked to a payment. Search by the order or the \

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::find::TriageSearchError;
+use super::find::{Question, Search, TriageSearchError};
 use engine::account::ProviderAccountContext;
 use engine::find_charge::{FoundCharge, find_charge};
 use engine::live::{Reconciler, ReconciliationRunMode};
@@ -17,8 +17,9 @@ use triage::search_term::{SearchTermQueue, extract_provider_ids};
 pub(super) async fn find_charge_named_in_text(
     store: &PgStore,
     providers: &[Arc<ProviderAccountContext>],
-    what: &str,
+    question: Question<'_>,
 ) -> Result<Option<FoundCharge>, TriageSearchError> {
+    let what = question.what;
     if let Some(found) = first_known_charge(store, providers, extract_provider_ids(what)).await? {
         return Ok(Some(found));
     }
@@ -31,7 +32,14 @@ pub(super) async fn find_charge_named_in_text(
     }
     let rowless = find_rowless_charges(store, providers, what).await?;
     if rowless.len() > 1 {
-        return Err(TriageSearchError::Several(rowless, Vec::new()));
+        return Err(Search::with_matches(
+            Question {
+                scope: None,
+                ..question
+            },
+            rowless,
+        )
+        .ask_to_choose());
     }
     let ids = rowless
         .iter()
@@ -48,9 +56,7 @@ pub(super) async fn find_rowless_charges(
 ) -> Result<Vec<PaymentSearchMatch>, TriageSearchError> {
     let mut queue = SearchTermQueue::from_text(what, clock::now().0);
     let terms: Vec<_> = std::iter::from_fn(|| queue.next(0)).collect();
-    Box::pin(rowless::search(store, providers, &terms))
-        .await
-        .map_err(|error| TriageSearchError::NotKnown(error.to_string()))
+    Ok(Box::pin(rowless::search(store, providers, &terms)).await?)
 }
 
 async fn first_known_charge(

@@ -9,9 +9,10 @@ use super::{Fault, error, not_found, seconds_ago};
 use crate::support::http::{Parameters, Request, Response};
 
 /// The path of each kind of object, and the prefix of its ids.
-const RESOURCES: [(&str, &str); 9] = [
+const RESOURCES: [(&str, &str); 10] = [
     ("/v1/charges", "ch_"),
     ("/v1/checkout/sessions", "cs_"),
+    ("/v1/customers", "cus_"),
     ("/v1/disputes", "dp_"),
     ("/v1/events", "evt_"),
     ("/v1/invoices", "in_"),
@@ -103,15 +104,19 @@ fn matches_filters(object: &Value, query: &Parameters) -> bool {
     query.pairs().all(|(name, value)| match name {
         "created[gte]" => created(object) >= value.parse::<i64>().unwrap(),
         "created[lte]" => created(object) <= value.parse::<i64>().unwrap(),
-        "payment_intent" | "charge" => object[name] == value,
+        "payment_intent" | "charge" | "email" => object[name] == value,
         "delivery_success" => (object["pending_webhooks"] == 0) == (value == "true"),
         "types[]" => query.values("types[]").any(|kind| object["type"] == kind),
         _ => true,
     })
 }
 
-/// Evaluates clauses of the form `metadata["name"]:"value"`, joined by `OR`.
+/// Evaluates clauses of the form `metadata["name"]:"value"`, joined by `OR`, or one of the form `email:"value"`.
 fn matches_search(object: &Value, search: &str) -> bool {
+    if let Some(address) = search.strip_prefix("email:") {
+        let own = object["email"].as_str().unwrap_or_default();
+        return own.to_lowercase().contains(address.trim_matches('"'));
+    }
     search.split(" OR ").any(|clause| {
         let (name, value) = clause
             .trim_start_matches("metadata[\"")

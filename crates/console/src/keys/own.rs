@@ -2,7 +2,7 @@
 //! in a dialog.
 
 use super::key::{Chord, Key, all_key_chords};
-use super::keymap::{AppCommand, Command, KEYMAP, KeyBindingScope};
+use super::keymap::{AppCommand, Command, KEYMAP, KeyBindingScope, SupportCaseCommand};
 
 /// The commands that can have a custom key, each with its built-in key.
 #[rustfmt::skip]
@@ -22,6 +22,12 @@ const KEY_SCOPES_OUTSIDE_DIALOGS: [KeyBindingScope; 6] = [
     KeyBindingScope::Find,
     KeyBindingScope::Purchase,
     KeyBindingScope::Lost,
+];
+
+/// The commands whose keys an earlier release left free. A configuration may use such a key, and then keeps it.
+const NEWER_COMMANDS: [Command; 2] = [
+    Command::App(AppCommand::CopyLink),
+    Command::Ticket(SupportCaseCommand::Confirm),
 ];
 
 #[derive(Debug, Clone, Copy)]
@@ -57,8 +63,7 @@ impl CustomKeyBinding {
         let mut bindings = KEYMAP
             .iter()
             .filter(|binding| KEY_SCOPES_OUTSIDE_DIALOGS.contains(&binding.scope))
-            // Configurations of 0.2.0 may use this key, and then keep it.
-            .filter(|binding| binding.command != Command::App(AppCommand::CopyLink));
+            .filter(|binding| !NEWER_COMMANDS.contains(&binding.command));
         let taken = bindings
             .find(|binding| binding.chords.contains(&chord))
             .map(|binding| binding.says);

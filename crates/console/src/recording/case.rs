@@ -6,11 +6,18 @@ use super::typed::masked_text;
 use crate::msg::TicketScreenResponse;
 use triage::candidates::MatchedField;
 use triage::case::SupportCase;
+use triage::search_result::SearchResult;
 
 /// Removes free text from a response for the ticket screen.
 pub(super) fn mask_ticket_response(response: &mut TicketScreenResponse) {
     match response {
-        TicketScreenResponse::Found(_, Ok(candidates))
+        TicketScreenResponse::Found(
+            _,
+            Ok(SearchResult {
+                matches: candidates,
+                ..
+            }),
+        )
         | TicketScreenResponse::Customer(_, Ok(candidates)) => {
             for candidate in candidates {
                 if let MatchedField::Other(words) = &mut candidate.field {

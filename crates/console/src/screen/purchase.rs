@@ -12,7 +12,7 @@
 
 use ratatui::layout::Rect;
 
-use super::ticket::SearchMatchDetails;
+use super::ticket::{Identity, SearchMatchDetails};
 use crate::data::team::ConsoleUserRole;
 use crate::data::{ConsoleData, WriteMode};
 use crate::effect::{Effect, RefundScope, SupportScreenRequest};
@@ -21,6 +21,7 @@ use crate::list::{Cursor as _, position_after_motion};
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::ui::Canvas;
+use crate::ui::layout::inset_horizontally;
 use crate::ui::widgets::panel::{Panel, draw_scrolled_lines, max_scroll_offset};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
@@ -144,14 +145,16 @@ impl PurchasePage {
         matches!(self.look_up, SupportLookUpState::Running)
     }
 
+    fn is_customer_in_doubt(&self) -> bool {
+        matches!(self.search.identity, Identity::InDoubt(_))
+    }
+
     /// Returns the reason why there is no customer reply to copy.
     pub fn why_no_customer_reply(&self) -> Option<&'static str> {
         if self.others.is_some() {
             None
-        } else if self.search.weakness.is_some() {
-            Some(
-                "There is no reply, because this may be another customer. Ask for the order number.",
-            )
+        } else if self.is_customer_in_doubt() {
+            Some("There is no reply until you confirm that this is the customer's order (press C).")
         } else {
             self.is_asking()
                 .then_some("There is no reply until the provider has responded.")
@@ -163,6 +166,9 @@ impl PurchasePage {
         if command == Command::App(AppCommand::Actions) {
             return data.setup.team.seat == ConsoleUserRole::OnCall
                 || data.setup.acting == WriteMode::On;
+        }
+        if command == Command::Ticket(SupportCaseCommand::Confirm) {
+            return self.is_customer_in_doubt() && self.others.is_none();
         }
         if command == Command::Ticket(SupportCaseCommand::Facts) {
             return data.setup.team.seat == ConsoleUserRole::Support;
@@ -390,7 +396,7 @@ impl PurchasePage {
                 Effect::Copy(others.clipboard_text()).into()
             }
             (SupportCaseCommand::Facts, None, _) => {
-                Effect::Copy(files::on_call_message(answered, self.search.weakness, now)).into()
+                Effect::Copy(files::on_call_message(answered, self.search.identity, now)).into()
             }
             (SupportCaseCommand::Export, None, _)
                 if let Some(why) = self.why_no_customer_reply() =>
@@ -427,9 +433,16 @@ impl PurchasePage {
                 self.language += 1;
                 UiRequests::none()
             }
-            (SupportCaseCommand::Verdict | SupportCaseCommand::SimulateRefunds, ..) => {
+            (SupportCaseCommand::Confirm, None, _) if self.is_customer_in_doubt() => {
+                self.search.identity = Identity::Confirmed;
                 UiRequests::none()
             }
+            (
+                SupportCaseCommand::Confirm
+                | SupportCaseCommand::Verdict
+                | SupportCaseCommand::SimulateRefunds,
+                ..,
+            ) => UiRequests::none(),
         }
     }
 
@@ -444,7 +457,11 @@ impl PurchasePage {
         if let Some(others) = &self.others {
             return others.draw_case_list(data, canvas, area);
         }
-        let area = Panel::new("Purchase").draw_for_rows(canvas, area);
+        let area = match data.setup.team.seat {
+            ConsoleUserRole::OnCall => Panel::new("Purchase").draw_for_rows(canvas, area),
+            // Support may select the reply with the mouse, which would copy a frame too.
+            ConsoleUserRole::Support => inset_horizontally(area),
+        };
         let lines = view::page_lines(data, self, id, area.width.into(), now);
         draw_scrolled_lines(canvas, area, &lines, self.from);
     }

@@ -20,7 +20,9 @@ use payments::ids::RecordId;
 use payments::text::wide::wrap_to_width;
 use payments::time::Instant;
 use payments::time::Now;
-use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
+use triage::candidates::{MAX_SEARCH_CANDIDATES, MatchDoubt};
+use triage::matched_order::MatchedOrder;
+use triage::search_result::{SearchRemark, SearchResult};
 use triage::search_term::{SearchTermQueue, unused_terms_message};
 
 /// The maximum number of rows of typed text that the search box shows, counted from the end.
@@ -31,7 +33,13 @@ const TICKET_SCREEN_INFO: ScreenInfo = ScreenInfo {
     title: "Ticket",
     word: "ticket",
     says: "Ticket: whether a customer was charged twice, and what to reply",
-    queries: &["get_find", "get_find_paid", "get_names", "get_case"],
+    queries: &[
+        "get_find",
+        "get_find_paid",
+        "get_find_order",
+        "get_names",
+        "get_case",
+    ],
 };
 
 /// The state of the payment search on the Ticket tab.
@@ -40,8 +48,8 @@ enum SearchProgress {
     #[default]
     Nothing,
     /// The search is still running for further terms. This holds the matches that were found so far.
-    Asked(Vec<PaymentSearchMatch>),
-    Found(Vec<PaymentSearchMatch>),
+    Asked(SearchResult),
+    Found(SearchResult),
     Failed(String),
 }
 
@@ -55,180 +63,261 @@ pub struct TicketScreenState {
     finding: SearchProgress,
     /// The words of the search text that have not been tried yet. Any of them may be an id.
     terms: SearchTermQueue,
+    /// The orders that the finished search has found, the best first.
+    orders: Vec<MatchedOrder>,
     list: ListState<RecordId>,
     /// The idempotency records that earlier searches matched only weakly, each with the reason. They are kept because
     /// the operator can navigate back to the pages of those records.
-    earlier_weak: BTreeMap<RecordId, &'static str>,
+    earlier_weak: BTreeMap<RecordId, MatchDoubt>,
+}
+
+/// Whether the open purchase is the one that the customer asks about.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Identity {
+    #[default]
+    Certain,
+    InDoubt(MatchDoubt),
+    /// The match was inexact, and the user has confirmed it.
+    Confirmed,
 }
 
 /// The details of the ticket search that found the open record, such as the search text and any doubt about the match.
 #[derive(Debug, Clone, Default)]
 pub struct SearchMatchDetails {
     pub text: Option<String>,
-    /// The reason why the search match is uncertain, so that the record may be another customer's.
-    pub weakness: Option<&'static str>,
-    /// A sentence about the search terms that were not used.
-    pub unused: Option<String>,
+    pub identity: Identity,
+    /// Sentences about the terms that were not used, and about what else the customer may mean.
+    pub warnings: Vec<String>,
 }
 
 impl TicketScreenState {
     /// Describes how a search found a record. The description is empty if no search found the record.
     pub fn search_match_details(&self, id: &RecordId) -> SearchMatchDetails {
-        let own = self.search_results().iter().filter(|one| one.id == *id);
-        // The strongest of its matches counts.
-        match own.map(|one| one.weak_match_reason(&self.asked)).min() {
-            Some(weakness) => SearchMatchDetails {
-                text: Some(self.asked.clone()),
-                weakness,
-                unused: unused_terms_message(self.terms.unused_terms()),
-            },
-            None => SearchMatchDetails {
-                weakness: self.earlier_weak.get(id).copied(),
+        let identity =
+            |doubt: Option<MatchDoubt>| doubt.map_or(Identity::Certain, Identity::InDoubt);
+        let Some(order) = self.order(id) else {
+            return SearchMatchDetails {
+                identity: identity(self.earlier_weak.get(id).copied()),
                 ..SearchMatchDetails::default()
-            },
+            };
+        };
+        let mut remarks = self.remarks();
+        remarks.retain(SearchRemark::is_about_customer);
+        let mut warnings = self.warnings(&remarks);
+        if order.best.has_other_address_than(&self.asked) {
+            warnings.push(
+                "The provider has this address for the payment. The order has another one."
+                    .to_owned(),
+            );
+        }
+        SearchMatchDetails {
+            text: Some(self.asked.clone()),
+            identity: identity(order.doubt),
+            warnings,
         }
     }
 
-    fn search_results(&self) -> &[PaymentSearchMatch] {
-        if let SearchProgress::Found(found) = &self.finding {
-            found
+    fn order(&self, id: &RecordId) -> Option<&MatchedOrder> {
+        self.orders.iter().find(|order| order.best.id == *id)
+    }
+
+    fn remarks(&self) -> Vec<SearchRemark> {
+        if let SearchProgress::Found(result) = &self.finding {
+            result.remarks()
         } else {
-            &[]
+            Vec::new()
         }
+    }
+
+    fn warnings(&self, remarks: &[SearchRemark]) -> Vec<String> {
+        let remarks = remarks.iter().map(ToString::to_string);
+        remarks
+            .chain(unused_terms_message(self.terms.unused_terms()))
+            .collect()
     }
 
     pub(crate) fn start_search(&mut self, text: &str, at: Instant) -> UiRequests {
-        let (search_number, terms) = (
-            SearchSequenceNumber(self.search_number.0.saturating_add(1)),
-            SearchTermQueue::from_text(text, at),
-        );
         let mut earlier_weak = std::mem::take(&mut self.earlier_weak);
-        for one in self.search_results() {
-            match self.search_match_details(&one.id).weakness {
-                Some(weakness) => earlier_weak.insert(one.id.clone(), weakness),
-                None => earlier_weak.remove(&one.id),
+        for order in &self.orders {
+            match order.doubt {
+                Some(doubt) => earlier_weak.insert(order.best.id.clone(), doubt),
+                None => earlier_weak.remove(&order.best.id),
             };
         }
         *self = Self {
             earlier_weak,
             asked: text.to_owned(),
-            search_number,
-            terms,
+            search_number: SearchSequenceNumber(self.search_number.0.saturating_add(1)),
+            terms: SearchTermQueue::from_text(text, at),
             ..Self::default()
         };
-        self.continue_search(Vec::new())
+        self.continue_search(SearchResult::default())
     }
 
     pub(crate) fn on_search_result(
         &mut self,
         search_number: SearchSequenceNumber,
-        found: Result<Vec<PaymentSearchMatch>, StoreError>,
+        found: Result<SearchResult, StoreError>,
     ) -> UiRequests {
-        match (&self.finding, found) {
-            _ if search_number != self.search_number => {}
-            (SearchProgress::Asked(before), Ok(found)) => {
-                let all = [
-                    before.clone(),
-                    self.terms.filter_and_flag_uncertain_matches(found),
-                ]
-                .concat();
-                return self.continue_search(all);
-            }
-            (SearchProgress::Asked(before), Err(StoreError::TimedOut { .. }))
-                if self.terms.skip_after_timeout() =>
-            {
-                return self.continue_search(before.clone());
-            }
-            (_, Err(why)) => self.finding = SearchProgress::Failed(why.to_string()),
-            (_, Ok(_)) => {}
+        let SearchProgress::Asked(before) = &self.finding else {
+            return UiRequests::none();
+        };
+        if search_number != self.search_number {
+            return UiRequests::none();
         }
-        UiRequests::none()
+        let mut all = before.clone();
+        match found {
+            Ok(mut found) => {
+                found.matches = self.terms.filter_and_flag_uncertain_matches(found.matches);
+                all.add(found);
+            }
+            Err(StoreError::TimedOut { .. }) if self.terms.skip_after_timeout() => {}
+            Err(why) => {
+                self.finding = SearchProgress::Failed(why.to_string());
+                return UiRequests::none();
+            }
+        }
+        self.continue_search(all)
     }
 
     /// Searches for the next search term, or shows the results if the search is over.
-    fn continue_search(&mut self, found: Vec<PaymentSearchMatch>) -> UiRequests {
-        if let Some(term) = self.terms.next(found.len()) {
+    fn continue_search(&mut self, found: SearchResult) -> UiRequests {
+        if let Some(term) = self.terms.next(found.matches.len()) {
             self.finding = SearchProgress::Asked(found);
             return Effect::Ticket(SupportScreenRequest::Find(self.search_number, term)).into();
         }
-        if let Some(gap) = self
-            .terms
-            .incomplete_search_warning()
-            .filter(|_| found.is_empty())
+        if found.matches.is_empty()
+            && let Some(gap) = self.terms.incomplete_search_warning()
         {
             self.finding = SearchProgress::Failed(gap);
             return UiRequests::none();
         }
-        let mut seen = BTreeSet::new();
-        self.list.sync_rows(
-            found
-                .iter()
-                .map(|one| &one.id)
-                .filter(|id| seen.insert(*id))
-                .cloned()
-                .collect(),
-            KeepRowsInPlace::No,
-        );
-        let out = record_to_open_directly(&found, &self.asked)
-            .map_or_else(UiRequests::none, |id| {
-                UiRequests::navigate_to(ConsolePage::Purchase(id.clone(), TICKET_SCREEN_INFO.id))
-            });
+        self.orders = MatchedOrder::group(&found.matches, &self.asked);
         self.finding = SearchProgress::Found(found);
-        out
+        let ids = self.orders.iter().map(|order| order.best.id.clone());
+        self.list.sync_rows(ids.collect(), KeepRowsInPlace::No);
+        MatchedOrder::only_exact(&self.orders).map_or_else(UiRequests::none, |only| {
+            UiRequests::navigate_to(ConsolePage::Purchase(
+                only.best.id.clone(),
+                TICKET_SCREEN_INFO.id,
+            ))
+        })
+    }
+
+    /// Says what is missing when no payment matches, and what to do about it.
+    fn no_match_lines(&self, data: &ConsoleData) -> Vec<Line> {
+        let remarks = self.remarks();
+        let next = if remarks.iter().any(SearchRemark::is_about_customer) {
+            "ask the customer for the date and amount on their statement, and pass those and the \
+             warning above on to payments on-call."
+        } else if self.asked.contains('@') {
+            "ask the customer for the order number, the address with which they ordered, or the \
+             date and amount on their statement."
+        } else {
+            "search for the sender's e-mail address, or ask for the order number. An amount \
+             without a date is searched for in the last week only."
+        };
+        let mut lines = vec![
+            Line::empty(),
+            data_unavailable_line("which payment this is", "no payment matches."),
+        ];
+        lines.extend(remarks.iter().map(warning_line));
+        let warnings = data
+            .snapshot()
+            .into_iter()
+            .flat_map(|snapshot| &snapshot.warnings);
+        lines.extend(
+            warnings.map(|warning| Line::new(StyleRole::Unknown, format!(" ? {}", warning.what))),
+        );
+        lines.extend([
+            Line::plain("   The customer may still have been charged, so do not promise anything."),
+            Line::empty(),
+            Line::new(StyleRole::Heading, "   Next  ").append_plain(next),
+        ]);
+        lines
+    }
+
+    /// Says how many orders match, and why they may be somebody else's.
+    fn match_lines(&self, result: &SearchResult) -> Vec<Line> {
+        let at_least = if result.matches.len() >= MAX_SEARCH_CANDIDATES {
+            "At least "
+        } else {
+            ""
+        };
+        let count = match self.orders.len() {
+            1 => format!(" {at_least}1 order matches. To see it, press "),
+            many => format!(" {at_least}{many} orders match. Select the customer's, then press "),
+        };
+        let mut lines = vec![
+            Line::plain(count)
+                .append_styled(StyleRole::Key, "Enter")
+                .append_plain("."),
+        ];
+        let doubts: BTreeSet<MatchDoubt> =
+            self.orders.iter().filter_map(|order| order.doubt).collect();
+        lines.extend(doubts.iter().map(warning_line));
+        lines.extend(self.warnings(&result.remarks()).iter().map(warning_line));
+        lines.extend(several_scopes_warning(&self.orders));
+        lines
+    }
+
+    fn draw_matches(&self, canvas: &mut Canvas<'_>, area: Rect) {
+        let area = Panel::new("Matches").draw_for_rows(canvas, area);
+        let (columns, texts): (Vec<Column>, Vec<CellText>) = MATCH_COLUMNS
+            .into_iter()
+            .filter(|(_, text)| self.orders.iter().any(|order| text(order).is_some()))
+            .unzip();
+        let cells = |id: &RecordId| {
+            let order = self.order(id)?;
+            let sign = if order.doubt.is_some() { "?" } else { "" };
+            let cells = texts
+                .iter()
+                .map(|text| rows::span_or_placeholder(text(order), "-"));
+            Some(
+                [rows::styled_span(StyleRole::Unknown, sign)]
+                    .into_iter()
+                    .chain(cells)
+                    .collect(),
+            )
+        };
+        let list = (self.list.row_order(), self.list.cursor_index());
+        rows::draw_list_rows(canvas, area, &columns, list, cells);
     }
 }
 
-/// Returns the search result to open directly, if the match is not weak and all results belong to one order of one
-/// scope.
-pub(crate) fn record_to_open_directly<'a>(
-    candidates: &'a [PaymentSearchMatch],
-    asked: &str,
-) -> Option<&'a RecordId> {
-    let first = candidates.first().filter(|one| {
-        one.weak_match_reason(asked).is_none() && candidates.len() < MAX_SEARCH_CANDIDATES
-    })?;
-    let same = |one: &PaymentSearchMatch| {
-        one.id == first.id
-            || (one.id.scope == first.id.scope && one.order.is_some() && one.order == first.order)
-    };
-    candidates.iter().all(same).then_some(&first.id)
-}
+/// Returns the text of an order's cell. A column is left out if no order has a value for it.
+type CellText = fn(&MatchedOrder) -> Option<String>;
 
-/// A function that returns the text of a search result's cell. A column is left out if no result has a value for it.
-type SearchResultCellFormatter = fn(&PaymentSearchMatch) -> Option<String>;
-
-const SEARCH_RESULT_COLUMNS: [(Column, SearchResultCellFormatter); 8] = [
-    (Column::for_ids("ORDER", 8, 0).with_max_width(24), |one| {
-        one.order_number().map(ToString::to_string)
+const MATCH_COLUMNS: [(Column, CellText); 7] = [
+    (Column::for_ids("ORDER", 7, 0).with_max_width(24), |order| {
+        let number = order.best.order_number().map(ToString::to_string);
+        number.or_else(|| Some(order.best.id.key.to_string()))
     }),
     (
-        Column::for_text("CUSTOMER", 14, 1).with_max_width(32),
-        |one| one.names.customer_email_or_id().map(str::to_owned),
+        Column::for_text("CUSTOMER", 12, 1).with_max_width(32),
+        |order| order.best.names.customer_email_or_id().map(str::to_owned),
     ),
     (
-        Column::for_numbers("AMOUNT", 12, 0).with_max_width(18),
-        |one| {
-            let money = one.money.as_ref().map(ToString::to_string);
+        Column::for_numbers("AMOUNT", 10, 0).with_max_width(18),
+        |order| {
+            let money = order.best.money.as_ref().map(ToString::to_string);
             money.or_else(|| Some("NOT KNOWN".to_owned()))
         },
     ),
-    (Column::for_text("WHEN (UTC)", 17, 0), |one| {
-        Some(one.at?.format("%Y-%m-%d %H:%MZ").to_string())
+    (Column::for_text("WHEN (UTC)", 16, 0), |order| {
+        Some(order.best.at?.format("%Y-%m-%d %H:%M").to_string())
     }),
     (
-        Column::for_text("MATCHED", 14, 2).with_max_width(30),
-        |one| Some(one.field.to_string()),
+        Column::for_text("STATUS", 7, 0).with_max_width(24),
+        MatchedOrder::status,
     ),
-    (Column::for_ids("SCOPE", 8, 0).with_max_width(18), |one| {
-        one.has_idempotency_record()
-            .then(|| one.id.scope.to_string())
-    }),
-    (Column::for_ids("KEY", 10, 3).with_max_width(24), |one| {
-        one.has_idempotency_record().then(|| one.id.key.to_string())
-    }),
-    (Column::for_ids("PAYMENT", 8, 4).with_max_width(20), |one| {
-        let payment = one.payment.as_ref().map(ToString::to_string);
-        payment.filter(|_| one.names.order_code.is_none())
+    (
+        Column::for_text("FOUND BY", 14, 2).with_max_width(30),
+        |order| Some(order.best.field.to_string()),
+    ),
+    (Column::for_ids("SCOPE", 7, 0).with_max_width(18), |order| {
+        let has_scope = order.best.has_idempotency_record() && !order.best.is_charge_without_row();
+        has_scope.then(|| order.best.id.scope.to_string())
     }),
 ];
 
@@ -264,10 +353,12 @@ impl Screen for TicketScreenState {
                 StyleRole::Heading,
                 " Was this customer charged twice, and what should I reply?",
             ),
-            Line::plain(" Type or paste an order number, an e-mail address, or the whole message."),
+            Line::plain(
+                " Type or paste an order number, an address, or the message and its sender.",
+            ),
         ];
         // The results need the room.
-        if !self.search_results().is_empty() {
+        if !self.orders.is_empty() {
             lines.clear();
         }
         lines.extend(search_box_lines(self, area.width.saturating_sub(4), canvas));
@@ -277,104 +368,31 @@ impl Screen for TicketScreenState {
             SearchProgress::Failed(why) => {
                 lines.push(data_unavailable_line("which payment this is", why));
             }
-            SearchProgress::Found(found) if found.is_empty() => {
-                lines.push(data_unavailable_line(
-                    "which payment this is",
-                    "nothing matches. Ask the customer for the order number or the text on the \
-                 bank statement. An amount without a date is searched for in the last week \
-                 only.",
-                ));
-                lines.push(Line::plain(
-                    "   The customer may still have been charged, so do not promise anything.",
-                ));
-                let warnings = data
-                    .snapshot()
-                    .into_iter()
-                    .flat_map(|snapshot| &snapshot.warnings);
-                lines.extend(
-                    warnings.map(|warning| {
-                        Line::new(StyleRole::Unknown, format!(" ? {}", warning.what))
-                    }),
-                );
+            SearchProgress::Found(_) if self.orders.is_empty() => {
+                lines.extend(self.no_match_lines(data));
             }
-            SearchProgress::Found(found) => {
-                let many = self.list.row_order().len();
-                let matches = if many == 1 {
-                    "payment matches"
-                } else {
-                    "payments match"
-                };
-                let at_least = if found.len() >= MAX_SEARCH_CANDIDATES {
-                    "At least "
-                } else {
-                    ""
-                };
-                lines.push(
-                    Line::plain(format!(
-                        " {at_least}{many} {matches}. Select the customer's, then press "
-                    ))
-                    .append_styled(StyleRole::Key, "Enter")
-                    .append_plain("."),
-                );
-                let weaknesses: BTreeSet<&str> = found
-                    .iter()
-                    .filter_map(|one| one.weak_match_reason(&self.asked))
-                    .collect();
-                lines.extend(weaknesses.into_iter().map(weak_match_warning));
-                lines.extend(
-                    unused_terms_message(self.terms.unused_terms())
-                        .map(|sentence| Line::new(StyleRole::Caution, format!(" ! {sentence}"))),
-                );
-                lines.extend(several_scopes_warning(found));
+            SearchProgress::Found(result) => {
+                lines.extend(self.match_lines(result));
+                let rest = draw_screen_summary(canvas, area, &Panel::new("Search"), &lines);
+                return self.draw_matches(canvas, rest);
             }
         }
-        let found = self.search_results();
-        if found.is_empty() {
-            return Panel::new("Search").draw_text(canvas, area, &lines);
-        }
-        let rest = draw_screen_summary(canvas, area, &Panel::new("Search"), &lines);
-        let rest = Panel::new("Matches").draw_for_rows(canvas, rest);
-        let (columns, texts): (Vec<Column>, Vec<SearchResultCellFormatter>) = SEARCH_RESULT_COLUMNS
-            .into_iter()
-            .filter(|(_, text)| found.iter().any(|one| text(one).is_some()))
-            .unzip();
-        let cells = |id: &RecordId| {
-            let candidate = found.iter().find(|candidate| candidate.id == *id)?;
-            let cells = texts
-                .iter()
-                .map(|text| rows::span_or_placeholder(text(candidate), "-"));
-            Some(
-                [rows::styled_span(StyleRole::Normal, "")]
-                    .into_iter()
-                    .chain(cells)
-                    .collect(),
-            )
-        };
-        let list = (self.list.row_order(), self.list.cursor_index());
-        rows::draw_list_rows(canvas, rest, &columns, list, cells);
+        Panel::new("Search").draw_text(canvas, area, &lines);
     }
 }
 
-/// Builds the warning that is shown for a weak match, both in the result list and on the match's answer page.
-pub(super) fn weak_match_warning(weakness: &str) -> Line {
-    Line::new(StyleRole::Caution, format!(" ! {weakness}: "))
-        .append_plain("this may be another customer.")
+/// Builds the line of a warning about a search, for the list of matches and for the page of one.
+pub(super) fn warning_line(warning: impl std::fmt::Display) -> Line {
+    Line::new(StyleRole::Caution, format!(" ! {warning}"))
 }
 
 /// Warns if the search results span several scopes (tenants), because two clients may use the same order id.
-fn several_scopes_warning(found: &[PaymentSearchMatch]) -> Option<Line> {
-    let mut scopes: Vec<&str> = found
-        .iter()
-        .map(|candidate| candidate.id.scope.as_str())
-        .collect();
-    scopes.sort_unstable();
-    scopes.dedup();
+fn several_scopes_warning(orders: &[MatchedOrder]) -> Option<Line> {
+    let with_record = (orders.iter().map(|order| &order.best))
+        .filter(|found| found.has_idempotency_record() && !found.is_charge_without_row());
+    let scopes: BTreeSet<&str> = with_record.map(|found| found.id.scope.as_str()).collect();
     (scopes.len() > 1).then(|| {
-        Line::new(
-            StyleRole::Caution,
-            format!(" ! The results are from {} scopes: ", scopes.len()),
-        )
-        .append_plain(
+        warning_line(format!("The results are from {} scopes: ", scopes.len())).append_plain(
             "the same order or key in another scope belongs to another client and customer.",
         )
     })
@@ -425,31 +443,4 @@ fn search_box_lines_with_label(rows: Vec<String>, role: StyleRole) -> Vec<Line> 
         .enumerate()
         .map(|(nth, row)| Line::new(StyleRole::Heading, label(nth)).append_styled(role, row))
         .collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use payments::names::PaymentDisplayInfo;
-    use triage::candidates::SearchMatchKind;
-
-    use super::*;
-
-    #[test]
-    fn an_email_address_with_one_match_opens_its_answer() {
-        let found = |key: &str, why: &str| PaymentSearchMatch {
-            id: RecordId::new("payment", key),
-            order: None,
-            payment: None,
-            field: why.parse().unwrap(),
-            money: None,
-            at: None,
-            matched: SearchMatchKind::Hint,
-            names: PaymentDisplayInfo::default(),
-        };
-        let opens =
-            |all: &[PaymentSearchMatch]| record_to_open_directly(all, "ida@example.org").is_some();
-        assert!(opens(&[found("1", "e-mail")]));
-        assert!(!opens(&[found("1", "e-mail"), found("2", "e-mail")]));
-        assert!(!opens(&[found("1", "last four digits")]));
-    }
 }

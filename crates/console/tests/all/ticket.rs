@@ -1,5 +1,6 @@
 //! The ticket screen: from what a customer gave to what may be said, following only the words on the screen.
 use console::navigation::{ConsolePage, ScreenId};
+use console::screen::ticket::Identity;
 use console::{Msg, WriteMode};
 use payments::evidence::{
     AbsenceCertainty, ChargeAmounts, ChargeStatusClass, LiveOrTestMode, LookupOutcome,
@@ -7,7 +8,7 @@ use payments::evidence::{
 };
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::record::Record;
-use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
+use triage::candidates::{MatchDoubt, PaymentSearchMatch, SearchMatchKind};
 use triage::verdict::DoubleChargeVerdict;
 
 use crate::support::console::Console;
@@ -173,7 +174,7 @@ fn a_paste_anywhere_else_stays_ignored() {
 #[test]
 fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     let mut console = several("dark");
-    shows(&console, "3 payments match.");
+    shows(&console, "3 orders match.");
     shows(&console, "from 2 scopes: ");
     assert_eq!(
         console.model.place,
@@ -191,7 +192,7 @@ fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
         console.model.place,
         ConsolePage::Screen(ScreenId::SUPPORT_TICKET)
     );
-    shows(&console, "3 payments match.");
+    shows(&console, "3 orders match.");
 }
 
 #[test]
@@ -220,7 +221,7 @@ fn an_answer_to_an_older_search_is_dropped() {
     let old = console::effect::SearchSequenceNumber(0);
     console.send(Msg::Ticket(console::msg::TicketScreenResponse::Found(
         old,
-        Ok(vec![]),
+        Ok(Vec::new().into()),
     )));
     shows(&console, "i searching");
     console.settle();
@@ -593,7 +594,78 @@ fn a_weak_match_keeps_its_warning_and_has_no_reply() {
     assert!(console.copied.is_empty() && console.store.exported.is_empty());
     console.keys("/nothing<Enter>");
     let find = console.model.screens.ticket_screen_mut().unwrap();
-    assert!(find.search_match_details(&oldest()).weakness.is_some());
+    assert_eq!(
+        find.search_match_details(&oldest()).identity,
+        Identity::InDoubt(MatchDoubt::AmountAndDay)
+    );
+}
+
+#[test]
+fn only_its_own_key_confirms_an_inexact_match_and_only_for_that_visit() {
+    let mut store = MockStore::telling("hold");
+    store.paid = vec![PaymentSearchMatch {
+        matched: SearchMatchKind::Amount,
+        ..store.found.remove(0)
+    }];
+    let mut console = with("dark", store, WriteMode::Off);
+    console.keys("7/128.40 EUR<Enter><Enter>y<Enter>y<Enter><Enter>y");
+    assert_eq!(console.copied, [""; 0]);
+    shows(&console, "C confirms it and gives the reply");
+
+    console.keys("CyY");
+    shows(&console, "REPLY in English");
+    assert!(
+        console.copied[0].contains("EUR 35.50"),
+        "{:?}",
+        console.copied
+    );
+    assert!(console.copied[1].contains("support has confirmed the customer"));
+
+    console.keys("<Esc><Enter>y");
+    shows_not(&console, "REPLY in");
+    assert_eq!(console.copied.len(), 2);
+}
+
+#[test]
+fn an_address_with_one_order_is_answered_and_several_orders_are_one_row_each() {
+    let by_address = |key: &str, order: &str, status: &str| {
+        let mut found = candidate("shop-eu", key, order, "e-mail");
+        found.matched = SearchMatchKind::Hint;
+        found.names.status = Some(status.to_owned());
+        found.names.email = Some("ida@example.net".to_owned());
+        found
+    };
+    let mut store = MockStore::telling("twice");
+    store.exactly = Some("ida@example.org");
+    store.found = vec![
+        by_address("ord-88213-7Q4K91", "ord_88213", "paid"),
+        by_address("ord-88213-2MZ017", "ord_88213", "paid"),
+    ];
+    let mut console = with("dark", store, WriteMode::Off);
+    console.keys("7/Ida@example.org<Enter>");
+    shows(&console, "!! CHARGED TWICE");
+    shows(&console, "The order has another one.");
+
+    console
+        .store
+        .found
+        .push(by_address("other", "ord_70001", "failed"));
+    console.keys("/Ida@example.org<Enter>");
+    shows(&console, "2 orders match.");
+    shows(&console, "paid x2");
+}
+
+#[test]
+fn the_page_for_support_has_its_words_and_no_frame_around_the_reply() {
+    let mut console = answered("dark", "deleted");
+    shows(&console, "Cause");
+    console.model.data.setup.team.seat = console::data::team::ConsoleUserRole::Support;
+    shows(&console, "price USD 100.00");
+    shows(&console, "customer paid USD 200.00");
+    for technical in ["Cause", "net captured", "TIMELINE", "│"] {
+        shows_not(&console, technical);
+    }
+    shows(console.keys("v"), "TIMELINE");
 }
 
 #[test]

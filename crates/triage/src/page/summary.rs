@@ -219,6 +219,11 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
                 "The customer has also paid another order of this amount.",
             )
         }
+        (DoubleChargeVerdict::ChargedOnce, None) if verdict.is_paid_in_parts() => (
+            Tone::Good,
+            verdict.verdict.as_str(),
+            "It was paid in parts, and each part has one charge.",
+        ),
         (DoubleChargeVerdict::ChargedOnce, None) => (
             Tone::Good,
             verdict.verdict.as_str(),

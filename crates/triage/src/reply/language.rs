@@ -27,6 +27,7 @@ const BUILT_IN_LANGUAGE_FILES: &[(&str, &str)] = &[
 #[strum(serialize_all = "snake_case")]
 pub(super) enum CustomerReplyKind {
     Once,
+    InParts,
     Hold,
     Declined,
     Refunded,
@@ -47,7 +48,8 @@ pub(super) enum CustomerReplyKind {
 }
 
 /// The texts that a file may lack, each with the text that is used in its place.
-const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 5] = [
+const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 6] = [
+    (CustomerReplyKind::InParts, CustomerReplyKind::Once),
     (CustomerReplyKind::AllDeclined, CustomerReplyKind::Nothing),
     (
         CustomerReplyKind::DeclinedSoFar,
@@ -100,7 +102,7 @@ impl ReplyLanguage {
             let message = language.kind_or_stand_in(*message);
             let full = language.render_reply(
                 message,
-                Some(Money::new(1, "EUR")),
+                Some(language.format_money(&Money::new(1, "EUR"))),
                 language.format_date(Instant::UNIX_EPOCH, None),
             );
             let bare = language.render_reply(message, None, None);
@@ -143,18 +145,25 @@ impl ReplyLanguage {
             .replace("{currency}", money.currency.code())
     }
 
+    /// Formats an amount. The parts in which it was paid follow it, because the customer's statement shows those.
+    pub(super) fn format_amount(&self, sum: &Money, parts: &[Money]) -> String {
+        let sum = self.format_money(sum);
+        if parts.len() < 2 {
+            return sum;
+        }
+        let parts: Vec<String> = parts.iter().map(|part| self.format_money(part)).collect();
+        format!("{sum} ({})", parts.join(" + "))
+    }
+
     /// Fills in the reply's template. A part in square brackets is left out if a value in it is not
     /// known.
     pub(super) fn render_reply(
         &self,
         message: CustomerReplyKind,
-        paid: Option<Money>,
+        amount: Option<String>,
         day: Option<String>,
     ) -> String {
-        let values = [
-            ("{amount}", paid.map(|paid| self.format_money(&paid))),
-            ("{date}", day),
-        ];
+        let values = [("{amount}", amount), ("{date}", day)];
         let (mut description, mut rest) = (
             String::new(),
             self.texts.get(&message).map_or("", String::as_str),

@@ -112,7 +112,7 @@ fn an_order_number_without_its_prefix_wins_over_a_row_id() {
             "{text}"
         );
     }
-    assert_eq!(order.weak_match_reason("101438"), None);
+    assert_eq!(order.doubt("101438"), None);
 
     let (row, _) = search("#101438", None);
     assert_eq!(row.len(), 1);

@@ -126,6 +126,8 @@ pub enum SupportCaseCommand {
     Verdict,
     /// Copy a summary of the support case for engineering.
     Facts,
+    /// Confirms that an inexact match is the customer's order, which then gets its reply.
+    Confirm,
     /// Show the customer's reply in the next language.
     Language,
     /// List other support cases with the same cause, or switch that list's time window.

@@ -86,6 +86,7 @@ pub const KEYMAP: &[Binding] = &[
     key_binding(S::List, &[char_key('v')], Do::Ticket(Ticket::Verdict), "Open the page of this payment's purchase", None),
     key_binding(S::Find, &[char_key('/')], Do::App(App::Filter), "Open the search box; typing or pasting opens it too, but a digit that no key follows within a second opens its tab", Some((1, "search"))),
     key_binding(S::Find, &[named_key(Key::Enter)], Do::Row(Row::Enter), "Open the purchase of the selected row, or the search box if there are no rows", Some((2, "open"))),
+    key_binding(S::Purchase, &[char_key('C')], Do::Ticket(Ticket::Confirm), "After an inexact match: confirm that this is the customer's order, and show the reply", Some((0, "confirm the customer"))),
     key_binding(S::Purchase, &[char_key('y')], Do::App(App::Copy), "Copy the reply for the customer (without internal ids), or the list of similar cases", Some((1, "reply"))),
     key_binding(S::Purchase, &[char_key('Y')], Do::Ticket(Ticket::Facts), "Copy a message for payments on-call, with the facts", Some((2, "for on-call"))),
     key_binding(S::Purchase, &[char_key('a')], Do::App(App::Actions), "Open the action menu for this payment", Some((3, "actions"))),

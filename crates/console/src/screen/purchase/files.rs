@@ -3,10 +3,12 @@
 
 use super::judge::SupportCaseWithVerdict;
 use crate::effect::ExportFile;
+use crate::screen::ticket::Identity;
 use payments::mask::SensitiveDataMasker;
 use payments::text::safe_text;
 use payments::time::{Instant, Now};
 use triage::bundle::case_to_masked_json;
+use triage::command::TriageCommand;
 use triage::lanes::CaseTimeline;
 use triage::page::build_support_verdict_page;
 use triage::page::svg::render_timeline_svg;
@@ -18,30 +20,32 @@ const MAX_FILE_NAME_PART_CHARS: usize = 40;
 
 /// Returns the shell command that opens this support case again.
 fn reopen_case_command(answered: &SupportCaseWithVerdict) -> String {
-    let link = format!(
-        "unstuck triage {} --scope {}",
-        answered.id.key, answered.id.scope
+    let command = answered.id.as_charge().map_or_else(
+        || TriageCommand::for_record(&answered.id),
+        |charge| TriageCommand::for_text(charge.as_str()),
     );
+    let link = command.with_lookup().to_string();
     SensitiveDataMasker::default()
         .mask_personal_data_in_id(&link)
         .into_owned()
 }
 
 /// Returns the message for the payments on-call engineer: what is asked of them, and a summary of the support case.
-pub fn on_call_message(
-    answered: &SupportCaseWithVerdict,
-    weakness: Option<&str>,
-    now: Now,
-) -> String {
+pub fn on_call_message(answered: &SupportCaseWithVerdict, identity: Identity, now: Now) -> String {
     let masked = answered.case.clone().with_personal_data_masked();
     let triage = decide_support_case_verdict(&masked);
-    let opening = match weakness {
-        Some(weakness) => Some(format!("{weakness}: this may be another customer.")),
-        None => reply::message_to_on_call_engineer(&triage),
+    let request = reply::message_to_on_call_engineer(&triage);
+    let opening: Vec<String> = match identity {
+        Identity::Certain => request.into_iter().collect(),
+        Identity::InDoubt(doubt) => vec![doubt.to_string()],
+        Identity::Confirmed => {
+            let basis = "The search had no exact match, and support has confirmed the customer.";
+            request.into_iter().chain([basis.to_owned()]).collect()
+        }
     };
     let facts = reply::engineering_summary(&masked, &triage, &reopen_case_command(answered), now.0);
-    let text = opening.map(|line| line + "\n").unwrap_or_default() + &facts;
-    text.lines().map(safe_text).collect::<Vec<_>>().join("\n")
+    let lines = opening.iter().map(String::as_str).chain(facts.lines());
+    lines.map(safe_text).collect::<Vec<_>>().join("\n")
 }
 
 /// Returns the export files of a support case: its evidence as JSON, its verdict page as Markdown and its timeline as

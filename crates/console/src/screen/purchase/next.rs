@@ -17,11 +17,11 @@ pub(super) fn next_step_lines(
     (id, verdict): (&RecordId, &SupportCaseVerdict),
     now: Now,
 ) -> Vec<Line> {
-    if page.search.weakness.is_some() {
+    if page.is_customer_in_doubt() {
         return vec![line(&[
-            "ask the customer for the order number, and search for it with ",
-            "/",
-            ".",
+            "check that the order above is this customer's, and ask them if you cannot tell. Then ",
+            "C",
+            " confirms it and gives the reply.",
         ])];
     }
     if data.setup.team.seat == ConsoleUserRole::Support {
@@ -100,7 +100,7 @@ fn for_support(next: SupportNextStep) -> &'static [&'static str] {
             " copies the message), and send the reply.",
         ],
         SupportNextStep::Resume => &[
-            "ask payments on-call to resume it (",
+            "ask payments on-call to finish the payment (",
             "Y",
             " copies the message), and send the reply.",
         ],

@@ -5,7 +5,7 @@ use super::{PurchasePage, SupportLookUpState, View, charges, customer, next};
 use crate::data::ConsoleData;
 use crate::data::team::ConsoleUserRole;
 use crate::screen::record;
-use crate::screen::ticket::weak_match_warning;
+use crate::screen::ticket::{Identity, warning_line};
 use crate::ui::widgets::lanes;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, StyleRole};
@@ -17,7 +17,7 @@ use triage::case::{Payment, SupportCase};
 use triage::page::summary::{Amounts, PurchaseSummary, Tone};
 use triage::reply;
 use triage::sequence::SequenceDiagram;
-use triage::verdict::Confidence;
+use triage::verdict::{Confidence, DoubleChargeCause};
 
 /// In a narrower page, the reply wraps so often that it needs the blank rows above it.
 const WIDTH_FOR_BLANK_ROWS: usize = 80;
@@ -48,7 +48,14 @@ pub fn page_lines(
         }
         (View::Details, ..) => {
             let evidence = answered.into_iter().flat_map(verdict_evidence_lines);
-            details().chain(evidence).collect()
+            let mut lines: Vec<Line> = details().chain(evidence).collect();
+            if let Some(answered) = answered
+                && !is_on_call
+            {
+                lines.push(Line::empty());
+                lines.extend(timeline_lines(data, answered, width));
+            }
+            lines
         }
         (View::Summary, None, Some(why)) => {
             let mut lines = vec![data_unavailable_line("the purchase", why)];
@@ -99,7 +106,13 @@ fn summary_lines(
     let mut lines: Vec<Line> = search_warnings(page).collect();
     lines.push(headline(&summary, page));
     lines.extend(order_line(page, answered));
-    lines.extend(summary.amounts.as_ref().map(amounts_line));
+    let seat = data.setup.team.seat;
+    lines.extend(
+        summary
+            .amounts
+            .iter()
+            .map(|amounts| amounts_line(amounts, seat)),
+    );
     lines.extend(recovery_point_line(data, id));
     lines.extend(
         summary
@@ -119,10 +132,15 @@ fn summary_lines(
     ));
     lines.push(Line::empty());
     lines.extend(next::next_step_lines(data, page, (id, triage), now));
-    lines.extend(summary.why.iter().map(|why| {
-        Line::new(StyleRole::Heading, "   Cause ").append_plain(strip_payment_row_ids(why, case))
-    }));
-    if data.setup.team.seat == ConsoleUserRole::OnCall {
+    // A cause speaks of keys and leases. Support passes it on with the message for on-call.
+    let is_technical = (triage.cause).is_some_and(|cause| cause != DoubleChargeCause::Unknown);
+    if let Some(why) = &summary.why
+        && (seat == ConsoleUserRole::OnCall || !is_technical)
+    {
+        let why = strip_payment_row_ids(why, case);
+        lines.push(Line::new(StyleRole::Heading, "   Cause ").append_plain(why));
+    }
+    if seat == ConsoleUserRole::OnCall {
         lines.extend(record::in_progress_lines(data, id, width, now));
     }
     if page.why_no_customer_reply().is_none() {
@@ -136,8 +154,10 @@ fn summary_lines(
         case,
         charset,
     ));
-    lines.push(Line::empty());
-    lines.extend(timeline_lines(data, answered, width));
+    if seat == ConsoleUserRole::OnCall {
+        lines.push(Line::empty());
+        lines.extend(timeline_lines(data, answered, width));
+    }
     lines.extend(crate::dashboard::dashboard_link_lines(
         &case.dashboard_links(),
     ));
@@ -145,19 +165,23 @@ fn summary_lines(
 }
 
 fn search_warnings(page: &PurchasePage) -> impl Iterator<Item = Line> {
-    let unused = page.search.unused.iter();
-    let unused = unused.map(|sentence| Line::new(StyleRole::Caution, format!(" ! {sentence}")));
-    page.search
-        .weakness
-        .map(weak_match_warning)
+    let identity = match page.search.identity {
+        Identity::Certain => None,
+        Identity::InDoubt(doubt) => Some(warning_line(doubt)),
+        Identity::Confirmed => Some(Line::new(
+            StyleRole::Info,
+            " i You confirmed this customer.",
+        )),
+    };
+    identity
         .into_iter()
-        .chain(unused)
+        .chain(page.search.warnings.iter().map(warning_line))
 }
 
 fn headline(summary: &PurchaseSummary, page: &PurchasePage) -> Line {
     // A weak match must not look like an all-clear.
     let tone = match summary.tone {
-        Tone::Good if page.search.weakness.is_some() => Tone::Unknown,
+        Tone::Good if page.is_customer_in_doubt() => Tone::Unknown,
         tone @ (Tone::Good
         | Tone::Plain
         | Tone::Faint
@@ -176,9 +200,16 @@ fn headline(summary: &PurchaseSummary, page: &PurchasePage) -> Line {
         .append_styled(StyleRole::Heading, format!("  {}", summary.meaning))
 }
 
-fn amounts_line(amounts: &Amounts) -> Line {
-    let named = amounts.named().into_iter();
-    named.fold(Line::empty(), |line, (name, sum)| {
+/// What support calls the amounts due, recorded and net captured.
+const AMOUNT_NAMES_FOR_SUPPORT: [&str; 3] = ["price", "our shop shows", "customer paid"];
+
+fn amounts_line(amounts: &Amounts, seat: ConsoleUserRole) -> Line {
+    let named = amounts.named().into_iter().zip(AMOUNT_NAMES_FOR_SUPPORT);
+    named.fold(Line::empty(), |line, ((name, sum), for_support)| {
+        let name = match seat {
+            ConsoleUserRole::OnCall => name,
+            ConsoleUserRole::Support => for_support,
+        };
         line.append_styled(StyleRole::Dim, format!("   {name} "))
             .append_plain(sum)
     })

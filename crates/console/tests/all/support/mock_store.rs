@@ -60,7 +60,7 @@ impl MockStore {
                 let (text, paid) = match clue {
                     SearchTerm::Id(text) | SearchTerm::Hint(text) => (text, false),
                     SearchTerm::Respelled(_) | SearchTerm::OrderNumber(_) => {
-                        return TicketScreenResponse::Found(search_number, Ok(vec![]));
+                        return TicketScreenResponse::Found(search_number, Ok(Vec::new().into()));
                     }
                     SearchTerm::Paid(paid) => (format!("{:?}", paid.amounts), true),
                 };
@@ -70,7 +70,7 @@ impl MockStore {
                     Some(_) | None => self.found.clone(),
                 };
                 self.asked.push(text);
-                TicketScreenResponse::Found(search_number, Ok(found))
+                TicketScreenResponse::Found(search_number, Ok(found.into()))
             }
             SupportScreenRequest::Case(id) => {
                 let case = self.cases.get(&id).cloned().map(Box::new);

@@ -19,6 +19,9 @@ const CLAIMS: &[Claim] = &[
     ("You were charged once", |truth| {
         truth.is(DoubleChargeVerdict::ChargedOnce)
     }),
+    ("No part was charged twice", |truth| {
+        truth.is(DoubleChargeVerdict::ChargedOnce) && truth.taken() > 1
+    }),
     ("It was charged once", |truth| {
         truth.is(DoubleChargeVerdict::ChargedOnce)
     }),

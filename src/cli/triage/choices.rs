@@ -1,0 +1,92 @@
+//! Lists the orders that a search may mean, each with the command that answers it.
+
+use super::find::Lookup;
+use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
+use triage::command::TriageCommand;
+use triage::matched_order::MatchedOrder;
+use triage::search_result::SearchRemark;
+use triage::search_term::unused_terms_message;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Choices {
+    /// The matches as JSON has them, one for each record.
+    pub candidates: Vec<PaymentSearchMatch>,
+    pub orders: Vec<MatchedOrder>,
+    /// The terms of the search text that were not used.
+    pub unused: Vec<String>,
+    pub remarks: Vec<SearchRemark>,
+    pub lookup: Lookup,
+}
+
+impl Choices {
+    /// Returns the sentence above a list of this many rows.
+    pub(super) fn heading(&self, rows: usize) -> String {
+        if self.candidates.len() >= MAX_SEARCH_CANDIDATES {
+            return format!(
+                "At least {} candidates match, and only those are listed. Choose one with its \
+                 command, or search by an id:",
+                self.candidates.len()
+            );
+        }
+        let s = if rows == 1 { "" } else { "s" };
+        format!("{rows} candidate{s} found. Choose one with its command:")
+    }
+
+    pub(super) fn to_lines(&self) -> Vec<String> {
+        let mut lines = vec![self.heading(self.orders.len())];
+        lines.extend(self.orders.iter().map(|order| self.line_of(order)));
+        lines.extend(self.warnings());
+        lines
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let mut warnings: Vec<String> = self.remarks.iter().map(ToString::to_string).collect();
+        warnings.extend(unused_terms_message(&self.unused));
+        if self.orders.iter().any(|order| order.doubt.is_some()) {
+            warnings.push(
+                "A match by amount, date or word may belong to another customer. Confirm the \
+                 order before you reply."
+                    .to_owned(),
+            );
+        }
+        warnings
+    }
+
+    fn line_of(&self, order: &MatchedOrder) -> String {
+        let best = &order.best;
+        let number = best.order_number().map_or("-", |number| number.as_str());
+        let money = best.money.as_ref();
+        let facts = [
+            Some(format!("order {number}")),
+            Some(money.map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string)),
+            best.at.map(|at| at.format("%Y-%m-%d %H:%MZ").to_string()),
+            order.status(),
+            Some(format!("matched by {}", best.field)),
+        ];
+        let facts: Vec<String> = facts.into_iter().flatten().collect();
+        format!("  {}   {}", self.command_for(order), facts.join(", "))
+    }
+
+    /// Returns the command that answers this order and no other. An order number does so only if no other row has it.
+    fn command_for(&self, order: &MatchedOrder) -> TriageCommand {
+        let best = &order.best;
+        if best.is_charge_without_row() {
+            return TriageCommand::for_text(best.id.key.as_str()).with_lookup();
+        }
+        let code = best.names.order_code.as_ref();
+        let sharing = self
+            .orders
+            .iter()
+            .filter(|other| other.best.order_number() == code);
+        let command = match code {
+            Some(code) if !best.has_idempotency_record() && sharing.count() == 1 => {
+                TriageCommand::for_text(code.as_str())
+            }
+            Some(_) | None => TriageCommand::for_record(&best.id),
+        };
+        match self.lookup {
+            Lookup::On => command.with_lookup(),
+            Lookup::Off => command,
+        }
+    }
+}
