@@ -108,7 +108,8 @@ def watch_console(service: Service, seconds: int) -> ConsoleCost:
     fcntl.ioctl(device, termios.TIOCSWINSZ, struct.pack("4H", 32, 120, 0, 0))
     started = time.monotonic()
     console = subprocess.Popen(
-        [service.bench.binary],
+        # Nothing on this terminal would answer the question about its background.
+        [service.bench.binary, "--theme", "dark"],
         cwd=service.folder.name,
         env=service.variables,
         stdin=device,

@@ -31,16 +31,51 @@ pub enum TerminalInput {
 pub(crate) fn spawn_input_reader() -> mpsc::Receiver<TerminalInput> {
     let (sender, receiver) = mpsc::channel(1);
     std::thread::spawn(move || {
+        let mut answer = LateAnswer::Outside;
         while !sender.is_closed() {
-            if event::poll(Duration::from_secs(2)).ok()? {
-                sender
-                    .blocking_send(translate_terminal_event(event::read().ok()?))
-                    .ok()?;
+            if !event::poll(Duration::from_secs(2)).ok()? {
+                continue;
+            }
+            let event = event::read().ok()?;
+            if !answer.takes(&event) {
+                sender.blocking_send(translate_terminal_event(event)).ok()?;
             }
         }
         Some(())
     });
     receiver
+}
+
+/// Keeps the terminal's answer about its background from being taken for keys, if it comes after the console has
+/// stopped waiting. It reads `ESC ] 11;rgb:2b2b/2b2b/2b2b`, and ends with BEL or `ESC \`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum LateAnswer {
+    Outside,
+    Inside,
+}
+
+impl LateAnswer {
+    fn takes(&mut self, event: &Event) -> bool {
+        let Event::Key(KeyEvent {
+            code: KeyCode::Char(typed),
+            modifiers,
+            ..
+        }) = *event
+        else {
+            return false;
+        };
+        let was_inside = *self == Self::Inside;
+        let begins = typed == ']' && modifiers == KeyModifiers::ALT;
+        let ends = (typed == 'g' && modifiers == KeyModifiers::CONTROL)
+            || (typed == '\\' && modifiers == KeyModifiers::ALT);
+        let goes_on = was_inside && !ends && (typed.is_ascii_hexdigit() || ";rg:/".contains(typed));
+        *self = if begins || goes_on {
+            Self::Inside
+        } else {
+            Self::Outside
+        };
+        begins || goes_on || (was_inside && ends)
+    }
 }
 
 pub fn translate_terminal_event(event: Event) -> TerminalInput {
@@ -132,4 +167,26 @@ fn is_movement_key(key: Key) -> bool {
         key,
         Key::Up | Key::Down | Key::PageUp | Key::PageDown | Key::Char('j' | 'k')
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_late_answer_about_the_background_presses_no_key() {
+        let key = |typed, held| Event::Key(KeyEvent::new(KeyCode::Char(typed), held));
+        let plain = |typed| key(typed, KeyModifiers::NONE);
+        for end in [
+            key('g', KeyModifiers::CONTROL),
+            key('\\', KeyModifiers::ALT),
+        ] {
+            let mut events = vec![plain('2'), key(']', KeyModifiers::ALT)];
+            events.extend("11;rgb:2b2b/fefe/0a0a".chars().map(plain));
+            events.extend([end, plain('1'), plain('e')]);
+            let mut answer = LateAnswer::Outside;
+            events.retain(|event| !answer.takes(event));
+            assert_eq!(events, ['2', '1', 'e'].map(plain));
+        }
+    }
 }

@@ -11,11 +11,11 @@ use super::act::EffectRunner;
 use super::poll;
 use super::recording::RecordingFile;
 use super::run::ConsoleEventLoop;
-use super::terminal::Screen;
+use super::terminal::{self, Screen};
 use console::data::team::ConsoleUserRole;
 use console::effect::Simulation;
 use console::multi_database::MultiDatabaseConsole;
-use console::ui::Mouse;
+use console::ui::{Mouse, Theme};
 use console::{ConsoleSettings, Model, Msg};
 use engine::account::ProviderAccountContext;
 use engine::observer::Observer;
@@ -43,11 +43,12 @@ pub struct DemoLink<'d> {
 ///
 /// The first console shows `greeting` on its first frame, is linked to `demo`, and is recorded to `file`.
 pub(crate) async fn run_consoles(
-    consoles: Vec<ConsoleSetupAndConnections>,
+    mut consoles: Vec<ConsoleSetupAndConnections>,
     mut greeting: Option<String>,
     demo: Option<DemoLink<'_>>,
     mut file: Option<RecordingFile>,
 ) -> io::Result<Vec<Model>> {
+    match_theme_to_terminal(&mut consoles);
     let mouse = consoles
         .first()
         .map_or(Mouse::Terminal, |console| console.setup.look.mouse);
@@ -116,4 +117,14 @@ pub(crate) async fn run_consoles(
     }
     .run(stream::select_all(received))
     .await
+}
+
+/// Replaces the default theme with the one for the terminal's background, if the terminal tells it.
+fn match_theme_to_terminal(consoles: &mut [ConsoleSetupAndConnections]) {
+    let is_default = (consoles.iter()).all(|console| console.setup.look.theme.follows_background());
+    if is_default && let Some(background) = terminal::ask_for_background() {
+        for console in consoles {
+            console.setup.look.theme = Theme::for_background(background);
+        }
+    }
 }

@@ -2,12 +2,13 @@
 //!
 //! Every mode that `Screen::take_over_terminal` turns on is turned off again in `restore_terminal`.
 
-use std::io::{self, BufWriter, Stdout, Write as _};
+use std::io::{self, BufWriter, IsTerminal as _, Stdout, Write as _};
 use std::mem::ManuallyDrop;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{panic, thread};
 
 use console::ui::Mouse;
+use console::ui::theme::Background;
 use crossterm::clipboard::CopyToClipboard;
 use crossterm::event::{
     DisableBracketedPaste, DisableFocusChange, EnableBracketedPaste, EnableFocusChange,
@@ -22,6 +23,7 @@ use payments::text::safe_text;
 use ratatui::Frame;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::{Position, Rect};
+use terminal_colorsaurus::QueryOptions;
 
 /// Whether the terminal is in the modes that the console turns on, such as raw mode and the alternate screen.
 static TERMINAL_IN_FULLSCREEN_MODE: AtomicBool = AtomicBool::new(false);
@@ -127,6 +129,20 @@ pub enum ClipboardCopyResult {
 /// Returns true if `TERM` says that the terminal cannot draw screens.
 pub(crate) fn is_dumb_terminal() -> bool {
     std::env::var_os("TERM").is_some_and(|name| name == "dumb")
+}
+
+/// Asks the terminal for its background (OSC 11). One that cannot tell says so at once, and a silent one costs a
+/// second. Call this before anything reads keys.
+pub(crate) fn ask_for_background() -> Option<Background> {
+    if !io::stdout().is_terminal() {
+        return None;
+    }
+    let colour = terminal_colorsaurus::background_color(QueryOptions::default()).ok()?;
+    Some(if colour.perceived_lightness() > 0.5 {
+        Background::Light
+    } else {
+        Background::Dark
+    })
 }
 
 fn enter_fullscreen_raw_mode(mouse: Mouse) -> io::Result<()> {

@@ -7,7 +7,7 @@ use std::time::Instant;
 use alacritty_terminal::event::{Event, EventListener};
 use alacritty_terminal::grid::Dimensions;
 use alacritty_terminal::term::{Config, Term};
-use alacritty_terminal::vte::ansi::Processor;
+use alacritty_terminal::vte::ansi::{Processor, Rgb};
 use portable_pty::PtySize;
 
 use super::now;
@@ -66,7 +66,7 @@ impl Shared {
     }
 }
 
-/// Answers the terminal gives on its own: device attributes, cursor position.
+/// Answers the terminal gives on its own: device attributes, cursor position, and black for any colour.
 #[derive(Clone)]
 pub struct Answers {
     keyboard: Keyboard,
@@ -84,7 +84,10 @@ impl EventListener for Answers {
             }
             Event::Bell => output.bells += 1,
             Event::ClipboardStore(_, text) => output.copied.push(text),
-            Event::ColorRequest(..) => output.colour_queries += 1,
+            Event::ColorRequest(_, answer) => {
+                output.colour_queries += 1;
+                let _ = locked(&self.keyboard).write_all(answer(Rgb::default()).as_bytes());
+            }
             Event::MouseCursorDirty
             | Event::Title(_)
             | Event::ResetTitle

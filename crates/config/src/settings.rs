@@ -13,6 +13,7 @@ use crate::{Config, EnvironmentConfig, Pooling};
 use console::data::WriteMode;
 use console::data::team::TeamSettings;
 use console::ui::Mouse;
+use console::ui::theme::DEFAULT_THEME;
 use console::ui::theme::ThemeError;
 use console::ui::{Appearance, Theme};
 use engine::responses::ResponseCountsConfig;
@@ -405,7 +406,7 @@ pub fn resolve_theme_and_charset(
     } else {
         config
             .and_then(|config| config.theme.as_deref())
-            .unwrap_or("dark")
+            .unwrap_or(DEFAULT_THEME)
     };
     let name = overrides.theme.as_deref().unwrap_or(default);
     let theme = Theme::load_with_custom_files(name, config.map_or(&[], |config| &config.themes))?;

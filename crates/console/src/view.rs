@@ -117,7 +117,8 @@ fn key_hints(model: &Model, now: Now) -> Vec<KeyHint> {
 
 /// Whether the footer shows the key hint for this command. Keys that only work on other screens are hidden.
 fn is_shown_in_footer(model: &Model, command: Command) -> bool {
-    let only_on: [(Command, &[ScreenId]); 5] = [
+    let only_on: [(Command, &[ScreenId]); 6] = [
+        (Command::Row(RowCommand::OtherPanel), &[ScreenId::OVERVIEW]),
         (
             Command::Row(RowCommand::FinishAll),
             &[
@@ -241,7 +242,7 @@ pub(crate) fn data_age_label(data: &ConsoleData, freshness: DataFreshness) -> (S
             ),
             StyleRole::Dim,
         ),
-        DataFreshness::Waiting => ("data NOT KNOWN".to_owned(), StyleRole::Unknown),
+        DataFreshness::Waiting => ("no data yet".to_owned(), StyleRole::Unknown),
         DataFreshness::Fresh(old) => (
             format!("data {} old", format_duration_for_prose(old)),
             StyleRole::Dim,

@@ -49,7 +49,12 @@ impl ConsoleUserRole {
                 command,
                 Command::Go
                     | Command::Row(RowCommand::FinishAll)
-                    | Command::App(AppCommand::CommandLine | AppCommand::Sql)
+                    | Command::App(
+                        AppCommand::CommandLine
+                            | AppCommand::Sql
+                            | AppCommand::PreviousTab
+                            | AppCommand::NextTab
+                    )
                     | Command::Ticket(SupportCaseCommand::Export | SupportCaseCommand::Refunds)
                     | Command::Ask(_)
             )

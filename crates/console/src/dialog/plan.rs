@@ -30,7 +30,7 @@ use guard::log::Outcome;
 use guard::plan::{ConfirmationPhrase, Plan, StepRefusal};
 use guard::record_history::RecordWithHistory;
 use payments::ids::RecordId;
-use payments::time::Now;
+use payments::time::{Now, format_duration, time_until};
 
 /// The maximum width of a page, in columns.
 const MAX_PAGE_WIDTH: u16 = 100;
@@ -437,6 +437,12 @@ impl PlanDialog {
         );
         let (head, rest) = split_top(area, 1);
         canvas.draw_line(head, &self.step_indicator_line(step_names));
+        if self.steps.is_awaiting_confirmation()
+            && let Some(end) = self.resume_dialog().and_then(ResumeDialog::expires_at)
+        {
+            let left = format!("{} left", format_duration(time_until(end, now.0)));
+            canvas.draw_right_aligned(head, &Line::new(StyleRole::Dim, left));
+        }
         let width = usize::from(rest.width.min(MAX_PAGE_WIDTH).saturating_sub(4));
         let mut lines = self.current_page_lines(data, width, now);
         if let Some(id) = named.filter(|_| title.width(canvas.charset()) > width.saturating_sub(4))

@@ -387,6 +387,12 @@ impl ResumeDialog {
         UiRequests::none()
     }
 
+    /// Returns the time until which the plan can be confirmed, if there is one to confirm.
+    pub(super) fn expires_at(&self) -> Option<payments::time::Instant> {
+        self.phrase.as_ref()?;
+        Some(self.draft.as_ref()?.plan.expires_at())
+    }
+
     /// Draws the plan again as soon as it or its approval expires on screen.
     pub(super) fn on_time_passed(
         &mut self,

@@ -2,7 +2,7 @@
 //! in a dialog.
 
 use super::key::{Chord, Key, all_key_chords};
-use super::keymap::{AppCommand, Command, KEYMAP, KeyBindingScope, SupportCaseCommand};
+use super::keymap::{AppCommand, Command, KEYMAP, KeyBindingScope, RowCommand, SupportCaseCommand};
 
 /// The commands that can have a custom key, each with its built-in key.
 #[rustfmt::skip]
@@ -25,7 +25,10 @@ const KEY_SCOPES_OUTSIDE_DIALOGS: [KeyBindingScope; 6] = [
 ];
 
 /// The commands whose keys an earlier release left free. A configuration may use such a key, and then keeps it.
-const NEWER_COMMANDS: [Command; 2] = [
+const NEWER_COMMANDS: [Command; 5] = [
+    Command::App(AppCommand::PreviousTab),
+    Command::App(AppCommand::NextTab),
+    Command::Row(RowCommand::OtherPanel),
     Command::App(AppCommand::CopyLink),
     Command::Ticket(SupportCaseCommand::Confirm),
 ];

@@ -334,7 +334,9 @@ impl Screen for AuditScreenState {
             .copied()
             .filter(|row| matches!(row, AuditRow::Logged(_)))
             .collect();
-        let (body, detail) = split_bottom(rest, if rest.height > 13 { 6 } else { 0 });
+        let details = self.detail_lines(data).unwrap_or_default();
+        let has_room = rest.height > 13 && !details.is_empty();
+        let (body, detail) = split_bottom(rest, if has_room { 6 } else { 0 });
         let (first, second) = split_top(
             body,
             approval_table_height(
@@ -395,11 +397,7 @@ impl Screen for AuditScreenState {
                 .regions
                 .retarget_rows(second, |index| Some(Target::Row(requests.len() + index)));
         }
-        Panel::new("Selected").draw_text(
-            canvas,
-            detail,
-            &self.detail_lines(data).unwrap_or_default(),
-        );
+        Panel::new("Selected").draw_text(canvas, detail, &details);
     }
 }
 

@@ -8,12 +8,12 @@ use crate::data::open_payments::OverviewPaymentGroup;
 use crate::effect::{Effect, RefundScope};
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
-use crate::list::{KeepRowsInPlace, ListState};
+use crate::list::{KeepRowsInPlace, ListState, position_after_motion};
 use crate::navigation::ScreenId;
 use crate::navigation::{ConsolePage, ScreenFocusTarget};
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::tab::{Screen, ScreenInfo};
-use monitor::incident::LineKey;
+use monitor::incident::{Incident, LineKey};
 
 use crate::ui::{Canvas, Line};
 use headline::Headline;
@@ -74,6 +74,90 @@ pub struct OverviewScreenState {
     /// The Overview item that the console suggests, which is that of the next action or else the worst one. The cursor
     /// stays on it until the operator moves the cursor.
     suggested: Option<OverviewLinkTarget>,
+    focus: Focus,
+}
+
+/// The panel that has the cursor.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+enum Focus {
+    #[default]
+    Checklist,
+    /// The cursor is on this payment, or on the first one if that is not listed.
+    Payments(Option<RecordId>),
+}
+
+/// The payments of one line of the checklist.
+struct SelectedPayments {
+    title: String,
+    ids: Vec<RecordId>,
+}
+
+impl OverviewScreenState {
+    /// Returns the payments of the selected line, if it is one of an incident and has any.
+    fn selected_payments(&self, data: &ConsoleData, list: &Incident) -> Option<SelectedPayments> {
+        let (key, line) = match self.list.cursor()? {
+            OverviewLinkTarget::Line(key) => list.lines.get_key_value(key)?,
+            OverviewLinkTarget::Payment(id) => {
+                list.lines.iter().find(|(_, line)| line.ids.contains(id))?
+            }
+            OverviewLinkTarget::Payments(group @ OverviewPaymentGroup::Cause(_)) => {
+                let records = data.records_in_overview_group(group).into_iter();
+                let ids: Vec<RecordId> = records.map(|record| record.id.clone()).collect();
+                let title = "With this cause".to_owned();
+                return (!ids.is_empty()).then_some(SelectedPayments { title, ids });
+            }
+            _ => return None,
+        };
+        let (first, rest) = key.subject.label().split_at_checked(1)?;
+        (!line.ids.is_empty()).then(|| SelectedPayments {
+            title: first.to_uppercase() + rest,
+            ids: line.ids.clone(),
+        })
+    }
+
+    /// Returns the position of the cursor among these payments, if their panel has it.
+    fn cursor_among<'i>(&self, ids: impl IntoIterator<Item = &'i RecordId>) -> Option<usize> {
+        let Focus::Payments(cursor) = &self.focus else {
+            return None;
+        };
+        let position = ids.into_iter().position(|id| Some(id) == cursor.as_ref());
+        Some(position.unwrap_or(0))
+    }
+
+    /// Handles the keys that lead into the panel of payments, and those that work there.
+    fn on_panel_command(&mut self, data: &ConsoleData, command: RowCommand) -> Option<UiRequests> {
+        if self.focus == Focus::Checklist {
+            let has_nothing_to_select = self.list.row_order().is_empty();
+            let enters = command == RowCommand::OtherPanel
+                || (has_nothing_to_select && matches!(command, RowCommand::Move(_)));
+            return enters.then(|| {
+                self.focus = Focus::Payments(None);
+                UiRequests::none()
+            });
+        }
+        let ids = if let Some(selected) = self.selected_payments(data, &data.checklist()) {
+            selected.ids
+        } else {
+            let latest = data.traffic.latest().unwrap_or_default();
+            latest.iter().map(|payment| payment.id.clone()).collect()
+        };
+        let here = self.cursor_among(&ids)?;
+        match command {
+            RowCommand::OtherPanel | RowCommand::Back => self.focus = Focus::Checklist,
+            RowCommand::Move(motion) => {
+                let last = ids.len().saturating_sub(1);
+                let to = position_after_motion(here, motion, data.rows_per_page(), last);
+                self.focus = Focus::Payments(ids.get(to).cloned());
+            }
+            RowCommand::Enter => {
+                return Some(ids.get(here).map_or_else(UiRequests::none, |id| {
+                    UiRequests::navigate_to(ConsolePage::Purchase(id.clone(), ScreenId::OVERVIEW))
+                }));
+            }
+            _ => return None,
+        }
+        Some(UiRequests::none())
+    }
 }
 
 impl Screen for OverviewScreenState {
@@ -83,6 +167,11 @@ impl Screen for OverviewScreenState {
 
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
         Some(&mut self.list)
+    }
+
+    fn select_row(&mut self, index: usize) {
+        self.focus = Focus::Checklist;
+        self.list.go_to(index);
     }
 
     fn sync(&mut self, data: &ConsoleData, _: KeepRowsInPlace) {
@@ -110,6 +199,9 @@ impl Screen for OverviewScreenState {
         command: RowCommand,
         now: Now,
     ) -> Option<UiRequests> {
+        if let Some(requests) = self.on_panel_command(data, command) {
+            return Some(requests);
+        }
         Some(match (command, self.list.cursor().cloned()) {
             (RowCommand::Enter, Some(OverviewLinkTarget::Line(key))) => open_line(data, key, now),
             (RowCommand::Enter, Some(OverviewLinkTarget::Payments(selection))) => {
@@ -128,7 +220,7 @@ impl Screen for OverviewScreenState {
                 NavigationRequest::Into(id, ScreenFocusTarget::Whole).into()
             }
             (RowCommand::Enter, None) => UiRequests::info_notice(
-                "There is nothing to open here. Press 2 to 8 for the other tabs.",
+                "There is nothing to open here. Press Tab for the latest payments.",
                 now,
             ),
             (RowCommand::LookUpAll, _) => {

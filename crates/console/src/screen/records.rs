@@ -50,6 +50,12 @@ pub use sorting::{RecordSortKey, SortDirection};
 const MAX_PAYMENT_GROUPS_SHOWN: usize = 4;
 /// The width of the preview pane.
 const PREVIEW_PANE_WIDTH: u16 = 44;
+/// The height of the preview below the list, which gets only room that the rows do not need.
+const SHORT_PREVIEW_HEIGHT: u16 = 4;
+/// The height from which the whole summary is shown above a list of any length.
+const HEIGHT_FOR_WHOLE_SUMMARY: u16 = 30;
+/// The rows that the whole summary, the list's frame and its heading take.
+const ROWS_AROUND_LIST: usize = MAX_PAYMENT_GROUPS_SHOWN + 7;
 
 const STUCK_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::STUCK_PAYMENTS,
@@ -269,8 +275,7 @@ impl Screen for RecordsScreenState {
         }
         let mut lines = vec![self.headline(data, snapshot)];
         if answer.value().is_some() {
-            lines.extend(self.state_or_cause_count_lines(data));
-            lines.push(self.filter_and_sort_line(data));
+            lines.extend(self.summary_lines(data, canvas, area));
         }
         lines.extend(marking::marked_records_summary_line(data, self));
         lines.extend(rows::new_rows_notice(
@@ -317,6 +322,34 @@ impl RecordsScreenState {
         }
     }
 
+    /// Whether the rows need the room of the summary's details, because the window is low and they are many.
+    fn is_crowded(&self, area: Rect) -> bool {
+        let spare = usize::from(area.height).saturating_sub(self.list.row_order().len());
+        area.height < HEIGHT_FOR_WHOLE_SUMMARY && spare < ROWS_AROUND_LIST
+    }
+
+    /// Returns the lines below the headline. Above a crowded list, the groups share one line.
+    fn summary_lines(&self, data: &ConsoleData, canvas: &Canvas<'_>, area: Rect) -> Vec<Line> {
+        let mut lines = self.state_or_cause_count_lines(data);
+        if !self.is_crowded(area) {
+            lines.push(self.filter_line(data));
+            return lines;
+        }
+        if lines.len() > 1 {
+            let groups = self.counts_by_state_or_cause(data).into_iter();
+            let groups: Vec<String> = groups
+                .map(|(group, count)| format!("{count} {}", group.label(data)))
+                .collect();
+            let line = Line::new(StyleRole::Key, " f ").append_plain(groups.join(" · "));
+            lines =
+                vec![line.shortened(usize::from(area.width.saturating_sub(5)), canvas.charset())];
+        }
+        if !self.filter.is_empty() {
+            lines.push(self.filter_line(data));
+        }
+        lines
+    }
+
     /// Draws the purchases of one line under its own count and money, because they need not be stuck.
     fn draw_line_of_checklist(
         &self,
@@ -333,7 +366,10 @@ impl RecordsScreenState {
         )
         .append_styled(StyleRole::Key, "   Esc ")
         .append_styled(StyleRole::Dim, "all");
-        let mut lines = vec![heading, self.filter_and_sort_line(data)];
+        let mut lines = vec![heading];
+        if !self.is_crowded(area) || !self.filter.is_empty() {
+            lines.push(self.filter_line(data));
+        }
         lines.extend(marking::marked_records_summary_line(data, self));
         lines.extend(rows::new_rows_notice(
             self.list.hidden_new_row_count(),
@@ -353,21 +389,24 @@ impl RecordsScreenState {
         now: Now,
     ) {
         let room = canvas.layout_size();
+        let ids = self.list.row_order();
+        let below = area
+            .height
+            .saturating_sub(Panel::height_for(canvas, ids.len() + 1));
         let (list, preview) = if room.has_preview() {
             split_columns(area, PREVIEW_PANE_WIDTH)
+        } else if room == LayoutSize::One && below >= SHORT_PREVIEW_HEIGHT {
+            split_bottom(area, SHORT_PREVIEW_HEIGHT)
         } else {
-            split_bottom(
-                area,
-                if room == LayoutSize::One && area.height > 11 {
-                    4
-                } else {
-                    0
-                },
-            )
+            (area, Rect::default())
         };
-        let ids = self.list.row_order();
         let position = self.list.cursor_index().map_or(0, |index| index + 1);
-        let note = Line::new(StyleRole::Dim, format!("row {position} of {}", ids.len()));
+        let note = format!(
+            "by {}, row {position} of {}",
+            self.sort_label(data),
+            ids.len()
+        );
+        let note = Line::new(StyleRole::Dim, note);
         let rows = self
             .list_panel(data)
             .with_note(note)
@@ -394,7 +433,7 @@ impl RecordsScreenState {
                 preview,
                 &record::record_preview_lines(data, id, now),
             );
-        } else {
+        } else if !preview.is_empty() {
             draw_short_preview(data, id, canvas, preview, now);
         }
     }
@@ -475,14 +514,18 @@ impl RecordsScreenState {
         lines
     }
 
-    /// Describes the filter, the sort order and the number of rows.
-    fn filter_and_sort_line(&self, data: &ConsoleData) -> Line {
+    fn sort_label(&self, data: &ConsoleData) -> String {
         let glyphs = data.setup.look.glyphs;
         let arrow = if self.order == SortDirection::Pressing {
             glyphs.order.0
         } else {
             glyphs.order.1
         };
+        format!("{} {arrow}", self.sort.as_str())
+    }
+
+    /// Describes the filter and the number of rows.
+    fn filter_line(&self, data: &ConsoleData) -> Line {
         let filter = if self.filter.is_empty() {
             "none"
         } else {
@@ -508,8 +551,6 @@ impl RecordsScreenState {
         let shown = self.list.row_order().len();
         Line::new(StyleRole::Dim, " Filter: ")
             .append_plain(filter)
-            .append_styled(StyleRole::Dim, "   Sort: ")
-            .append_plain(format!("{} {arrow}", self.sort.as_str()))
             .append_styled(
                 StyleRole::Dim,
                 format!("   {shown} of {total}{page}, rows stay in place"),

@@ -1,6 +1,6 @@
 //! The layout for each window size.
 //!
-//! Below 80x24, rows are drawn as cards without panels, and no size is refused. 80x24 has one pane,
+//! Below 80x20, rows are drawn as cards without panels, and no size is refused. 80x20 has one pane,
 //! 120 columns add a preview pane, and 140x40 has two columns.
 
 use ratatui::layout::Rect;
@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 /// The size class of a window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LayoutSize {
-    /// The window is smaller than 80x24, so it has one column and draws each record as a card.
+    /// The window is smaller than 80x20, so it has one column and draws each record as a card.
     Card,
     One,
     /// The window is at least 120 columns wide, so it shows a preview pane beside the list.
@@ -22,8 +22,8 @@ impl LayoutSize {
     pub(crate) fn for_area(area: Rect) -> Self {
         match (area.width, area.height) {
             (140.., 40..) => Self::Two,
-            (120.., 24..) => Self::Preview,
-            (80.., 24..) => Self::One,
+            (120.., 20..) => Self::Preview,
+            (80.., 20..) => Self::One,
             _ => Self::Card,
         }
     }
@@ -140,7 +140,8 @@ mod tests {
         let room = |w, h| LayoutSize::for_area(Rect::new(0, 0, w, h));
         assert_eq!(room(80, 24), LayoutSize::One);
         assert_eq!(room(79, 24), LayoutSize::Card);
-        assert_eq!(room(80, 23), LayoutSize::Card);
+        assert_eq!(room(80, 20), LayoutSize::One);
+        assert_eq!(room(80, 19), LayoutSize::Card);
         assert_eq!(room(120, 32), LayoutSize::Preview);
         assert_eq!(room(140, 39), LayoutSize::Preview);
         assert_eq!(room(140, 40), LayoutSize::Two);

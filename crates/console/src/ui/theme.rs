@@ -12,9 +12,19 @@ use ratatui::style::{Color, Modifier, Style};
 use serde::Deserialize;
 use thiserror::Error;
 
+/// The theme that can be read on any background, and gives way to a better one once the background is known.
+pub const DEFAULT_THEME: &str = "auto";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Background {
+    Dark,
+    Light,
+}
+
 /// The name and text of every built-in theme.
 pub const BUILT_IN_THEMES: &[(&str, &str)] = &[
     ("ansi", include_str!("../../../../themes/ansi.toml")),
+    (DEFAULT_THEME, include_str!("../../../../themes/auto.toml")),
     ("dark", include_str!("../../../../themes/dark.toml")),
     ("light", include_str!("../../../../themes/light.toml")),
     ("mono", include_str!("../../../../themes/mono.toml")),
@@ -230,6 +240,19 @@ impl Theme {
         })
     }
 
+    /// Whether this is the built-in default, and not a theme that somebody chose or wrote.
+    pub fn follows_background(&self) -> bool {
+        Self::load_built_in(DEFAULT_THEME).is_ok_and(|default| default == *self)
+    }
+
+    pub fn for_background(background: Background) -> Self {
+        let name = match background {
+            Background::Dark => "dark",
+            Background::Light => "light",
+        };
+        Self::load_built_in(name).unwrap_or_else(|_| Self::monochrome())
+    }
+
     /// A theme from a set of files; the theme and all it inherits must be among them.
     ///
     /// # Errors
@@ -322,12 +345,12 @@ impl Theme {
                     }
                 })
         };
-        let around: Vec<u8> = terminal
-            .grounds
-            .iter()
-            .copied()
-            .chain(own(self.style(StyleRole::Selected).bg))
-            .collect();
+        let mut around = terminal.grounds.clone();
+        // A selected row keeps the colours of its texts, unless it has a colour of its own for them.
+        let selected = self.style(StyleRole::Selected);
+        if selected.fg.is_none() {
+            around.extend(own(selected.bg));
+        }
         for (role, style) in &self.styles {
             // Frames and bars are not text.
             if matches!(role, StyleRole::Border | StyleRole::Chart) {
@@ -396,7 +419,7 @@ impl Theme {
 
 /// Returns the WCAG relative luminance of a palette colour, or `None` for the first sixteen, which the terminal
 /// chooses.
-fn palette_colour_luminance(index: u8) -> Option<f64> {
+pub fn palette_colour_luminance(index: u8) -> Option<f64> {
     let rgb = match index.checked_sub(16)? {
         grey @ 216.. => [8 + 10 * (grey - 216); 3],
         cube => [cube / 36, cube / 6 % 6, cube % 6]

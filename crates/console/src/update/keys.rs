@@ -17,6 +17,7 @@ use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::screen::{overview, record};
 use crate::texts::TYPED_TOO_FAST_NOTICE;
+use crate::ui::widgets::tabs::TabSign;
 use guard::action::RequestedAction;
 use payments::time::Now;
 
@@ -145,6 +146,7 @@ fn handle_row_command_ignored_by_screen(
         | RowCommand::Enter
         | RowCommand::Next
         | RowCommand::Previous
+        | RowCommand::OtherPanel
         | RowCommand::Raw => {
             return UiRequests::none();
         }
@@ -316,6 +318,8 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
         AppCommand::HistoryBack | AppCommand::HistoryForward | AppCommand::LastView => {
             navigate_history(model, asked, now)
         }
+        AppCommand::PreviousTab => go_to_neighbouring_tab(model, -1),
+        AppCommand::NextTab => go_to_neighbouring_tab(model, 1),
         AppCommand::Redraw => Effect::Redraw.into(),
         AppCommand::Reconnect => UiRequests::info_notice("Reconnecting to the database now.", now)
             .with_effects([Effect::PollNow]),
@@ -323,6 +327,22 @@ fn handle_app_command(model: &mut Model, asked: AppCommand, now: Now) -> UiReque
         AppCommand::NoDelete => DialogToOpen::NoDelete.into(),
         AppCommand::Complete => UiRequests::none(),
     }
+}
+
+/// Goes to a neighbour among the tabs that the bar shows. The page of a purchase has no bar.
+fn go_to_neighbouring_tab(model: &Model, step: isize) -> UiRequests {
+    let ConsolePage::Screen(here) = model.place else {
+        return UiRequests::none();
+    };
+    let shown: Vec<ScreenId> = (model.screens.tabs.iter())
+        .filter(|screen| screen.name().id == here || screen.sign(&model.data) != TabSign::Unused)
+        .map(|screen| screen.name().id)
+        .collect();
+    let place = shown.iter().position(|id| *id == here);
+    let neighbour = place.and_then(|place| shown.get(place.checked_add_signed(step)?));
+    neighbour.map_or_else(UiRequests::none, |id| {
+        NavigationRequest::Into(*id, ScreenFocusTarget::Whole).into()
+    })
 }
 
 /// Opens the action menu for the selected record, or for the marked records on a list that has

@@ -4,8 +4,10 @@ use std::sync::Arc;
 
 use console::Msg;
 use console::effect::PanelRequest;
+use console::keys::key::Key as Pressed;
 use console::keys::keymap::Motion;
 use console::msg::{PanelResponse, SnapshotPollResult};
+use console::navigation::{ConsolePage, ScreenId};
 use console::ui::regions::Target;
 use monitor::document::{Document, LoggedDocument};
 use monitor::snapshot::{RejectedClient, Snapshot};
@@ -74,7 +76,7 @@ fn the_dashboard_with_its_traffic() {
 
 #[test]
 fn an_incident_leaves_all_four_tiles_on_every_size() {
-    for (columns, rows) in [(80, 24), (81, 60), (200, 24), (160, 45)] {
+    for (columns, rows) in [(80, 20), (80, 23), (80, 24), (81, 60), (200, 24), (160, 45)] {
         let mut window = Window::new(Console::showing(incident()), columns, rows);
         for text in [
             "─ Stuck ─",
@@ -214,6 +216,57 @@ fn the_mouse_selects_tiles_tabs_and_rows_and_scrolls() {
         window.fleet.consoles[0].selected_record_id(),
         Some(record.id)
     );
+}
+
+fn press(window: &mut Window, key: Pressed) {
+    window.now = Now(Seconds(1).after(window.now.0));
+    window.send(Msg::Key(key.into()));
+}
+
+#[test]
+fn keys_open_the_payments_of_the_overview_even_where_their_panel_had_no_room() {
+    let mut window = Window::new(Console::showing(incident()), 80, 20);
+    assert!(!window.text().contains("ord_88219"));
+    press(&mut window, Pressed::Tab);
+    press(&mut window, Pressed::Down);
+    window.shows("▌   ord_88219");
+    press(&mut window, Pressed::Enter);
+    let second = stuck_records().remove(1).id;
+    assert_eq!(
+        window.fleet.consoles[0].place,
+        ConsolePage::Purchase(second, ScreenId::OVERVIEW)
+    );
+
+    let mut window = Window::new(Console::showing(healthy()), 80, 23);
+    press(&mut window, Pressed::Down);
+    answer_traffic(&mut window);
+    window.shows("▌   R101620");
+    press(&mut window, Pressed::Enter);
+    let opened = window.fleet.consoles[0].place.id_of_open_record();
+    assert_eq!(opened, Some(&RecordId::new("payment", "7")));
+}
+
+#[test]
+fn left_and_right_walk_the_tabs() {
+    let mut window = Window::new(Console::showing(incident()), 80, 23);
+    for (key, tab) in [
+        (Pressed::Left, "[1 Overview"),
+        (Pressed::Right, "[2 Stuck"),
+        (Pressed::Right, "[3 Unknown"),
+        (Pressed::Left, "[2 Stuck"),
+    ] {
+        press(&mut window, key);
+        window.shows(tab);
+    }
+}
+
+#[test]
+fn a_low_window_gives_its_rows_to_the_payments() {
+    let mut window = Window::new(Console::showing(incident()), 80, 20);
+    press(&mut window, Pressed::Char('2'));
+    for record in stuck_records() {
+        window.shows(record.id.key.as_str());
+    }
 }
 
 #[test]

@@ -56,7 +56,7 @@ fn filter_sort_and_history() {
     console.keys("/<C-u>nothing-like-it<Esc>");
     shows(&console, "2 of 9");
     console.keys("/<C-u><Enter>o");
-    shows(&console, "Sort: MONEY");
+    shows(&console, "by MONEY");
     console.keys("gj<Enter>[");
     assert_eq!(
         console.model.place,

@@ -103,3 +103,41 @@ fn text_that_cannot_be_read_on_the_ground_of_its_theme_is_refused() {
         "the selected row is a ground too"
     );
 }
+
+#[test]
+fn the_default_theme_can_be_read_on_black_and_on_white() {
+    let theme = Theme::load_built_in(DEFAULT_THEME).unwrap();
+    for role in StyleRole::ALL {
+        let style = theme.style(*role);
+        assert!(
+            style.bg.is_none() || style.fg.is_some(),
+            "{role:?} has the terminal's text on a ground of ours"
+        );
+        let is_text = !matches!(role, StyleRole::Border | StyleRole::Chart);
+        if let (Some(Color::Indexed(index)), None, true) = (style.fg, style.bg, is_text) {
+            let own = palette_colour_luminance(index).unwrap() + 0.05;
+            let (on_black, on_white) = (own / 0.05, 1.05 / own);
+            assert!(
+                on_black.min(on_white) >= 4.3,
+                "{role:?}: {on_black}, {on_white}"
+            );
+        }
+    }
+}
+
+#[test]
+fn only_the_built_in_default_gives_way_to_the_theme_of_the_background() {
+    assert!(
+        Theme::load_built_in(DEFAULT_THEME)
+            .unwrap()
+            .follows_background()
+    );
+    let own = [(DEFAULT_THEME.to_owned(), "inherits = \"light\"".to_owned())];
+    assert!(
+        !Theme::load_with_custom_files(DEFAULT_THEME, &own)
+            .unwrap()
+            .follows_background()
+    );
+    let light = Theme::for_background(Background::Light);
+    assert_eq!((light.name(), light.follows_background()), ("light", false));
+}

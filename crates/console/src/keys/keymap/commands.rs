@@ -40,6 +40,8 @@ pub enum RowCommand {
     Unmark,
     /// Limit the list to the next group of rows. After the last group, show all rows again.
     Only,
+    /// Move the cursor between the Overview's checklist and its payments.
+    OtherPanel,
     /// Ask the provider about the record under the cursor.
     LookUp,
     /// Ask the provider about all records that are shown.
@@ -73,6 +75,8 @@ pub enum AppCommand {
     HistoryBack,
     HistoryForward,
     LastView,
+    PreviousTab,
+    NextTab,
     Redraw,
     /// Reconnect to the database now.
     Reconnect,

@@ -47,6 +47,8 @@ use SupportCaseCommand as Ticket;
 #[rustfmt::skip]
 pub const KEYMAP: &[Binding] = &[
     key_binding(S::Global, &[char_key('1'), char_key('2'), char_key('3'), char_key('4'), char_key('5'), char_key('6'), char_key('7'), char_key('8'), char_key('9'), char_key('0')], Do::Go, "Go to the tab with this number; 0 shows all databases", None),
+    key_binding(S::Global, &[named_key(Key::Left)], Do::App(App::PreviousTab), "Go to the tab on the left", None),
+    key_binding(S::Global, &[named_key(Key::Right)], Do::App(App::NextTab), "Go to the tab on the right", None),
     key_binding(S::Global, &[char_key('?')], Do::App(App::Help), "Show this help", Some((90, "keys"))),
     key_binding(S::Global, &[char_key(':')], Do::App(App::CommandLine), "Open the command line, to go to a screen or record by name (not a shell)", None),
     key_binding(S::Global, &[named_key(Key::Esc)], Do::Row(Row::Back), "Go back, close a dialog or leave the filter; never runs an action", None),
@@ -71,6 +73,7 @@ pub const KEYMAP: &[Binding] = &[
     key_binding(S::Moving, &[named_key(Key::PageDown)], Do::Row(Row::Move(Motion::PageDown)), "A page down", None),
     key_binding(S::Moving, &[named_key(Key::PageUp)], Do::Row(Row::Move(Motion::PageUp)), "A page up", None),
     key_binding(S::List, &[named_key(Key::Enter), char_key('d')], Do::Row(Row::Enter), "Open the selected row (d means describe and never deletes)", Some((10, "open"))),
+    key_binding(S::List, &[named_key(Key::Tab), named_key(Key::BackTab)], Do::Row(Row::OtherPanel), "On tab 1, move the cursor between the checklist and the payments", Some((13, "payments"))),
     key_binding(S::List, &[char_key('a')], Do::App(App::Actions), "Open the action menu for this record, or for the marked records", Some((15, "actions"))),
     key_binding(S::List, &[char_key('l')], Do::Row(Row::LookUp), "Look up this record at the provider (read-only)", None),
     key_binding(S::List, &[char_key('L')], Do::Row(Row::LookUpAll), "Look up all shown records at the provider (read-only)", Some((12, "look up all"))),

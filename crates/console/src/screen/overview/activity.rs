@@ -42,12 +42,6 @@ pub fn lines(snapshot: &Snapshot) -> Vec<Line> {
         let at = format_hh_mm_dated_unless_today(event.at, snapshot.db_now);
         lines.push(Line::new(StyleRole::Dim, format!("{at} ")).append_line(event.what));
     }
-    if lines.is_empty() {
-        lines.push(Line::new(
-            StyleRole::Dim,
-            "Resumes and reports appear here.",
-        ));
-    }
     lines
 }
 

@@ -2,6 +2,7 @@
 
 use ratatui::layout::Rect;
 
+use super::SelectedPayments;
 use crate::data::ConsoleData;
 use crate::navigation::ScreenId;
 use crate::ui::regions::Target;
@@ -21,11 +22,11 @@ const ORDER: Column = Column::for_ids("ORDER", 8, 0).with_max_width(24);
 const AGE: Column = Column::for_numbers("AGE", 6, 1);
 const AMOUNT: Column = Column::for_numbers("AMOUNT", 12, 0).with_max_width(20);
 
-/// Draws the first of these payments.
+/// Draws as many of these payments as fit.
 pub fn draw_payments(
     data: &ConsoleData,
-    title: &str,
-    ids: &[RecordId],
+    SelectedPayments { title, ids }: &SelectedPayments,
+    cursor: Option<usize>,
     canvas: &mut Canvas<'_>,
     area: Rect,
     at: Instant,
@@ -39,7 +40,7 @@ pub fn draw_payments(
     let table = Table {
         columns: &[ORDER, AGE, AMOUNT, second, Column::for_text("STATE", 24, 3)],
         rows: ids.len(),
-        selected: None,
+        selected: cursor,
     };
     draw_table(canvas, inside, table, |index| {
         ids.get(index)
@@ -102,7 +103,13 @@ fn plain(text: impl Into<String>) -> Span {
     styled_span(StyleRole::Normal, text)
 }
 
-pub fn draw_latest(data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, at: Instant) {
+pub fn draw_latest(
+    data: &ConsoleData,
+    cursor: Option<usize>,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    at: Instant,
+) {
     canvas.regions.shows_latest_payments = true;
     let read_at = data
         .traffic
@@ -135,7 +142,7 @@ pub fn draw_latest(data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, at: 
             Column::for_text("STATUS", 10, 0).with_max_width(24),
         ],
         rows: latest.len(),
-        selected: None,
+        selected: cursor,
     };
     draw_table(canvas, inside, table, |index| {
         latest

@@ -4,15 +4,12 @@ use ratatui::layout::Rect;
 
 use super::headline::{Headline, ranked_alarms};
 use super::tiles::Tiles;
-use super::{
-    OverviewLinkTarget, OverviewRow, OverviewScreenState, activity, listing, lost, sources, summary,
-};
+use super::{Focus, OverviewRow, OverviewScreenState, activity, listing, lost, sources, summary};
 use crate::data::ConsoleData;
 use crate::data::latest_poll::DataFreshness;
-use crate::data::open_payments::OverviewPaymentGroup;
 use crate::screen::time_axis::TimeAxis;
 use crate::screen::{charts, style_for_alarm_level};
-use crate::ui::layout::{split_columns, split_top};
+use crate::ui::layout::{split_bottom, split_columns, split_top};
 use crate::ui::regions::Target;
 use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::table::selection_marker;
@@ -21,7 +18,6 @@ use monitor::alarm::Level;
 use monitor::incident::Incident;
 use monitor::responses::ErrorStatus;
 use monitor::snapshot::Snapshot;
-use payments::ids::RecordId;
 use payments::time::Now;
 
 /// The height of the window from which the tiles show their trends.
@@ -30,6 +26,8 @@ const HEIGHT_FOR_TRENDS: u16 = 28;
 const WIDTH_FOR_TWO_COLUMNS: u16 = 100;
 /// The height below the checklist from which there is a second row of panels.
 const HEIGHT_FOR_TWO_ROWS: u16 = 10;
+/// The height that the payments keep while they have the cursor.
+const MIN_FOCUSED_HEIGHT: u16 = 8;
 const MAX_CHART_HEIGHT: u16 = 12;
 /// The rows that the details of a lost connection need.
 const CONNECTION_ROWS: usize = 5;
@@ -91,12 +89,23 @@ impl<'d> Dashboard<'d> {
         }
         match self.data.snapshot() {
             Some(snapshot) if !matches!(freshness, DataFreshness::Lost(_)) => {
-                let (_, rest) = split_top(area, self.draw_checklist(canvas, area));
+                let kept = if self.is_in_payments() {
+                    MIN_FOCUSED_HEIGHT
+                } else {
+                    0
+                };
+                let taken = self.draw_checklist(canvas, split_bottom(area, kept).0);
+                let (_, rest) = split_top(area, taken);
                 if Panel::has_frame(canvas) {
                     self.draw_panels(snapshot, canvas, rest);
+                } else if self.is_in_payments() {
+                    self.draw_rows(snapshot, canvas, rest);
                 } else {
                     tiles.draw_as_rows(canvas, split_top(rest, 1).1);
                 }
+            }
+            None if freshness == DataFreshness::Waiting => {
+                self.draw_checklist(canvas, area);
             }
             Some(_) | None => {
                 let most = area
@@ -142,13 +151,13 @@ impl<'d> Dashboard<'d> {
         self.scroll_to_cursor(&mut rows, usize::from(inside.height));
         let first = rows.iter().position(|row| self.is_selected(row));
         for (place, (nth, row)) in inside.rows().zip(rows.iter().enumerate()) {
-            if self.is_selected(row) {
-                canvas.restyle_area(place, StyleRole::Selected);
-            }
             canvas.draw_line(
                 place,
                 &selection_marker(first == Some(nth)).append_line(row.line.clone()),
             );
+            if self.is_selected(row) && !self.is_in_payments() {
+                canvas.restyle_area(place, StyleRole::Selected);
+            }
             if let Some(index) = self
                 .screen
                 .list
@@ -160,6 +169,10 @@ impl<'d> Dashboard<'d> {
             }
         }
         height
+    }
+
+    fn is_in_payments(&self) -> bool {
+        self.screen.focus != Focus::Checklist
     }
 
     fn is_selected(&self, row: &OverviewRow) -> bool {
@@ -192,70 +205,70 @@ impl<'d> Dashboard<'d> {
         } else {
             area.width / 7 * 3
         };
-        let upper = if area.height < HEIGHT_FOR_TWO_ROWS {
-            area.height
-        } else {
-            (area.height / 2).min(MAX_CHART_HEIGHT)
-        };
-        let (left, right) = split_columns(area, side);
-        let (chart, rows) = split_top(left, upper);
-        match self.status {
-            Some(status) => charts::draw_rate(self.data, snapshot, status, canvas, chart),
-            None => charts::draw_traffic(self.data, snapshot, self.axis, canvas, chart),
+        let upper =
+            if self.is_in_payments() && area.height < MIN_FOCUSED_HEIGHT + charts::MIN_HEIGHT {
+                0
+            } else if area.height < HEIGHT_FOR_TWO_ROWS {
+                area.height
+            } else {
+                (area.height / 2).min(MAX_CHART_HEIGHT)
+            };
+        let (above, below) = split_top(area, upper);
+        let activity = activity::lines(snapshot);
+        let sources = self.source_lines(snapshot);
+        // Without a panel below it to line up with, the sources leave the chart the width that they do not need.
+        let needed = sources
+            .iter()
+            .map(|line| line.width(canvas.charset()) + 4)
+            .max();
+        let narrow = u16::try_from(needed.unwrap_or(0)).unwrap_or(side).min(side);
+        let (chart, beside) = split_columns(above, if activity.is_empty() { narrow } else { side });
+        if !chart.is_empty() {
+            match self.status {
+                Some(status) => charts::draw_rate(self.data, snapshot, status, canvas, chart),
+                None => charts::draw_traffic(self.data, snapshot, self.axis, canvas, chart),
+            }
         }
-        if !rows.is_empty() {
-            self.draw_rows(snapshot, canvas, rows);
+        if !beside.is_empty() {
+            draw_short_lines("Sources", sources, canvas, beside);
         }
-        if right.is_empty() {
+        if below.is_empty() {
             return;
         }
+        let (rows, beside) = split_columns(below, if activity.is_empty() { 0 } else { side });
+        self.draw_rows(snapshot, canvas, rows);
+        if !beside.is_empty() {
+            draw_short_lines("Activity", activity, canvas, beside);
+        }
+    }
+
+    fn source_lines(&self, snapshot: &Snapshot) -> Vec<Line> {
         let least = if self.data.data_freshness(self.now).is_outdated() {
             Level::NotKnown
         } else {
             Level::Ok
         };
-        let (above, below) = split_top(right, upper);
-        draw_short_lines(
-            "Sources",
-            sources::lines(self.data, snapshot, least),
-            canvas,
-            above,
-        );
-        draw_short_lines("Activity", activity::lines(snapshot), canvas, below);
+        sources::lines(self.data, snapshot, least)
     }
 
     fn draw_rows(&self, snapshot: &Snapshot, canvas: &mut Canvas<'_>, area: Rect) {
-        match (self.selected_payments(), self.status) {
-            (Some((title, ids)), _) if !ids.is_empty() => {
-                listing::draw_payments(self.data, &title, &ids, canvas, area, self.axis.to);
-            }
-            (_, None | Some(ErrorStatus::ServerError)) => {
-                listing::draw_latest(self.data, canvas, area, self.axis.to);
-            }
-            (_, Some(status)) => listing::draw_clients(snapshot, status, canvas, area),
+        let (data, at) = (self.data, self.axis.to);
+        if let Some(selected) = self.screen.selected_payments(data, &self.list) {
+            let cursor = self.screen.cursor_among(&selected.ids);
+            return listing::draw_payments(data, &selected, cursor, canvas, area, at);
         }
-    }
-
-    /// Returns the name and the payments of the selected line, if it is one of an incident.
-    fn selected_payments(&self) -> Option<(String, Vec<RecordId>)> {
-        let (key, line) = match self.screen.list.cursor()? {
-            OverviewLinkTarget::Line(key) => self.list.lines.get_key_value(key)?,
-            OverviewLinkTarget::Payment(id) => self
-                .list
-                .lines
-                .iter()
-                .find(|(_, line)| line.ids.contains(id))?,
-            OverviewLinkTarget::Payments(group @ OverviewPaymentGroup::Cause(_)) => {
-                let records = self.data.records_in_overview_group(group).into_iter();
-                return Some((
-                    "With this cause".to_owned(),
-                    records.map(|record| record.id.clone()).collect(),
-                ));
+        match self.status {
+            Some(status) if status != ErrorStatus::ServerError && !self.is_in_payments() => {
+                listing::draw_clients(snapshot, status, canvas, area);
             }
-            _ => return None,
-        };
-        let (first, rest) = key.subject.label().split_at_checked(1)?;
-        Some((first.to_uppercase() + rest, line.ids.clone()))
+            Some(_) | None => {
+                let latest = data.traffic.latest().unwrap_or_default();
+                let cursor = self
+                    .screen
+                    .cursor_among(latest.iter().map(|payment| &payment.id));
+                listing::draw_latest(data, cursor, canvas, area, at);
+            }
+        }
     }
 }
 

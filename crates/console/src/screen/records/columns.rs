@@ -120,7 +120,7 @@ fn record_id_columns() -> [(Column, CellBuilder); 2] {
             |_, r, _| unstyled_text_cell(&r.id.scope),
         ),
         (
-            Column::for_ids("KEY", 12, 0).with_max_width(24),
+            Column::for_ids("KEY", 12, 0).with_max_width(40),
             |_, r, _| unstyled_text_cell(&r.id.key),
         ),
     ]

@@ -8,7 +8,7 @@ use crate::ui::layout::{
 };
 use crate::ui::{Canvas, Line, StyleRole};
 
-/// A frame with a title at its left and a note at its right. Below 80x24 there is no room for it, and only its content
+/// A frame with a title at its left and a note at its right. Below 80x20 there is no room for it, and only its content
 /// is drawn.
 #[derive(Debug, Clone)]
 #[must_use]

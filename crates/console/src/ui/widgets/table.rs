@@ -13,6 +13,9 @@ use payments::text::wide::{
     Align, EndKeptOnTruncation, escaped_text_width, fit_to_width, truncate_to_width,
 };
 
+/// A column with this drop order or a higher one goes before a column that is never dropped is cut short.
+const LEAST_MINOR_DROP_ORDER: u8 = 4;
+
 #[derive(Debug, Clone, Copy)]
 pub struct Column {
     pub title: &'static str,
@@ -328,29 +331,20 @@ fn content_widths(titles: &[Column], rows: &[Vec<Span>], charset: Charset) -> Ve
 /// Returns the width of each column, or 0 for a dropped one. A column grows no wider than its
 /// values.
 fn fit_column_widths(columns: &[Column], content: &[u16], room: u16) -> Vec<u16> {
-    let mut widths: Vec<u16> = columns.iter().map(|c| c.width).collect();
-    let need = |widths: &[u16]| {
-        widths
-            .iter()
-            .filter(|w| **w > 0)
-            .map(|w| w.saturating_add(2))
-            .sum::<u16>()
-            .saturating_sub(2)
-    };
-    while need(&widths) > room {
-        let leaving = columns
-            .iter()
-            .zip(&widths)
-            .enumerate()
-            .filter(|(_, (c, w))| c.drop_order > 0 && **w > 0)
-            .max_by_key(|(_, (c, _))| c.drop_order)
-            .map(|(i, _)| i);
-        match leaving.and_then(|i| widths.get_mut(i)) {
-            Some(width) => *width = 0,
-            None => break,
+    let whole = columns.iter().zip(content).map(|(column, content)| {
+        if column.drop_order == 0 {
+            column.width.max(column.max_width.min(*content))
+        } else {
+            column.width
         }
+    });
+    let mut widths: Vec<u16> = whole.collect();
+    drop_columns(columns, &mut widths, room, LEAST_MINOR_DROP_ORDER);
+    for (width, column) in widths.iter_mut().zip(columns) {
+        *width = column.width.min(*width);
     }
-    let mut spare = room.saturating_sub(need(&widths));
+    drop_columns(columns, &mut widths, room, 1);
+    let mut spare = room.saturating_sub(total_width(&widths));
     // The most important columns grow first.
     let mut growing: Vec<((&Column, &u16), &mut u16)> =
         columns.iter().zip(content).zip(&mut widths).collect();
@@ -364,6 +358,23 @@ fn fit_column_widths(columns: &[Column], content: &[u16], room: u16) -> Vec<u16>
         }
     }
     widths
+}
+
+fn total_width(widths: &[u16]) -> u16 {
+    let shown = widths.iter().filter(|width| **width > 0);
+    let with_gaps: u16 = shown.map(|width| width.saturating_add(2)).sum();
+    with_gaps.saturating_sub(2)
+}
+
+/// Drops the least important columns, down to this drop order, until the others fit.
+fn drop_columns(columns: &[Column], widths: &mut [u16], room: u16, least_order: u8) {
+    while total_width(widths) > room {
+        let leaving = (columns.iter().zip(widths.iter_mut()))
+            .filter(|(column, width)| column.drop_order >= least_order && **width > 0)
+            .max_by_key(|(column, _)| column.drop_order);
+        let Some((_, width)) = leaving else { return };
+        *width = 0;
+    }
 }
 
 #[cfg(test)]
@@ -385,6 +396,16 @@ mod tests {
             [8, 0, 0],
             "the key stays, cut by the edge"
         );
+    }
+
+    #[test]
+    fn a_minor_column_goes_before_a_key_is_cut() {
+        let columns = [
+            Column::for_ids("KEY", 8, 0).with_max_width(20),
+            Column::for_text("TRY", 8, 6),
+        ];
+        assert_eq!(fit_column_widths(&columns, &[16, 1], 26), [16, 8]);
+        assert_eq!(fit_column_widths(&columns, &[16, 1], 25), [16, 0]);
     }
 
     #[test]
