@@ -25,7 +25,7 @@ use console::ui::Appearance;
 use demo::incident::Incident;
 use demo::provider::{IdempotencySupport, ProviderFeatures};
 use demo::world::{
-    self, ApproverInvitation as SecondOperatorFile, DemoEnvironment, DemoEnvironmentOptions,
+    self, ApproverInvitation as SecondOperatorFile, DemoEnvironment, DemoEnvironmentOptions, Pace,
 };
 use engine::account::{self, ProviderAccountContext};
 use engine::clock;
@@ -160,6 +160,9 @@ impl Demo {
             ..defaults
         };
         let world = Box::pin(DemoEnvironment::start(options)).await?;
+        if world.options().pace == Pace::AlreadyHappened {
+            world.wait_until_incident_set_up().await?;
+        }
         let second = world.invite_approver(seat.operator.as_str())?;
         let join = format!(
             "{} demo --join {}",

@@ -46,9 +46,15 @@ pub(crate) fn new_retry_request_lines(
         .newest_for_record(id)
         .filter(|seen| Some(seen.request.number) > before)
     else {
-        return vec![data_unavailable_line(
-            "the state of the request",
-            "no poll has returned it yet",
+        if data.data_freshness(now).is_outdated() || data.retry_requests.is_unreadable() {
+            return vec![data_unavailable_line(
+                "the state of the request",
+                "no poll has returned it yet",
+            )];
+        }
+        return vec![Line::new(
+            StyleRole::Info,
+            " i The next poll shows the state of the request.",
         )];
     };
     let mut lines = last_seen_retry_state_lines(data, seen, now);
@@ -281,11 +287,17 @@ pub(crate) fn retry_verification_lines(
         .get(id)
         .filter(|record| record.at >= request.state_at)
     else {
-        let why = data
-            .record_read_error(id)
-            .unwrap_or("it is being read again");
-        return vec![data_unavailable_line("the record's current state", why)];
+        return vec![match data.record_read_error(id) {
+            Some(why) => data_unavailable_line("the record's current state", why),
+            None => Line::new(StyleRole::Info, " i Reading the record again."),
+        }];
     };
+    if data.is_counting_charges(id) {
+        return vec![Line::new(
+            StyleRole::Info,
+            " i Asking the provider how often it has charged.",
+        )];
+    }
     let (title, results) = if request.is_retry() {
         (
             "ASKED OF THE RECOVERER",

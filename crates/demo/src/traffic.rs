@@ -26,8 +26,8 @@ pub enum TrafficRate {
     Off,
     /// The background traffic makes this many purchases a second.
     PerSecond(u32),
-    /// A quiet shop that has been open for an hour, with a purchase about every two seconds.
-    QuietWithPast,
+    /// A quiet shop, with a purchase about every two seconds.
+    Quiet,
 }
 
 /// Whether some of the clients check out a basket instead of paying an order.
@@ -57,7 +57,7 @@ impl BackgroundTraffic {
         let every = match rate {
             TrafficRate::Off | TrafficRate::PerSecond(0) => None,
             TrafficRate::PerSecond(rate) => Some(Duration::from_secs(1) / rate),
-            TrafficRate::QuietWithPast => Some(QUIET_INTERVAL),
+            TrafficRate::Quiet => Some(QUIET_INTERVAL),
         };
         let task = every.map(|every| {
             AbortOnDropTask::spawn(generate_traffic(clients, provider, seed, every, baskets))

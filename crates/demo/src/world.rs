@@ -27,7 +27,7 @@ use super::provider::{DemoPaymentProvider, IdempotencySupport, ProviderControl};
 use super::service::{DemoPaymentService, ServiceFlawSet, ServiceOptions};
 use super::system::{EnabledDemoFeatures, OptionalDemoFeature};
 use super::task::AbortOnDropTask;
-use super::traffic::{BackgroundTraffic, CheckoutTraffic, TrafficRate};
+use super::traffic::{BackgroundTraffic, CheckoutTraffic};
 use super::{LabError, policy, sql};
 use payments::policy::ProviderGuarantees;
 
@@ -35,7 +35,9 @@ use login::ConsoleDatabaseRole;
 
 pub use join::{ApproverConnectionDetails, ApproverInvitation, JoinDemoError};
 pub use login::ConsoleDatabaseLogin;
-pub use options::{Aftermath, DEMO_ENVIRONMENT_NAME, DemoEnvironmentOptions, ENVIRONMENT_KIND};
+pub use options::{
+    Aftermath, DEMO_ENVIRONMENT_NAME, DemoEnvironmentOptions, ENVIRONMENT_KIND, Pace, Past,
+};
 
 /// The result of setting up the simulated incident, or `None` while that is in progress.
 type IncidentSetUpResult = Option<Result<SimulatedIncidentRecords, Arc<LabError>>>;
@@ -95,7 +97,7 @@ impl DemoEnvironment {
             options.seed,
         )
         .await?;
-        if options.traffic == TrafficRate::QuietWithPast {
+        if options.past == Past::QuietHour {
             past::add_last_hour(&owner, &provider.test_control_handle(), options.seed).await?;
         }
         let recoverer = DemoPaymentService::create_recovery_worker_login(&mut database).await?;
@@ -124,6 +126,7 @@ impl DemoEnvironment {
         );
         let stage = IncidentHarness {
             seed: options.seed,
+            pace: options.pace,
             service: Arc::new(Mutex::new(service)),
             provider: provider.test_control_handle(),
             carrier: surroundings.shipping_carrier_control(),

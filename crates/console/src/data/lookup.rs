@@ -20,6 +20,8 @@ pub struct RunningProviderLookUp {
     pub run: DialogRunNumber,
     /// The payments to look up, or `None` once the request has been sent.
     pub unsent: Option<Vec<RecordId>>,
+    /// The payments that the console looks up by itself, because their retry has finished.
+    pub after_retry: Vec<RecordId>,
     pub starts_at: Instant,
     /// The number of payments that were left out of the provider lookup because they exceed
     /// [`MAX_PAYMENTS_PER_LOOK_UP`].
@@ -42,6 +44,7 @@ impl RunningProviderLookUp {
             left_out,
             progress: BulkTaskProgress::with_total(ids.len()),
             unsent: Some(ids),
+            after_retry: Vec::new(),
             responses: Vec::new(),
         }
     }

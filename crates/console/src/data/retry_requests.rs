@@ -64,6 +64,8 @@ pub struct RetryRequests {
     /// newest earlier retry request.
     expected: BTreeMap<RecordId, Option<ResumeId>>,
     news: Vec<RetryRequestChange>,
+    /// The payments whose retry has finished, and whose charges are yet to be counted at the provider.
+    pub(crate) to_count: Vec<RecordId>,
     /// The reason why the list of retry requests could not be read, if the last read failed.
     trouble: Option<String>,
 }
@@ -191,6 +193,11 @@ impl RetryRequests {
         reported.collect()
     }
 
+    /// Whether the last read of the list of requests has failed.
+    pub(crate) fn is_unreadable(&self) -> bool {
+        self.trouble.is_some()
+    }
+
     /// Returns the newest retry request of a record.
     pub(crate) fn newest_for_record(&self, id: &RecordId) -> Option<&TrackedRetryRequest> {
         self.seen.values().rev().find(|seen| seen.request.id == *id)
@@ -203,6 +210,12 @@ impl RetryRequests {
 }
 
 impl ConsoleData {
+    /// Whether the console is about to ask, or is asking, how often a finished retry has charged.
+    pub(crate) fn is_counting_charges(&self, id: &RecordId) -> bool {
+        let mut running = self.look_up.iter().flat_map(|look_up| &look_up.after_retry);
+        self.retry_requests.to_count.contains(id) || running.any(|counted| counted == id)
+    }
+
     /// Returns why the data about a retry request may be stale, or `None` if it is current.
     pub(crate) fn stale_retry_request_warning(
         &self,

@@ -32,6 +32,24 @@ pub fn queue_provider_look_up(model: &mut Model, ids: Vec<RecordId>, now: Now) -
     UiRequests::none()
 }
 
+/// Looks up the payments whose retry has finished, once no other lookup runs. Only that shows how often it has charged.
+pub fn count_charges_of_finished_retries(model: &mut Model, now: Now) {
+    let data = &mut model.data;
+    if data.retry_requests.to_count.is_empty() || data.look_up.is_some() {
+        return;
+    }
+    let ids = std::mem::take(&mut data.retry_requests.to_count);
+    if data
+        .action_planning_blocked_reason(RequestedAction::LookUp, now)
+        .is_none()
+    {
+        data.look_up = Some(RunningProviderLookUp {
+            after_retry: ids.clone(),
+            ..RunningProviderLookUp::new(model.last_run.increment(), ids, now)
+        });
+    }
+}
+
 /// Sends the queued provider lookup once its start delay has passed.
 pub fn send_look_up_if_due(model: &mut Model, now: Now) -> Option<Effect> {
     let look_up = model.data.look_up.as_mut()?;
@@ -69,6 +87,11 @@ pub fn on_look_up_progress(model: &mut Model, msg: BulkTaskResponse, now: Now) -
     let Some(look_up) = model.data.look_up.take() else {
         return UiRequests::none();
     };
+    // The notice about the end of the retry stays, unless the provider has not answered.
+    let is_answered = failure.is_none() && look_up.responses.iter().all(Result::is_ok);
+    if is_answered && !look_up.after_retry.is_empty() {
+        return Effect::PollNow.into();
+    }
     look_up_finished_notice(&look_up, failure, now).with_effects([Effect::PollNow])
 }
 

@@ -1,5 +1,6 @@
 //! Handles a poll: stores the snapshot, reports what changed, and rereads what is out of date.
 
+use super::lookup;
 use crate::data::latest_poll::{DataFreshness, PollResultHandling};
 use crate::data::team::ConsoleUserRole;
 use crate::dialog::Dialog;
@@ -10,6 +11,7 @@ use crate::msg::SnapshotPollResult;
 use crate::notice::Notice;
 use crate::requests::UiRequests;
 use crate::ui::StyleRole;
+use guard::approval::ResumeRequestState;
 use monitor::approvals;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
@@ -164,6 +166,9 @@ pub fn report_retry_progress(model: &mut Model, now: Now) -> UiRequests {
     {
         // No notice is needed if the result page already shows it.
         message.extend(words.filter(|_| retry_record_in_open_dialog(model) != Some(&request.id)));
+        if request.is_retry() && request.state == ResumeRequestState::Finished {
+            model.data.retry_requests.to_count.push(request.id.clone());
+        }
         let read_since = model
             .data
             .records
@@ -172,6 +177,7 @@ pub fn report_retry_progress(model: &mut Model, now: Now) -> UiRequests {
         out.effects
             .extend((!request.state.is_open() && !read_since).then_some(Effect::Open(request.id)));
     }
+    lookup::count_charges_of_finished_retries(model, now);
     let more = message.len().saturating_sub(1);
     // Prefer the first notice that needs attention.
     out.say = message

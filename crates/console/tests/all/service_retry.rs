@@ -226,6 +226,9 @@ fn the_end_is_reported_wherever_one_is_and_read_back_from_the_record() {
     let mut console = console(ResumeRequestState::Taken);
     console.keys("4");
     finish(&mut console);
+    // This is the charge that the provider's mock has.
+    let record = &mut console.records.get_mut(&id()).unwrap().detail.record;
+    record.provider_ref = Some(ProviderRef::new("ch_77ab"));
     console.wait(5);
     turns(&mut console, ResumeRequestState::Finished);
     assert_eq!(
@@ -243,7 +246,8 @@ fn the_end_is_reported_wherever_one_is_and_read_back_from_the_record() {
     shows(&console, "ok FINISHED  hb_7, by recoverer-1 at 14:03:");
     shows(&console, "ASKED OF THE RECOVERER");
     shows(&console, "at most ONE charge, with key");
-    shows(&console, "? NOT KNOWN  ch_5150 is stored;");
+    shows(&console, "ok yes  one charge: ch_77ab");
+    assert_eq!(console.lookups, 1, "nobody pressed l");
     shows(&console, "ok yes  attempt 4");
     shows(&console, "payment SUCCEEDED, EUR");
     shows(&console, "ok yes  done, stored response 201");

@@ -13,6 +13,7 @@ use crate::LabError;
 use crate::names::Shop;
 use crate::provider::{ChargeResponseDelivery, MockChargeBehaviour};
 use crate::service::{InjectedHangPoint, RecoveryWorkerMode};
+use crate::world::Pace;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "oom-kill",
@@ -53,6 +54,8 @@ pub(super) static INCIDENT: Incident = Incident {
 
 /// How often each client retries before it gives up.
 const RETRIES_PER_CLIENT: usize = 2;
+/// The age of the incident, in seconds, when a console opens on it.
+const AGE_AT_OPENING: i64 = 60;
 
 async fn simulate_out_of_memory_incident(
     stage: &IncidentHarness,
@@ -128,6 +131,9 @@ async fn simulate_out_of_memory_incident(
     stage
         .log_service_event("deploy", "pod-b started again", "kubelet")
         .await?;
+    if stage.pace == Pace::AlreadyHappened {
+        stage.move_into_past(&parts, AGE_AT_OPENING).await?;
+    }
     stage.wait_until_stuck(&parts).await?;
     Ok(SimulatedIncidentRecords {
         records: parts

@@ -14,6 +14,7 @@ use crate::client::{ClientResponse, SimulatedClients};
 use crate::names::{self, Purchase, Shop};
 use crate::provider::{MockChargeBehaviour, ProviderControl};
 use crate::service::{DemoPaymentService, InjectedHangPoint};
+use crate::world::Pace;
 
 /// The timeout for each wait while an incident is set up. No wait takes this long, even on a slow machine.
 pub(super) const INCIDENT_SETUP_WAIT_TIMEOUT: Duration = Duration::from_mins(2);
@@ -29,6 +30,7 @@ const TABLE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Debug, Clone)]
 pub(crate) struct IncidentHarness {
     pub(crate) seed: u64,
+    pub(crate) pace: Pace,
     pub(crate) service: Arc<Mutex<DemoPaymentService>>,
     pub(crate) provider: ProviderControl,
     /// The shipping carrier, if the incident uses checkouts.
@@ -177,6 +179,28 @@ impl IncidentHarness {
                 "kubelet",
             )
             .await
+    }
+
+    /// Moves these purchases and the service's events into the past, in the database and at the provider.
+    pub(super) async fn move_into_past(
+        &self,
+        parts: &[ScriptedPurchase],
+        seconds: i64,
+    ) -> Result<(), LabError> {
+        let keys: Vec<&str> = parts
+            .iter()
+            .map(|part| part.purchase.key.as_str())
+            .collect();
+        let mut connection = self.database.connect().await?;
+        sqlx::query(include_str!("move_into_past.sql"))
+            .bind(keys)
+            .bind(seconds)
+            .execute(&mut connection)
+            .await?;
+        for part in parts {
+            self.provider.backdate_charges(part.order_id(), seconds);
+        }
+        Ok(connection.close().await?)
     }
 
     /// Waits until the provider has a charge for a purchase.

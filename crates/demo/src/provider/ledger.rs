@@ -218,6 +218,18 @@ impl ProviderControl {
             .with_lock(|ledger| drop(ledger.charges.splice(..0, past)));
     }
 
+    /// Makes the charges of an order older.
+    pub fn backdate_charges(&self, order: &str, seconds: i64) {
+        self.0.ledger.with_lock(|ledger| {
+            for charge in &mut ledger.charges {
+                if charge.order_id == order {
+                    charge.created -= seconds;
+                }
+            }
+            ledger.charges.sort_by_key(|charge| charge.created);
+        });
+    }
+
     /// Refunds a charge in full. Repeating the call changes nothing. Returns `None` if the charge
     /// does not exist.
     pub fn refund(&self, id: &str) -> Option<Charge> {

@@ -219,7 +219,8 @@ impl RecordRepository {
         let done = held.query_with_lease_params(
             "UPDATE idempotency_keys
              SET status = 'done', recovery_point = 'done', response_code = $4, response_body = $5,
-                 provider_ref = coalesce($6, provider_ref), updated_at = clock_timestamp()
+                 provider_ref = coalesce($6, provider_ref), locked_until = least(locked_until, clock_timestamp()),
+                 updated_at = clock_timestamp()
              WHERE scope = $1 AND key = $2 AND status = 'processing' AND attempt = $3",
         );
         let done = done

@@ -21,6 +21,21 @@ pub enum Aftermath {
     FaultIsFixed,
 }
 
+/// What the shop has sold before the demo starts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Past {
+    Nothing,
+    QuietHour,
+}
+
+/// Whether an incident is watched as it happens.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pace {
+    RealTime,
+    /// The incident is played at once and moved into the past, so that nobody waits for its leases to expire.
+    AlreadyHappened,
+}
+
 /// The options for starting a demo.
 #[derive(Debug, Clone)]
 pub struct DemoEnvironmentOptions {
@@ -32,6 +47,8 @@ pub struct DemoEnvironmentOptions {
     /// The number of pods. An incident needs two.
     pub pods: usize,
     pub traffic: TrafficRate,
+    pub past: Past,
+    pub pace: Pace,
     /// The provider's features. The service is configured to match them.
     pub provider: ProviderFeatures,
     /// The optional demo features to run, such as webhooks and checkouts. An incident adds those that it needs.
@@ -46,23 +63,46 @@ pub struct DemoEnvironmentOptions {
 }
 
 impl DemoEnvironmentOptions {
-    /// Returns the options that `unstuck demo` uses: environment variables choose the PostgreSQL server, simulated
-    /// traffic is on, and the incident starts after a short delay.
+    /// Returns the options that `unstuck demo` uses: environment variables choose the PostgreSQL server, and simulated
+    /// traffic is on. The first demo opens on its incident, and the others start after a short delay.
     pub fn for_demo_command(incident: &'static Incident) -> Self {
-        Self {
+        let busy = Self {
             incident: Some(incident),
             cluster: ClusterOptions::from_env(),
-            traffic: traffic_for(incident, 6),
             ..Self::default()
+        };
+        let quiet = Self {
+            traffic: TrafficRate::Quiet,
+            past: Past::QuietHour,
+            ..busy.clone()
+        };
+        match incident.name {
+            "oom-kill" => Self {
+                pace: Pace::AlreadyHappened,
+                calm: Duration::ZERO,
+                ..quiet
+            },
+            "calm" => quiet,
+            _ => busy,
         }
     }
 
     /// Returns the options of a drill. Its traffic is light, so that a fault adds few payments to the scripted ones.
     pub fn for_drill(incident: &'static Incident) -> Self {
+        let demo = Self::for_demo_command(incident);
         Self {
             aftermath: Aftermath::FaultIsFixed,
-            traffic: traffic_for(incident, 2),
-            ..Self::for_demo_command(incident)
+            traffic: match demo.traffic {
+                TrafficRate::PerSecond(_) => TrafficRate::PerSecond(2),
+                lighter @ (TrafficRate::Off | TrafficRate::Quiet) => lighter,
+            },
+            // This service would delete the keys of the whole hour, and bury the lesson under them.
+            past: if incident.name == "key-expired" {
+                Past::Nothing
+            } else {
+                Past::QuietHour
+            },
+            ..demo
         }
     }
 
@@ -85,6 +125,8 @@ impl Default for DemoEnvironmentOptions {
             seed: 7,
             pods: 2,
             traffic: TrafficRate::PerSecond(6),
+            past: Past::Nothing,
+            pace: Pace::RealTime,
             provider: ProviderFeatures::default(),
             systems: Vec::new(),
             calm: Duration::from_secs(2),
@@ -92,15 +134,5 @@ impl Default for DemoEnvironmentOptions {
             provider_timeout: Duration::from_secs(2),
             cluster: ClusterOptions::default(),
         }
-    }
-}
-
-/// Returns the traffic beside an incident. The first demo and the ordinary day have a past. The others have
-/// traffic so dense that an hour of it would slow the start down.
-fn traffic_for(incident: &Incident, per_second: u32) -> TrafficRate {
-    if ["oom-kill", "calm"].contains(&incident.name) {
-        TrafficRate::QuietWithPast
-    } else {
-        TrafficRate::PerSecond(per_second)
     }
 }

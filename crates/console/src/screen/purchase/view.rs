@@ -67,7 +67,9 @@ pub fn page_lines(
             lines.extend(details());
             lines
         }
-        (View::Summary, Some(answered), _) if !page.is_asking() => {
+        (View::Summary, Some(answered), _)
+            if !page.is_asking() && !data.is_counting_charges(id) =>
+        {
             summary_lines(data, page, answered, width, now)
         }
         (View::Summary, ..) => {
