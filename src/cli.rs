@@ -100,11 +100,7 @@ pub enum Command {
     /// Stop a finding from raising an alarm, and log the reason
     Acknowledge(findings::AcknowledgeArgs),
     /// Check the set-up and say how to fix each problem
-    Doctor {
-        /// Also list the checks that passed and the features that are off
-        #[arg(long)]
-        verbose: bool,
-    },
+    Doctor,
     /// List or print the built-in provider adapters
     #[command(subcommand)]
     Provider(provider::ProviderCommand),
@@ -147,6 +143,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     let matches = help::arrange(Cli::command()).try_get_matches_from(words);
     match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => {
+            out.detect_terminal(cli.common.extent());
             let ended = run_in_async_runtime(&cli, &mut out);
             out.finish_command(ended)
         }
@@ -298,13 +295,8 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         (Some(Command::Rehearse(args)), [one]) => {
             Box::pin(rehearse::run(args, one, variable, out)).await
         }
-        (Some(Command::Doctor { verbose }), [one]) => {
-            let detail = if *verbose {
-                doctor::DoctorVerbosity::Everything
-            } else {
-                doctor::DoctorVerbosity::Problems
-            };
-            Ok(Box::pin(doctor::run(one, detail, variable, out)).await)
+        (Some(Command::Doctor), [settings]) => {
+            Ok(Box::pin(doctor::run(settings, common.extent(), variable, out)).await)
         }
         (
             Some(

@@ -355,19 +355,10 @@ fn connect(
 
 /// Waits for the demo to start. A terminal is shown what takes the time.
 async fn with_progress<T>(starting: impl Future<Output = T>, out: &mut Out<'_>) -> T {
-    let mut starting = Box::pin(starting);
-    let elapsed = clock::stopwatch();
-    loop {
-        if Out::is_stderr_terminal() {
-            out.print_progress(&format!(
-                "Starting a temporary PostgreSQL server, a shop and its provider ({} s)",
-                elapsed().as_secs()
-            ));
-        }
-        if let Some(started) = clock::with_timeout(Duration::from_secs(1), &mut starting).await {
-            return started;
-        }
-    }
+    out.show_activity("Starting a temporary PostgreSQL server, a shop and its provider");
+    let started = Box::pin(starting).await;
+    out.clear_progress();
+    started
 }
 
 /// Returns the command that starts this binary from another terminal.

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, ValueEnum};
 
 use config::settings::CommandLineOverrides;
+use document::Extent;
 use guard::chain::AuditChainHeadHash;
 use payments::environment::EnvironmentKind;
 use payments::ids::{EvidenceId, LogId};
@@ -18,6 +19,7 @@ pub use reconcile::ReconcileArgs;
 
 /// The options that every command accepts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a command-line flag")]
 pub struct CommonArgs {
     /// Configuration file [default: ./unstuck.toml, then ~/.config/unstuck/, then /etc/unstuck/]
     #[arg(long, value_name = "FILE", global = true)]
@@ -30,6 +32,10 @@ pub struct CommonArgs {
     /// only shown
     #[arg(long, visible_alias = "allow-changes", global = true)]
     pub act: bool,
+    /// Show the details that a terminal otherwise leaves out; doctor then also lists the checks that
+    /// passed and the features that are off
+    #[arg(long, global = true)]
+    pub verbose: bool,
     /// Draw with ASCII characters only
     #[arg(long, global = true)]
     pub ascii: bool,
@@ -55,6 +61,14 @@ pub struct CommonArgs {
 }
 
 impl CommonArgs {
+    pub fn extent(&self) -> Extent {
+        if self.verbose {
+            Extent::Details
+        } else {
+            Extent::Summary
+        }
+    }
+
     /// Returns the command-line options that take precedence over the configuration file.
     pub fn config_overrides(&self) -> CommandLineOverrides {
         CommandLineOverrides {

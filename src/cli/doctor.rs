@@ -3,6 +3,7 @@
 
 mod database;
 mod features;
+mod page;
 mod providers;
 mod readiness;
 mod resend;
@@ -16,6 +17,7 @@ use super::rehearse::last_result::LastRehearsalResult;
 use crate::cli::connect;
 use config::settings::{OPERATOR_VARIABLE, Settings};
 use console::data::WriteMode;
+use document::Extent;
 use engine::clock;
 use guard::server::{UNMAPPED_KEY_TABLE_ADVICE, UNMAPPED_KEY_TABLE_MESSAGE};
 use monitor::readiness::Readiness;
@@ -41,19 +43,6 @@ pub enum DoctorCheckOutcome {
     Wrong,
     /// The check could not be completed.
     NotKnown,
-}
-
-impl DoctorCheckOutcome {
-    /// Returns the sort position of a problem in the output of `unstuck doctor`, or `None` if this outcome is not a
-    /// problem.
-    fn problem_sort_rank(self) -> Option<u8> {
-        match self {
-            Self::Wrong => Some(0),
-            Self::NotKnown => Some(1),
-            Self::Warning => Some(2),
-            Self::Good | Self::ActionsAllowed | Self::Off => None,
-        }
-    }
 }
 
 /// The result of one check of `unstuck doctor`, which is one line of its output.
@@ -93,22 +82,16 @@ impl DoctorFinding {
     }
 }
 
-/// Selects which checks are printed: only the problems, or all of them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DoctorVerbosity {
-    Problems,
-    Everything,
-}
-
 /// Runs every check. It prints the problems first, and then what was checked and for whom.
 pub async fn run(
     settings: &Settings,
-    detail: DoctorVerbosity,
+    extent: Extent,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> ExitCode {
     let mut findings = vec![check_configuration(settings), check_operator_name(settings)];
     let mut always_shown = findings.len();
+    out.show_activity("Checking the database");
     let store = match connect::build_store_for_doctor(settings) {
         Ok(store) => {
             findings.extend(check_database(&store, settings).await);
@@ -135,6 +118,7 @@ pub async fn run(
         );
         always_shown += 1;
     }
+    out.show_activity("Checking the providers");
     findings.extend(
         Box::pin(providers::check_providers(
             settings,
@@ -146,42 +130,7 @@ pub async fn run(
     if let Some(config) = &settings.responses {
         findings.extend(responses::check_http_response_count_source(config, variable).await);
     }
-    let (problems, others): (Vec<_>, Vec<_>) = findings
-        .iter()
-        .enumerate()
-        .partition(|(_, one)| one.standing.problem_sort_rank().is_some());
-    let mut shown: Vec<&DoctorFinding> = problems.into_iter().map(|(_, one)| one).collect();
-    shown.sort_by_key(|one| one.standing.problem_sort_rank());
-    let is_shown = |(nth, one): &(usize, &DoctorFinding)| {
-        *nth < always_shown
-            || one.standing == DoctorCheckOutcome::ActionsAllowed
-            || detail == DoctorVerbosity::Everything
-    };
-    let (listed, hidden): (Vec<_>, Vec<_>) = others.into_iter().partition(is_shown);
-    shown.extend(listed.into_iter().map(|(_, one)| one));
-    for finding in shown {
-        let sign = match finding.standing {
-            DoctorCheckOutcome::Good | DoctorCheckOutcome::ActionsAllowed => "ok",
-            DoctorCheckOutcome::Off => "--",
-            DoctorCheckOutcome::Warning => " !",
-            DoctorCheckOutcome::Wrong => "!!",
-            DoctorCheckOutcome::NotKnown => " ?",
-        };
-        out.print_line(&format!("{sign}  {}", finding.what));
-        if let Some(fix) = &finding.fix {
-            out.print_line(&format!("      fix: {fix}"));
-        }
-    }
-    if !hidden.is_empty() {
-        let passed = hidden
-            .iter()
-            .filter(|(_, one)| one.standing == DoctorCheckOutcome::Good)
-            .count();
-        out.print_line(&format!(
-            "Other checks passed: {passed}. Features that are off: {}. To list them, add --verbose.",
-            hidden.len() - passed
-        ));
-    }
+    out.print(&page::build(&findings, always_shown, extent));
     exit_code(&findings)
 }
 

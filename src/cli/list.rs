@@ -14,7 +14,7 @@ use payments::answer::DatabaseQueryOutcome;
 use payments::ids::OrderId;
 use payments::next_step::{NextStep, ResumeKind};
 use payments::record::Record;
-use payments::text::page::ExportDocument;
+use document::Document;
 use payments::time::{self, Instant};
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -177,7 +177,7 @@ fn build_backlog_table_page(
     which: BacklogListKind,
     rows: &[ListedRecord<'_>],
     at: Instant,
-) -> ExportDocument {
+) -> Document {
     const COLUMN_HEADERS: [&str; 7] = ["SCOPE", "KEY", "AGE", "AMOUNT", "PAYMENT", "ORDER", "NEXT"];
     let is_keyless = !rows.is_empty() && rows.iter().all(|row| row.record.id.is_keyless_payment());
     // Unlike `check`, this list asks no provider, so it also has the unpaid checkouts.
@@ -187,7 +187,7 @@ fn build_backlog_table_page(
         which.title()
     };
     let title = format!("{name} at {}: {}", time::format_time_of_day(at), rows.len());
-    let mut page = ExportDocument::new(title);
+    let mut page = Document::new(title);
     if rows.is_empty() {
         return page;
     }

@@ -1,9 +1,17 @@
-//! Command output: sanitised lines, exit codes, and the handling of a closed pipe.
+//! Command output: documents, sanitised lines, progress, exit codes, and the handling of a closed pipe.
 
 use std::fmt::{Display, Write as _};
 use std::io::{self, IsTerminal as _, Write};
+use std::time::Duration;
 
+use document::{Colour, Document, Extent, Terminal};
+use indicatif::{ProgressBar, ProgressStyle};
 use payments::text::safe_text;
+
+/// The width of a terminal that does not tell its own.
+const DEFAULT_TERMINAL_WIDTH: u16 = 80;
+
+const SPINNER_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The exit code of a command. Monitoring depends on these numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,8 +99,10 @@ pub struct Out<'w> {
     plain: &'w mut (dyn Write + Send),
     errors: &'w mut (dyn Write + Send),
     hearing: StdoutState,
-    /// Whether the cursor is at the end of a progress line, which the next output replaces.
-    shows_progress: bool,
+    /// The terminal that stdout goes to. A pipe and a file have none.
+    terminal: Option<Terminal>,
+    /// The line of progress on the terminal, which the next output replaces.
+    progress: Option<ProgressBar>,
 }
 
 impl<'w> Out<'w> {
@@ -102,7 +112,40 @@ impl<'w> Out<'w> {
             plain,
             errors,
             hearing: StdoutState::Listens,
-            shows_progress: false,
+            terminal: None,
+            progress: None,
+        }
+    }
+
+    /// Writes documents for a person from now on, if stdout is a terminal.
+    pub(crate) fn detect_terminal(&mut self, extent: Extent) {
+        if !io::stdout().is_terminal() {
+            return;
+        }
+        let width = match crossterm::terminal::size() {
+            Ok((0, _)) | Err(_) => DEFAULT_TERMINAL_WIDTH,
+            Ok((columns, _)) => columns,
+        };
+        let has_colour = anstyle_query::term_supports_color() && !anstyle_query::no_color();
+        self.terminal = Some(Terminal {
+            width: width.into(),
+            colour: if has_colour { Colour::On } else { Colour::Off },
+            extent,
+        });
+    }
+
+    /// Whether stdout is a terminal.
+    pub fn is_terminal(&self) -> bool {
+        self.terminal.is_some()
+    }
+
+    /// Writes a result. A terminal gets colour and wrapping, and a pipe gets every detail.
+    pub fn print(&mut self, document: &Document) {
+        let Some(terminal) = self.terminal else {
+            return self.print_lines(&document.to_plain_text());
+        };
+        for line in terminal.lines(document) {
+            self.write_to_stdout(&line);
         }
     }
 
@@ -141,27 +184,32 @@ impl<'w> Out<'w> {
         io::stderr().is_terminal()
     }
 
-    /// Writes a progress message to stderr. On a terminal, it overwrites the previous progress message.
+    /// Writes a progress message to stderr. A terminal shows it beside a spinner until the next message or output.
     pub(crate) fn print_progress(&mut self, text: &str) {
         if !Self::is_stderr_terminal() {
             return self.print_error(text);
         }
-        self.clear_progress();
-        let _: io::Result<()> =
-            write!(self.errors, "{}", safe_text(text)).and_then(|()| self.errors.flush());
-        self.shows_progress = true;
+        let spinner = self.progress.get_or_insert_with(start_spinner);
+        spinner.set_message(safe_text(text).into_owned());
     }
 
-    fn clear_progress(&mut self) {
-        if std::mem::take(&mut self.shows_progress) {
-            let _: io::Result<()> =
-                write!(self.errors, "\r\x1b[K").and_then(|()| self.errors.flush());
+    /// Tells a person at a terminal what the command is waiting for. A script and a log get nothing.
+    pub(crate) fn show_activity(&mut self, text: &str) {
+        if self.is_terminal() && Self::is_stderr_terminal() {
+            self.print_progress(text);
+        }
+    }
+
+    pub(crate) fn clear_progress(&mut self) {
+        if let Some(spinner) = self.progress.take() {
+            spinner.finish_and_clear();
         }
     }
 
     /// Prints the error, if any, and returns the exit code. A closed pipe is no failure, but any
     /// other write error exits as not known.
     pub fn finish_command(&mut self, ended: CommandResult) -> ExitCode {
+        self.clear_progress();
         let code = ended.unwrap_or_else(|failure| {
             self.print_error(&failure.why);
             failure.code
@@ -185,6 +233,14 @@ impl<'w> Out<'w> {
             Err(kind) => self.hearing = StdoutState::Failed(kind),
         }
     }
+}
+
+fn start_spinner() -> ProgressBar {
+    let style = ProgressStyle::with_template("{spinner} {msg} ({elapsed})");
+    let style = style.unwrap_or_else(|_| ProgressStyle::default_spinner());
+    let spinner = ProgressBar::new_spinner().with_style(style.tick_chars("-\\|/ "));
+    spinner.enable_steady_tick(SPINNER_INTERVAL);
+    spinner
 }
 
 fn write_line_and_flush(to: &mut (dyn Write + Send), line: &str) -> io::Result<()> {

@@ -22,7 +22,7 @@ use ::triage::bundle::case_to_masked_json;
 use ::triage::candidates::{PaymentSearchMatch, customer_payment_table_rows};
 use ::triage::case::{Charge, SupportCase};
 use ::triage::lanes::CaseTimeline;
-use ::triage::page::{self, svg::render_timeline_svg};
+use ::triage::page::svg::render_timeline_svg;
 use ::triage::reply::{ReplyLanguage, customer_reply_text};
 use ::triage::search_term::unused_terms_message;
 use ::triage::verdict::{
@@ -32,7 +32,7 @@ use config::settings::Settings;
 use find::TriageSearchError;
 use gather::TriageSearchExtent;
 use payments::mask::SensitiveDataMasker;
-use payments::text::page::ExportDocument;
+use document::Document;
 use pgconnect::EnvVarReader;
 
 pub use find::MAX_ORDERS_PER_VERDICT;
@@ -204,9 +204,9 @@ impl ExtraTriageOutput {
 
     fn add_customer_payments_section(
         &self,
-        mut page: ExportDocument,
+        mut page: Document,
         case: &SupportCase,
-    ) -> ExportDocument {
+    ) -> Document {
         if self.customer.len() > 1 {
             let zone = case.zone.as_ref();
             let name = zone.map_or("UTC", |zone| &zone.name);
@@ -243,7 +243,7 @@ fn print_verdict(
     }
     let whole_page = || {
         extras.add_customer_payments_section(
-            page::build_support_verdict_page(&masked, &is, language, link),
+            document::ticket::build_support_verdict_page(&masked, &is, language, link),
             &masked,
         )
     };

@@ -14,7 +14,7 @@ use monitor::report::{
 use payments::ids::{OrderId, RecordId};
 use payments::mask::SensitiveDataMasker;
 use payments::money::Totals;
-use payments::text::page::ExportDocument;
+use document::Document;
 use payments::time::{Instant, format_timestamp};
 
 /// The maximum number of open payments that the Markdown incident report lists. The JSON report lists all.
@@ -31,7 +31,7 @@ pub(crate) fn open_purchases_json(incident: &Incident) -> Value {
     totals.map(|(subject, total)| json!({ "state": subject.label(), "count": total.count, "money": money_json(&total.money) })).collect()
 }
 
-fn add_open_purchases(page: &mut ExportDocument, incident: &Incident) {
+fn add_open_purchases(page: &mut Document, incident: &Incident) {
     let totals = incident.totals().into_iter();
     let rows: Vec<_> = totals
         .map(|(subject, total)| {
@@ -99,7 +99,7 @@ fn refunded_doubles_of(report: &IncidentReport, payment: &AffectedPayment) -> To
 }
 
 fn add_refunded_section(
-    page: &mut ExportDocument,
+    page: &mut Document,
     report: &IncidentReport,
     masks: &mut SensitiveDataMasker,
 ) {
@@ -151,7 +151,7 @@ fn masked_order_or_record_id(
 }
 
 fn add_summary(
-    page: &mut ExportDocument,
+    page: &mut Document,
     summary: IncidentSummary,
     masks: &mut SensitiveDataMasker,
 ) {
@@ -162,7 +162,7 @@ fn add_summary(
     page.add_labelled_value("Status", summary.open);
 }
 
-fn add_customers_section(page: &mut ExportDocument, report: &IncidentReport) {
+fn add_customers_section(page: &mut Document, report: &IncidentReport) {
     if report.payments.is_empty() {
         return;
     }
@@ -181,7 +181,7 @@ pub(crate) fn incident_report_markdown(report: &IncidentReport) -> String {
         .as_ref()
         .map(|ticket| format!(" {ticket}"))
         .unwrap_or_default();
-    let mut page = ExportDocument::new(format!("Incident report{ticket}: {}", report.environment));
+    let mut page = Document::new(format!("Incident report{ticket}: {}", report.environment));
     add_summary(&mut page, report.summary(), &mut masks);
     page.add_section("Period");
     page.add_labelled_value(
@@ -418,7 +418,7 @@ fn affected_payment_json(one: &AffectedPayment, masks: &mut SensitiveDataMasker)
 }
 
 fn add_table_section(
-    page: &mut ExportDocument,
+    page: &mut Document,
     title: &str,
     heads: &[&'static str],
     rows: Vec<Vec<String>>,

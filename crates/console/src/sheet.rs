@@ -7,7 +7,7 @@ use crate::ui::Span;
 use crate::ui::widgets::table::Column;
 use payments::mask::SensitiveDataMasker;
 use payments::money::Money;
-use payments::text::page::ExportDocument;
+use document::Document;
 use payments::text::safe_truncated_text;
 use payments::time::Now;
 
@@ -107,7 +107,7 @@ impl ExportSheet {
 
     pub fn export_files(&self, now: Now) -> Vec<ExportFile> {
         let name = format!("{}-{}", self.name, now.0.format("%Y%m%dT%H%M%SZ"));
-        let mut page = ExportDocument::new(&name);
+        let mut page = Document::new(&name);
         page.add_table(&self.heads, self.masked_rows());
         [("csv", self.masked_csv()), ("md", page.to_markdown())]
             .map(|(end, text)| ExportFile {

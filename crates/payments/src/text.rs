@@ -19,7 +19,6 @@ use glyphs::Charset;
 
 pub mod glyphs;
 pub mod markdown;
-pub mod page;
 pub mod wide;
 
 /// The longest single value shown anywhere, in characters. The rest is counted, not shown.

@@ -1,13 +1,10 @@
-//! Renders a case as a page of text, and its timeline as a diagram.
+//! What the page of a case says, and its timeline as a diagram.
 //!
 //! A case is untrusted, so all output is escaped for its destination.
 
-mod answer;
 pub mod charges;
 pub mod summary;
 pub mod svg;
-
-pub use answer::build_support_verdict_page;
 
 use crate::case::SupportCase;
 use crate::lanes::{CaseTimeline, CaseTimelineEntry};

@@ -47,6 +47,7 @@ mod unattributed;
 
 pub use crate::next::SupportNextStep;
 pub use cause::DoubleChargeCause;
+pub use not_queried::describe_incomplete_evidence;
 pub(crate) use owners::{CaseOwners, Claim};
 pub use report_evidence::evidence_from_reports_or_events;
 pub use to_refund::ChargeToRefund;

@@ -11,7 +11,7 @@ use payments::evidence::{
 use payments::money::Money;
 use payments::record::{Lease, RecordDetail};
 use payments::recovery::{Decision, RecoveryStep};
-use payments::text::page::ExportDocument;
+use document::Document;
 use payments::time::{self, Instant};
 use payments::timeline::TimelineEntry;
 use triage::case::SupportCase;
@@ -37,11 +37,11 @@ pub fn build_record_details_page(
     record_facts: &RecordWithHistory,
     decision: &Decision,
     purchase: Option<Purchase<'_>>,
-) -> ExportDocument {
+) -> Document {
     let detail = &record_facts.detail;
     let record = &detail.record;
     let now = record_facts.at;
-    let mut page = ExportDocument::new(format!("{}  as of {}", record.id, format_timestamp(now)));
+    let mut page = Document::new(format!("{}  as of {}", record.id, format_timestamp(now)));
     let triage = purchase.map(|purchase| purchase.verdict);
     if let Some(purchase) = purchase {
         add_purchase(purchase, &mut page);
@@ -161,7 +161,7 @@ fn add_purchase(
         verdict,
         language,
     }: Purchase<'_>,
-    page: &mut ExportDocument,
+    page: &mut Document,
 ) {
     let summary = PurchaseSummary::new(case, verdict);
     page.add_paragraph(format!(
@@ -221,7 +221,7 @@ fn describe_lease(lease: &Lease, now: Instant) -> String {
     }
 }
 
-fn add_provider_lookups_section(record_facts: &RecordWithHistory, page: &mut ExportDocument) {
+fn add_provider_lookups_section(record_facts: &RecordWithHistory, page: &mut Document) {
     let all = &record_facts.evidence;
     let now = record_facts.at;
     if all.is_empty() {
@@ -344,7 +344,7 @@ fn charge_detail_lines(charge: &ObservedCharge, detail: &RecordDetail) -> Vec<St
     lines
 }
 
-fn add_timeline_section(record_facts: &RecordWithHistory, page: &mut ExportDocument) {
+fn add_timeline_section(record_facts: &RecordWithHistory, page: &mut Document) {
     let Some(entries) = record_facts.timeline.value() else {
         page.add_paragraph(format!(
             "Timeline: NOT KNOWN ({})",

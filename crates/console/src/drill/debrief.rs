@@ -8,7 +8,7 @@ use guard::action::action_label;
 use guard::log::LogEntry;
 use monitor::incident::{LineKey, Purchases, Queue};
 use payments::next_step::NextStep;
-use payments::text::page::ExportDocument;
+use document::Document;
 use payments::time::Now;
 
 /// Builds the debrief page of a drill, or returns `None` if there is no lesson. `deletes` is how often somebody tried
@@ -18,9 +18,9 @@ pub fn debrief_page(
     data: &ConsoleData,
     deletes: u32,
     now: Now,
-) -> Option<ExportDocument> {
+) -> Option<Document> {
     let lesson = data.setup.practice.lesson.as_ref()?;
-    let mut page = ExportDocument::new(format!("Debrief: {}", lesson.name));
+    let mut page = Document::new(format!("Debrief: {}", lesson.name));
     page.add_paragraph(&lesson.sentence);
     let (operator, at) = (
         &data.setup.context.operator,

@@ -37,8 +37,6 @@ mod text_glyphs;
 #[cfg(test)]
 mod text_markdown;
 #[cfg(test)]
-mod text_page;
-#[cfg(test)]
 mod text_wide;
 #[cfg(test)]
 mod time;

@@ -6,7 +6,7 @@ const MAX_LISTED_KEYS: usize = 6;
 
 /// Returns sentences about the idempotency keys that were not looked up at the provider, and the rows that were not
 /// read.
-pub(super) fn describe_incomplete_evidence(case: &SupportCase) -> Vec<String> {
+pub fn describe_incomplete_evidence(case: &SupportCase) -> Vec<String> {
     let mut keys: Vec<String> = case
         .not_asked
         .iter()

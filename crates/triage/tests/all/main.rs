@@ -18,8 +18,6 @@ mod not_queried;
 mod order_number;
 mod page;
 #[cfg(test)]
-mod page_answer;
-#[cfg(test)]
 mod page_svg;
 #[cfg(test)]
 mod reply;

@@ -10,7 +10,7 @@ use payments::time::{Instant, Now};
 use triage::bundle::case_to_masked_json;
 use triage::command::TriageCommand;
 use triage::lanes::CaseTimeline;
-use triage::page::build_support_verdict_page;
+use document::ticket::build_support_verdict_page;
 use triage::page::svg::render_timeline_svg;
 use triage::reply::{self, ReplyLanguage};
 use triage::verdict::decide_support_case_verdict;

@@ -1,11 +1,11 @@
 //! A page as plain text and as Markdown.
 
-use payments::text::page::ExportDocument;
+use document::Document;
 
 #[test]
 fn a_page_is_written_both_ways_and_nothing_in_it_ends_its_place() {
     let hostile = "x | y\n# z <img>\u{202e}";
-    let mut page = ExportDocument::new("Paid twice");
+    let mut page = Document::new("Paid twice");
     page.add_labelled_value("order", hostile);
     page.add_list("Because", &["two charges".to_owned()]);
     page.add_list("Not known", &[]);

@@ -3,7 +3,7 @@
 use payments::ids::ProviderRef;
 use triage::bundle::{Bundle, ChargeRow};
 use triage::case::{LoggedApiRequest, SupportCase};
-use triage::page::build_support_verdict_page;
+use document::ticket::build_support_verdict_page;
 use triage::reply::ReplyLanguages;
 use triage::verdict::decide_support_case_verdict;
 

@@ -1,18 +1,18 @@
 //! A case as a page: the verdict, then the evidence, then the reply and the next step.
 
-use super::{
+use triage::page::{
     MAX_SHOWN_TIMELINE_ENTRIES, format_timeline_date_range, format_timeline_timestamp,
     unrefunded_charge_labels,
 };
-use crate::case::SupportCase;
-use crate::inquiry::application_recovery_instructions;
-use crate::lanes::{CaseTimeline, TimelineLane};
-use crate::reply::{ReplyLanguage, customer_reply_text, message_to_on_call_engineer};
-use crate::sequence::SequenceDiagram;
-use crate::verdict::{OrderVerdict, SupportCaseVerdict};
+use triage::case::SupportCase;
+use triage::inquiry::application_recovery_instructions;
+use triage::lanes::{CaseTimeline, TimelineLane};
+use triage::reply::{ReplyLanguage, customer_reply_text, message_to_on_call_engineer};
+use triage::sequence::SequenceDiagram;
+use triage::verdict::{OrderVerdict, SupportCaseVerdict};
 use payments::ids::ProviderRef;
 use payments::text::glyphs::Charset;
-use payments::text::page::ExportDocument;
+use crate::Document;
 
 /// Builds the export page with the verdict on a support case and the customer reply in the given language. `link` is
 /// the command line that shows the page again.
@@ -21,12 +21,12 @@ pub fn build_support_verdict_page(
     triage: &SupportCaseVerdict,
     language: &ReplyLanguage,
     link: &str,
-) -> ExportDocument {
+) -> Document {
     let (verdict, sure) = (
         triage.verdict.as_str().to_uppercase(),
         triage.confidence.as_str().to_uppercase(),
     );
-    let mut page = ExportDocument::new(format!("ANSWER  {verdict}. Confidence {sure}."));
+    let mut page = Document::new(format!("ANSWER  {verdict}. Confidence {sure}."));
     let facts = [
         ("Order", triage.format_order_numbers()),
         ("Question", case.asked.clone()),
@@ -108,7 +108,7 @@ fn format_order_verdict(one: &OrderVerdict) -> String {
     )
 }
 
-fn add_timeline_section(case: &SupportCase, page: &mut ExportDocument) {
+fn add_timeline_section(case: &SupportCase, page: &mut Document) {
     let lanes = CaseTimeline::from_case(case);
     page.add_section(format!(
         "Timeline{}",

@@ -1,0 +1,192 @@
+//! A result as one document: a verdict, tables, notes and next steps.
+//!
+//! A terminal gets the summaries, and leaves out the details unless `--verbose` is given. A pipe, Markdown and the
+//! console get the details. Everything else is shown everywhere, and that includes warnings, doubts and what a plan
+//! writes.
+//!
+//! All content is untrusted. The writers escape it, so callers add text unescaped.
+
+mod layout;
+mod markdown;
+mod terminal;
+mod text;
+pub mod ticket;
+
+pub use layout::Row;
+pub use terminal::{Colour, Terminal};
+pub use text::{Emphasis, Span, Text};
+pub use triage::page::summary::Tone;
+
+/// The content of a result, from top to bottom.
+#[derive(Debug, Clone, Default)]
+pub struct Document(Vec<Part>);
+
+/// How much of a document a reader gets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Extent {
+    Summary,
+    Details,
+}
+
+#[derive(Debug, Clone)]
+struct Part {
+    block: Block,
+    /// The extent that alone has this block.
+    only_in: Option<Extent>,
+}
+
+#[derive(Debug, Clone)]
+enum Block {
+    Title(Text),
+    Section(Text),
+    Heading(String),
+    Blank,
+    Paragraph(Text),
+    Quote(Text),
+    Item { lead: Text, text: Text },
+    Fact { name: String, value: Text },
+    Count(Count),
+    Note { name: String, lines: Vec<Text> },
+    Remark(Text),
+    Table(Table),
+    Drawing(Vec<String>),
+}
+
+/// A number of payments or purchases, with their money.
+#[derive(Debug, Clone, Default)]
+pub struct Count {
+    pub count: usize,
+    pub label: Text,
+    pub money: String,
+    /// Only a terminal shows this, so it has to repeat something that the details say.
+    pub hint: Text,
+}
+
+#[derive(Debug, Clone)]
+struct Table {
+    heads: Vec<&'static str>,
+    rows: Vec<Vec<Text>>,
+}
+
+impl Document {
+    pub fn new(title: impl Into<Text>) -> Self {
+        let mut page = Self::default();
+        page.add_title(title);
+        page
+    }
+
+    /// Adds what a terminal shows only with `--verbose`.
+    pub fn details(&mut self, add: impl FnOnce(&mut Self)) {
+        self.add_only_in(Extent::Details, add);
+    }
+
+    /// Adds what a terminal shows in place of the details. It must not say anything that they lack.
+    pub fn summary(&mut self, add: impl FnOnce(&mut Self)) {
+        self.add_only_in(Extent::Summary, add);
+    }
+
+    fn add_only_in(&mut self, extent: Extent, add: impl FnOnce(&mut Self)) {
+        let mut inner = Self::default();
+        add(&mut inner);
+        let only_in = Some(extent);
+        let blocks = inner.blocks(extent).cloned();
+        self.0.extend(blocks.map(|block| Part { block, only_in }));
+    }
+
+    /// Says what `--verbose` would add. `purpose` completes the sentence, as in "to list each purchase".
+    pub fn add_verbose_hint(&mut self, purpose: &str) {
+        self.summary(|page| page.add_paragraph(Text::faint(format!("Add --verbose {purpose}."))));
+    }
+
+    pub fn add_title(&mut self, title: impl Into<Text>) {
+        self.push(Block::Title(title.into()));
+    }
+
+    pub fn add_section(&mut self, title: impl Into<Text>) {
+        self.push(Block::Section(title.into()));
+    }
+
+    /// Adds the heading of the counts that follow.
+    pub fn add_heading(&mut self, name: &str) {
+        self.push(Block::Heading(name.to_owned()));
+    }
+
+    pub fn add_blank_line(&mut self) {
+        self.push(Block::Blank);
+    }
+
+    pub fn add_paragraph(&mut self, text: impl Into<Text>) {
+        self.push(Block::Paragraph(text.into()));
+    }
+
+    /// Adds a quotation, such as a reply to a customer.
+    pub fn add_quotation(&mut self, text: impl Into<Text>) {
+        self.push(Block::Quote(text.into()));
+    }
+
+    /// Adds text that wraps beside `lead`, which is an indent or a sign such as `ok`.
+    pub fn add_item(&mut self, lead: impl Into<Text>, text: impl Into<Text>) {
+        let (lead, text) = (lead.into(), text.into());
+        self.push(Block::Item { lead, text });
+    }
+
+    /// Adds a section with a list, or nothing when the list is empty.
+    pub fn add_list(&mut self, title: &str, items: &[String]) {
+        if !items.is_empty() {
+            self.add_section(title);
+        }
+        for item in items {
+            self.add_item("  ", item);
+        }
+    }
+
+    /// Adds a value beside its name. An empty name continues the value above.
+    pub fn add_labelled_value(&mut self, name: &str, value: impl Into<Text>) {
+        let (name, value) = (name.to_owned(), value.into());
+        self.push(Block::Fact { name, value });
+    }
+
+    pub fn add_count(&mut self, count: Count) {
+        self.push(Block::Count(count));
+    }
+
+    /// Adds named lines about the counts above, or nothing when there are none.
+    pub fn add_note(&mut self, name: &str, lines: impl IntoIterator<Item = impl Into<Text>>) {
+        let lines: Vec<Text> = lines.into_iter().map(Into::into).collect();
+        if !lines.is_empty() {
+            let name = name.to_owned();
+            self.push(Block::Note { name, lines });
+        }
+    }
+
+    /// Adds a sentence about the counts above.
+    pub fn add_remark(&mut self, text: impl Into<Text>) {
+        self.push(Block::Remark(text.into()));
+    }
+
+    /// Adds a table. Only Markdown shows `heads`, and no writer shortens a cell.
+    pub fn add_table(&mut self, heads: &[&'static str], rows: Vec<Vec<impl Into<Text>>>) {
+        let cells = |row: Vec<_>| row.into_iter().map(Into::into).collect();
+        self.push(Block::Table(Table {
+            heads: heads.to_vec(),
+            rows: rows.into_iter().map(cells).collect(),
+        }));
+    }
+
+    /// Adds rows whose columns must stay aligned. Only Markdown has them, because text may be read at any width.
+    pub fn add_preformatted_rows(&mut self, rows: Vec<String>) {
+        self.push(Block::Drawing(rows));
+    }
+
+    fn push(&mut self, block: Block) {
+        let only_in = None;
+        self.0.push(Part { block, only_in });
+    }
+
+    fn blocks(&self, extent: Extent) -> impl Iterator<Item = &Block> {
+        self.0
+            .iter()
+            .filter(move |part| part.only_in.is_none_or(|only| only == extent))
+            .map(|part| &part.block)
+    }
+}
