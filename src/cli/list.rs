@@ -7,6 +7,7 @@ use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::resume::MARK_AS_PAID_EXPLANATION;
 use crate::cli::connect;
 use config::settings::Settings;
+use document::Document;
 use guard::approval::{ResumeRequestState, WAITING_FOR_SERVICE};
 use guard::record_history::RecordWithHistory;
 use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedRecordList};
@@ -14,7 +15,6 @@ use payments::answer::DatabaseQueryOutcome;
 use payments::ids::OrderId;
 use payments::next_step::{NextStep, ResumeKind};
 use payments::record::Record;
-use document::Document;
 use payments::time::{self, Instant};
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]

@@ -3,11 +3,13 @@
 mod apply;
 mod approve;
 mod candidates;
+mod json;
+mod page;
 mod plan;
 mod plan_files;
 mod progress;
 mod proof;
-mod report;
+mod results;
 mod rowless;
 mod watch;
 
@@ -28,7 +30,7 @@ use pgconnect::EnvVarReader;
 
 pub use plan_files::PLAN_FILE_RETENTION;
 
-pub(super) use report::MARK_AS_PAID_EXPLANATION;
+pub(super) use page::MARK_AS_PAID_EXPLANATION;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
@@ -130,5 +132,6 @@ async fn open_session(
     for why in unusable {
         out.print_error(&why);
     }
+    out.show_activity("Reading the payments and their charges");
     Ok(session)
 }

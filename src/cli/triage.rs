@@ -29,10 +29,10 @@ use ::triage::verdict::{
     self, Confidence, DoubleChargeCause, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict,
 };
 use config::settings::Settings;
+use document::Document;
 use find::TriageSearchError;
 use gather::TriageSearchExtent;
 use payments::mask::SensitiveDataMasker;
-use document::Document;
 use pgconnect::EnvVarReader;
 
 pub use find::MAX_ORDERS_PER_VERDICT;
@@ -202,11 +202,7 @@ impl ExtraTriageOutput {
         }
     }
 
-    fn add_customer_payments_section(
-        &self,
-        mut page: Document,
-        case: &SupportCase,
-    ) -> Document {
+    fn add_customer_payments_section(&self, mut page: Document, case: &SupportCase) -> Document {
         if self.customer.len() > 1 {
             let zone = case.zone.as_ref();
             let name = zone.map_or("UTC", |zone| &zone.name);

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::export::MAILING_LIST_SUFFIX;
 use console::effect::ExportFile;
 use console::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
+use document::Document;
 use monitor::incident::Incident;
 use monitor::report::{
     AffectedPayment, AffectedPaymentOutcome, IncidentReport, IncidentSummary, OperatorActionGroup,
@@ -14,7 +15,6 @@ use monitor::report::{
 use payments::ids::{OrderId, RecordId};
 use payments::mask::SensitiveDataMasker;
 use payments::money::Totals;
-use document::Document;
 use payments::time::{Instant, format_timestamp};
 
 /// The maximum number of open payments that the Markdown incident report lists. The JSON report lists all.
@@ -150,11 +150,7 @@ fn masked_order_or_record_id(
     masks.mask_personal_data_in_id(&name).into_owned()
 }
 
-fn add_summary(
-    page: &mut Document,
-    summary: IncidentSummary,
-    masks: &mut SensitiveDataMasker,
-) {
+fn add_summary(page: &mut Document, summary: IncidentSummary, masks: &mut SensitiveDataMasker) {
     page.add_labelled_value("What happened", summary.what);
     page.add_labelled_value("When", summary.when);
     page.add_labelled_value("Customers and money", summary.affected);

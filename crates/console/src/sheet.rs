@@ -5,9 +5,9 @@ use std::borrow::Cow;
 use crate::effect::ExportFile;
 use crate::ui::Span;
 use crate::ui::widgets::table::Column;
+use document::Document;
 use payments::mask::SensitiveDataMasker;
 use payments::money::Money;
-use document::Document;
 use payments::text::safe_truncated_text;
 use payments::time::Now;
 

@@ -5,6 +5,7 @@
 //! they are given.
 
 pub mod canvas;
+mod document;
 pub mod layout;
 pub mod line;
 pub mod regions;
@@ -12,6 +13,7 @@ pub mod theme;
 pub mod widgets;
 
 pub use canvas::Canvas;
+pub(crate) use document::{document_lines, tone_role};
 pub use line::{Line, Span};
 use payments::text::glyphs::{Charset, Glyphs};
 pub use theme::{StyleRole, Theme};

@@ -8,6 +8,7 @@
 
 mod layout;
 mod markdown;
+pub mod plan;
 mod terminal;
 mod text;
 pub mod ticket;

@@ -1,18 +1,18 @@
 //! A case as a page: the verdict, then the evidence, then the reply and the next step.
 
+use crate::Document;
+use payments::ids::ProviderRef;
+use payments::text::glyphs::Charset;
+use triage::case::SupportCase;
+use triage::inquiry::application_recovery_instructions;
+use triage::lanes::{CaseTimeline, TimelineLane};
 use triage::page::{
     MAX_SHOWN_TIMELINE_ENTRIES, format_timeline_date_range, format_timeline_timestamp,
     unrefunded_charge_labels,
 };
-use triage::case::SupportCase;
-use triage::inquiry::application_recovery_instructions;
-use triage::lanes::{CaseTimeline, TimelineLane};
 use triage::reply::{ReplyLanguage, customer_reply_text, message_to_on_call_engineer};
 use triage::sequence::SequenceDiagram;
 use triage::verdict::{OrderVerdict, SupportCaseVerdict};
-use payments::ids::ProviderRef;
-use payments::text::glyphs::Charset;
-use crate::Document;
 
 /// Builds the export page with the verdict on a support case and the customer reply in the given language. `link` is
 /// the command line that shows the page again.

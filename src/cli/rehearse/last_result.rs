@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use crate::cli::connect::state_directory;
 use crate::cli::out::Out;
 use config::settings::Settings;
+use document::{Document, Text, Tone};
 use engine::clock;
 use guard::plan::hash_plan_parts;
 use mapping::Mapping;
@@ -76,6 +77,15 @@ impl LastRehearsalResult {
             " Run unstuck rehearse."
         };
         format!("Rehearsal: {}.{advice}", self.text)
+    }
+
+    /// Adds [`Self::summary_line`] as a warning, or as a detail if the rehearsal agreed.
+    pub(crate) fn add_to(&self, page: &mut Document) {
+        if self.standing == LastRehearsalStatus::Agreed {
+            page.details(|page| page.add_paragraph(self.summary_line()));
+        } else {
+            page.add_paragraph(Text::toned(Tone::Caution, self.summary_line()));
+        }
     }
 
     /// Returns the last rehearsal's result with its date, because a console stays open while the result ages.

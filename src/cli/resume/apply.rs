@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::plan_files::PlanFiles;
-use super::report::ResumeResultPrinter;
+use super::results::ResumeResultPrinter;
 use super::{ResumeArgs, progress, watch};
 use crate::cli::out::{CommandResult, Failure, Out};
 use crate::shell::signals::TerminationSignals;

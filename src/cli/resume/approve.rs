@@ -6,10 +6,11 @@ use std::str::FromStr;
 
 use super::ResumeArgs;
 use super::progress::{self, MAX_PAYMENTS_PRINTED_SINGLY};
-use super::report::{self, ResumeResultPrinter};
+use super::results::ResumeResultPrinter;
 use crate::cli::out::{CommandResult, Failure, Out};
 use config::settings::Settings;
 use console::data::WriteMode;
+use document::{Document, Text, Tone, plan};
 use engine::group::BulkApprovalJob;
 use engine::session::OperatorSession;
 use guard::approval::{ApprovalRequest, ApprovalRequirement};
@@ -92,14 +93,8 @@ pub async fn run(
     let requests = review.requests.clone();
     let mut results = ResumeResultPrinter::new(args.json, requests.len());
     results.add_approval_review(&review);
-    if !args.json && review.requester_summary().is_some() {
-        if let Some(first) = requests
-            .first()
-            .filter(|_| requests.len() > MAX_PAYMENTS_PRINTED_SINGLY)
-        {
-            out.print_line(&describe_requester(first));
-        }
-        report::print_approval_review(&review, out);
+    if !args.json {
+        out.print(&review_page(&review));
     }
     let mut requests_left = requests.iter();
     let mut push =
@@ -151,6 +146,56 @@ pub async fn run(
     Ok(results.print_summary_and_get_exit_code(&named.to_string(), out))
 }
 
+/// Returns what an approver has to decide on. A few requests are also described one by one, with their results.
+fn review_page(review: &ApprovalReview) -> Document {
+    let mut page = Document::default();
+    let (count, is_stated) = (review.requests.len(), review.requester_summary().is_some());
+    let Some(requester) = review.requests.first().map(describe_requester) else {
+        return page;
+    };
+    if is_stated {
+        page.details(|page| {
+            if count > MAX_PAYMENTS_PRINTED_SINGLY {
+                page.add_title(&requester);
+            }
+            add_review(page, review);
+        });
+    }
+    if count > 1 {
+        page.summary(|page| {
+            page.add_title(&requester);
+            add_review(page, review);
+        });
+    }
+    page
+}
+
+fn add_review(page: &mut Document, review: &ApprovalReview) {
+    let waiting = review.subtotals();
+    if let Some(stated) = review.requester_summary() {
+        let add_whole_plan = |page: &mut Document| {
+            page.add_heading("The whole plan, as its author saw it");
+            plan::add_steps(page, &stated.planned, &Text::default());
+        };
+        if stated.planned == waiting {
+            page.details(add_whole_plan);
+        } else {
+            add_whole_plan(page);
+        }
+        plan::add_left_out(page, stated);
+        plan::add_reasons_left_out(page, stated);
+    }
+    if !waiting.is_empty() {
+        page.add_heading("Waiting for approval");
+        plan::add_steps(page, &waiting, &Text::default());
+    }
+    plan::add_requested_effects(page, review);
+    for reason in review.reasons_for_approval() {
+        page.add_remark(Text::toned(Tone::Caution, reason));
+    }
+    page.details(Document::add_blank_line);
+}
+
 fn describe_requester(request: &ApprovalRequest) -> String {
     format!(
         "{} by {}, ticket {}: {}",
@@ -174,7 +219,7 @@ fn describe_approval_request(request: &ApprovalRequest) -> String {
         .collect();
     lines.push(facts.join("; "));
     if let Some(plan) = &request.plan {
-        lines.extend(report::effect_lines(&plan.wording));
+        lines.extend(plan::effect_sentences(&plan.wording));
         if let ApprovalRequirement::Yes(why) = &plan.need {
             lines.push(why.clone());
         }

@@ -1,25 +1,26 @@
 //! Plans resumes: finds the records, looks each one up, and saves the steps that can be carried out.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::ResumeArgs;
 use super::candidates::Candidates;
+use super::page::PlanPage;
 use super::plan_files::PlanFiles;
-use super::report::{self, PaidStateByRecord, PlanSaveOutcome};
-use super::{progress, proof, rowless, watch};
+use super::{json, progress, proof, results, rowless, watch};
 use crate::cli::list::fail_if_truncated;
 use crate::cli::order_number::{self, IfSeveral};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::rehearse::last_result::LastRehearsalResult;
 use config::settings::Settings;
 use console::data::WriteMode;
+use document::{Document, Text, Tone};
 use engine::clock;
 use engine::executor::LookupStorage;
 use engine::group::PlanningJob;
 use engine::rowless::RowlessCharge;
 use engine::session::{OperatorSession, RecordProcessingError};
 use guard::record_history::RecordWithHistory;
-use guard::saved_plan::{LeftOut, ProposedRecoveryStep, SavedPlan};
+use guard::saved_plan::{ChargedLeftOut, LeftOut, PlanId, ProposedRecoveryStep, SavedPlan};
 use guard::server::unmapped_key_table_warning;
 use guard::uncharged::Chosen;
 use monitor::readiness::comparison::Occasion;
@@ -28,7 +29,7 @@ use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::next_step::{NamedStep, NextStep};
 use payments::terms::Corrections;
-use payments::time::Seconds;
+use payments::time::{Instant, Seconds, format_duration};
 use pgconnect::EnvVarReader;
 use triage::search_term::SearchTerm;
 
@@ -38,6 +39,22 @@ const KEYWORD_BEFORE_PAYMENT_ID: &str = "payment";
 const CORRECTIONS_FOLLOW: &str = "The next plan searches for payments that need a correction, so plan again when this one is done.";
 
 const NO_ENDPOINT: &str = "--step resend needs the endpoint's id. Set resend = \"we_…\" in [finish], and run unstuck install --apply.";
+
+/// Whether a resume plan was saved, and if not, why.
+pub enum PlanSaveOutcome {
+    Plan {
+        id: PlanId,
+        expires_at: Instant,
+    },
+    /// No plan was saved, because no recovery step would change anything.
+    Nothing,
+    /// Recovery steps were planned, but they cannot be carried out here. The text gives the reason.
+    Impossible(String),
+}
+
+/// Whether each record's payment and order were recorded as paid when `--watch` ended. A record that could not be read
+/// is missing.
+pub type PaidStateByRecord = BTreeMap<RecordId, RecordedPaidState>;
 
 pub async fn run(
     args: &ResumeArgs,
@@ -84,46 +101,58 @@ pub async fn run(
         planner.gaps.push(warning.to_string());
     }
     let saved = save_plan(&proposals, &planner.left_out, &session, variable)?;
-    if !args.json {
-        planner.print_left_out(proposals.is_empty(), out);
-        report::print_plan(&proposals, &planner.left_out, &saved, settings, out);
-        if settings.acting == WriteMode::Off
-            && proposals
-                .iter()
-                .any(|proposal| proposal.step == NextStep::Wait)
-        {
-            out.print_line("A lookup is stored only with --act.");
-        }
-    }
     let readiness = crate::cli::connect::readiness_check(settings, &session.store, variable)
         .advise(Occasion::Plan)
         .await;
     let last_rehearsal = LastRehearsalResult::load_for_settings(settings, variable)
         .map(|last| last.in_view_of(&readiness));
     let key_stores = &session.server.unmapped_key_stores;
-    if !args.json && !proposals.is_empty() {
-        let warnings = key_stores
+    if !args.json && proposals.is_empty() {
+        out.print(&planner.page_without_payments());
+    } else if !args.json {
+        let plan = PlanPage {
+            proposals: &proposals,
+            left_out: &planner.left_out,
+            unpaid: planner.unpaid,
+            saved: &saved,
+            environment: &session.context.environment,
+            now: clock::now().0,
+        };
+        let mut page = plan.build(|page| {
+            planner.add_caveats(page);
+            page.details(|page| planner.add_unpaid(page));
+        });
+        if settings.acting == WriteMode::Off
+            && proposals
+                .iter()
+                .any(|proposal| proposal.step == NextStep::Wait)
+        {
+            page.add_paragraph("A lookup is stored only with --act.");
+        }
+        if let Some(last) = &last_rehearsal {
+            last.add_to(&mut page);
+        }
+        let unmapped = key_stores
             .iter()
             .map(|table| unmapped_key_table_warning(table));
-        for line in last_rehearsal
-            .iter()
-            .map(LastRehearsalResult::summary_line)
-            .chain(readiness.warnings())
-            .chain(warnings)
-        {
-            out.print_line(&line);
+        for warning in readiness.warnings().chain(unmapped) {
+            page.add_paragraph(Text::toned(Tone::Caution, warning));
         }
+        if proposals.len() > 1 {
+            page.add_verbose_hint("for the reasons");
+        }
+        out.print(&page);
     }
     let awaited = ids_with_unrecorded_charge(&proposals);
     let mut watched = PaidStateByRecord::new();
     if let Some(limit) = args.watch.filter(|_| !awaited.is_empty()) {
         if !args.json {
-            report::print_waiting_notice(limit, out);
+            results::print_waiting_notice(limit, out);
         }
         watched = planner.wait_for_order_updates(&awaited, limit).await;
     }
     if args.json {
-        let mut plan = report::plan_json(&proposals, &saved, &watched);
+        let mut plan = json::plan_json(&proposals, &saved, &watched);
         if let Some(fields) = plan.as_object_mut() {
             fields.insert(
                 "rehearsal".to_owned(),
@@ -133,7 +162,7 @@ pub async fn run(
             fields.insert("left_out".to_owned(), planner.unpaid.into());
             fields.insert(
                 "charged_left_out".to_owned(),
-                report::left_out_json(&planner.left_out.charged),
+                json::left_out_json(&planner.left_out.charged),
             );
             fields.insert(
                 "charges_without_row".to_owned(),
@@ -144,7 +173,7 @@ pub async fn run(
         }
         out.print_json(&plan);
     } else {
-        report::print_watch_results(&watched, out);
+        results::print_watch_results(&watched, out);
     }
     if !planner.gaps.is_empty() {
         return Err(Failure::with_not_known_exit_code(planner.gaps.join("\n")));
@@ -264,32 +293,39 @@ struct ResumePlanner<'a> {
 }
 
 impl ResumePlanner<'_> {
-    fn print_left_out(&self, is_empty: bool, out: &mut Out<'_>) {
-        if is_empty && self.gaps.is_empty() {
-            let is_all_clear =
-                self.step.is_none() && self.left_out.charged.is_empty() && self.caveat.is_none();
-            out.print_line(if is_all_clear {
-                "There is nothing to resume."
-            } else if !self.rowless.is_empty() {
-                "Customers were charged, but there is no payment row to resume."
-            } else {
-                "No payment is stuck, so there is no plan."
-            });
-            if is_all_clear && !self.session.providers.is_empty() {
-                let back =
-                    payments::time::format_duration(self.session.context.policy.compare_back);
-                out.print_line(&format!("To look for charges that are older than {back}, raise compare_back in [policy]."));
+    fn page_without_payments(&self) -> Document {
+        let mut page = Document::default();
+        let is_all_clear =
+            self.step.is_none() && self.left_out.charged.is_empty() && self.caveat.is_none();
+        if self.gaps.is_empty() && is_all_clear {
+            page.add_title(Text::toned(Tone::Good, "There is nothing to resume."));
+            if !self.session.providers.is_empty() {
+                let back = format_duration(self.session.context.policy.compare_back);
+                page.add_paragraph(format!("To look for charges that are older than {back}, raise compare_back in [policy]."));
             }
+        } else if self.gaps.is_empty() && self.rowless.is_empty() {
+            page.add_title("No payment is stuck, so there is no plan.");
+        } else if self.gaps.is_empty() {
+            let verdict = "Customers were charged, but there is no payment row to resume.";
+            page.add_title(Text::toned(Tone::Critical, verdict));
         }
-        if is_empty {
-            report::print_charged_left_out(&self.left_out.charged, out);
-        }
-        rowless::print(&self.rowless, out);
+        let reasons = self.left_out.charged.iter().map(ChargedLeftOut::sentence);
+        page.add_note("Left out", reasons);
+        self.add_caveats(&mut page);
+        self.add_unpaid(&mut page);
+        page
+    }
+
+    fn add_caveats(&self, page: &mut Document) {
+        rowless::add_to(page, &self.rowless);
         if let Some(caveat) = &self.caveat {
-            out.print_line(caveat);
+            page.add_paragraph(caveat);
         }
+    }
+
+    fn add_unpaid(&self, page: &mut Document) {
         if self.unpaid > 0 {
-            out.print_line(&format!(
+            page.add_paragraph(format!(
                 "{} open payments were left out, because the provider's lists show that they are abandoned, declined or still processing.",
                 self.unpaid
             ));

@@ -24,6 +24,8 @@ pub fn start_progress_bar(
     let show = move |progress: BulkTaskProgress, out: &mut Out<'_>| {
         if all > MAX_PAYMENTS_PRINTED_SINGLY {
             out.print_progress(&format!("{doing} {progress}"));
+        } else {
+            out.show_activity(doing);
         }
     };
     show(progress, out);

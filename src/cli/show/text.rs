@@ -1,6 +1,7 @@
 //! Formats a record as text, to be read in a terminal or pasted into a ticket.
 
 use crate::cli::format_timestamp;
+use document::Document;
 use guard::action;
 use guard::record_history::RecordWithHistory;
 use payments::calibration::LookUpCalibrationResult;
@@ -11,7 +12,6 @@ use payments::evidence::{
 use payments::money::Money;
 use payments::record::{Lease, RecordDetail};
 use payments::recovery::{Decision, RecoveryStep};
-use document::Document;
 use payments::time::{self, Instant};
 use payments::timeline::TimelineEntry;
 use triage::case::SupportCase;

@@ -9,6 +9,7 @@ use crate::effect::{BulkPaymentTask, Effect};
 use crate::msg::BulkTaskResponse;
 use crate::requests::UiRequests;
 use crate::ui::{Line, StyleRole};
+use document::plan::status_label;
 use guard::saved_plan::{BulkTaskProgress, PlanStepReport, PlanStepStatus};
 
 #[derive(Debug, Default)]
@@ -141,7 +142,7 @@ impl Batches {
     fn count_lines(&self) -> impl Iterator<Item = Line> {
         self.counts().into_iter().map(|(status, count)| {
             Line::new(StyleRole::Heading, format!("{count:>6}  "))
-                .append_styled(status_role(status), status.label())
+                .append_line(status_label(status).into())
         })
     }
 
@@ -243,18 +244,5 @@ impl Batches {
             StyleRole::Normal,
         ));
         lines
-    }
-}
-
-fn status_role(status: PlanStepStatus) -> StyleRole {
-    match status {
-        PlanStepStatus::Done | PlanStepStatus::Approved => StyleRole::Good,
-        PlanStepStatus::WaitingForService
-        | PlanStepStatus::AwaitingApproval
-        | PlanStepStatus::Refused
-        | PlanStepStatus::Withdrawn => StyleRole::Info,
-        PlanStepStatus::Skipped | PlanStepStatus::NotAttempted => StyleRole::Caution,
-        PlanStepStatus::CommandFailed | PlanStepStatus::Contradicted => StyleRole::Critical,
-        PlanStepStatus::NotKnown => StyleRole::Unknown,
     }
 }

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use super::steps::labelled_row;
 use crate::texts::{NEEDS_APPROVAL_NOTICE, WILL_NOT_HAPPEN_HEADING};
-use crate::ui::{Line, StyleRole};
+use crate::ui::{Line, StyleRole, document_lines};
+use document::{Text, plan};
 use guard::plan::{PlanAssumptions, planned_external_command};
 use guard::plan_line::PlanLine;
-use guard::saved_plan::{PlanEffects, PlanSummary, Subtotal};
+use guard::saved_plan::Subtotal;
 use payments::ids::PlanHash;
 use payments::next_step::ResumeKind;
 
@@ -37,7 +38,8 @@ pub(super) fn step_lines(
             .writes_text()
             .map(|writes| labelled_row("WRITES", writes)),
     );
-    lines.extend(wording.warning.as_deref().map(warning_line));
+    let warnings = wording.warning.iter();
+    lines.extend(warnings.map(|warning| Line::new(StyleRole::Caution, format!(" ! {warning}"))));
     lines.push(labelled_row("RELIES ON", wording.relies_on.join(" · ")));
     let runs_team_code = planned_external_command(promises).is_some()
         || promises.contains(&PlanLine::ApplicationMayRefund);
@@ -69,10 +71,7 @@ pub(super) fn effects_line(hash: &PlanHash, promises: &[PlanLine]) -> Line {
 }
 
 pub(super) fn subtotal_lines(subtotals: &[Subtotal]) -> Vec<Line> {
-    subtotals
-        .iter()
-        .map(|subtotal| Line::new(StyleRole::Heading, subtotal.table_row()))
-        .collect()
+    document_lines(|page| plan::add_steps(page, subtotals, &Text::default()))
 }
 
 /// Returns one line for each sentence, up to `MAX_PROBLEMS_LISTED`, and then a line that counts the rest.
@@ -91,33 +90,6 @@ pub(super) fn truncated_list_lines(sentences: &[String], role: StyleRole) -> Vec
     lines
 }
 
-pub(super) fn excluded_payment_total_lines(summary: &PlanSummary) -> Vec<Line> {
-    let mut lines: Vec<Line> = summary
-        .rows_left_out()
-        .into_iter()
-        .map(Line::plain)
-        .collect();
-    if !lines.is_empty() {
-        lines.insert(0, Line::new(StyleRole::Caution, "NOT PART OF THE PLAN"));
-    }
-    let reasons = summary.left_out.charged.iter();
-    lines.extend(reasons.map(|group| labelled_row("LEFT OUT", group.sentence())));
-    lines
-}
-
-/// Lists the writes and the warning of a plan for many payments.
-pub(super) fn write_lines(effects: &PlanEffects) -> Vec<Line> {
-    let mut lines = Vec::new();
-    for write in &effects.writes {
-        lines.push(labelled_row(
-            if lines.is_empty() { "WRITES" } else { "" },
-            write,
-        ));
-    }
-    lines.extend(effects.warning.as_deref().map(warning_line));
-    lines
-}
-
 /// Says from which recovery points the steps resume, and how many from each if there are several steps.
 pub(super) fn recovery_point_line(points: &BTreeMap<String, usize>) -> Option<Line> {
     let named: Vec<String> = match points.values().sum() {
@@ -131,37 +103,8 @@ pub(super) fn recovery_point_line(points: &BTreeMap<String, usize>) -> Option<Li
     Some(labelled_row("FROM RECOVERY POINT", named.join(", ")))
 }
 
-fn warning_line(warning: &str) -> Line {
-    Line::new(StyleRole::Caution, format!(" ! {warning}"))
-}
-
-pub(super) fn exclusion_reason_lines(summary: &PlanSummary) -> Vec<Line> {
-    let examples: Vec<String> = summary
-        .exceptions
-        .iter()
-        .flat_map(|subtotal| subtotal.examples.clone())
-        .collect();
-    if examples.is_empty() {
-        return Vec::new();
-    }
-    [
-        vec![
-            Line::empty(),
-            Line::new(StyleRole::Heading, "WHY SOME ARE LEFT OUT"),
-        ],
-        truncated_list_lines(&examples, StyleRole::Dim),
-    ]
-    .concat()
-}
-
 pub(super) fn approval_reason_lines(reasons: &[String]) -> impl Iterator<Item = Line> {
     reasons
         .iter()
         .map(|why| labelled_row(NEEDS_APPROVAL_NOTICE, why))
-}
-
-pub(super) fn correction_lines(corrections: &[String]) -> impl Iterator<Item = Line> {
-    corrections
-        .iter()
-        .map(|what| labelled_row("CORRECTION", what))
 }

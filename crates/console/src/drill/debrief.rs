@@ -4,21 +4,16 @@ use super::Drill;
 use crate::data::ConsoleData;
 use crate::data::lesson::IncidentDetectionRule;
 use crate::msg::ReportStatus;
+use document::Document;
 use guard::action::action_label;
 use guard::log::LogEntry;
 use monitor::incident::{LineKey, Purchases, Queue};
 use payments::next_step::NextStep;
-use document::Document;
 use payments::time::Now;
 
 /// Builds the debrief page of a drill, or returns `None` if there is no lesson. `deletes` is how often somebody tried
 /// to delete a record.
-pub fn debrief_page(
-    drill: &Drill,
-    data: &ConsoleData,
-    deletes: u32,
-    now: Now,
-) -> Option<Document> {
+pub fn debrief_page(drill: &Drill, data: &ConsoleData, deletes: u32, now: Now) -> Option<Document> {
     let lesson = data.setup.practice.lesson.as_ref()?;
     let mut page = Document::new(format!("Debrief: {}", lesson.name));
     page.add_paragraph(&lesson.sentence);

@@ -1,9 +1,9 @@
 //! The page of one answer.
 
+use document::ticket::build_support_verdict_page;
 use payments::ids::ProviderRef;
 use triage::bundle::{Bundle, ChargeRow};
 use triage::case::{LoggedApiRequest, SupportCase};
-use document::ticket::build_support_verdict_page;
 use triage::reply::ReplyLanguages;
 use triage::verdict::decide_support_case_verdict;
 

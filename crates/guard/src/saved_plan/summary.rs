@@ -138,13 +138,8 @@ impl Subtotal {
         }
     }
 
-    /// Formats the payment count, the recovery step and the total amount as one row of a table.
-    pub fn table_row(&self) -> String {
-        table_row(self.count, self.label(), &self.money_text())
-    }
-
     /// Formats the total amount, and says how many payments it leaves out because their amount is not known.
-    pub(crate) fn money_text(&self) -> String {
+    pub fn money_text(&self) -> String {
         match self.unpriced {
             0 => self.money.to_string(),
             count if self.money.is_empty() => format!("{count} whose amount is NOT KNOWN"),
@@ -220,27 +215,10 @@ impl PlanSummary {
         merged.into_values().collect()
     }
 
-    /// Returns a row for each state of the purchases that are left out. A plan of an earlier release, or of one named
-    /// payment, has only its exceptions.
-    pub fn rows_left_out(&self) -> Vec<String> {
-        if self.left_out.purchases.is_empty() {
-            return self.exceptions.iter().map(Subtotal::table_row).collect();
-        }
-        self.left_out
-            .purchases
-            .iter()
-            .map(|line| table_row(line.count, &line.state, &line.money.to_string()))
-            .collect()
-    }
-
     /// Returns the number of planned recovery steps and the total amount of their payments.
     pub fn planned_count_and_amount(&self) -> (usize, Totals) {
         sum_subtotals(&self.planned)
     }
-}
-
-fn table_row(count: usize, label: &str, money: &str) -> String {
-    format!("{count:>6}  {label:<24} {money}")
 }
 
 fn describe_retries<'p>(planned: impl Iterator<Item = &'p ProposedRecoveryStep>) -> Vec<String> {

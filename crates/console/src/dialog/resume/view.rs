@@ -3,20 +3,19 @@
 use super::{Intent, ResumeDialog, Selection};
 use crate::data::{ApproverConsoleAvailability, ConsoleData};
 use crate::dialog::plan_text::{
-    approval_reason_lines, correction_lines, effects_line, excluded_payment_total_lines,
-    exclusion_reason_lines, no_charge_line, recovery_point_line, step_lines, subtotal_lines,
-    truncated_list_lines, write_lines,
+    approval_reason_lines, effects_line, no_charge_line, recovery_point_line, step_lines,
+    subtotal_lines, truncated_list_lines,
 };
 use crate::dialog::setup_notes;
 use crate::dialog::steps::step_name::{APPROVAL, PHRASE, PLAN, REASON, RESULT};
-use crate::dialog::steps::{DialogPhase, DialogWizardState, Outline, labelled_row};
+use crate::dialog::steps::{DialogPhase, DialogWizardState, Outline};
 use crate::effect::ReviewSubject;
-use crate::ui::{Line, StyleRole};
+use crate::ui::{Line, StyleRole, document_lines};
 use crate::{decision, retry_text};
+use document::plan;
 use guard::approval::ApprovalState;
 use guard::plan::PlanAssumptions;
 use guard::plan_line::PlanLine;
-use guard::saved_plan::WebhookNotes;
 use guard::saved_plan::{DraftPlan, PlanStepStatus, SavedPlanStep};
 use payments::time::{Now, format_duration, format_time_of_day, time_until};
 
@@ -153,7 +152,7 @@ impl ResumeDialog {
         }
         lines.extend(subtotal_lines(&summary.planned));
         lines.extend(recovery_point_line(&draft.recovery_points));
-        lines.extend(excluded_payment_total_lines(summary));
+        lines.extend(document_lines(|page| plan::add_left_out(page, summary)));
         if !draft.gaps.is_empty() {
             let text = format!(
                 " ? {} could not be read or looked up. See below.",
@@ -175,7 +174,9 @@ impl ResumeDialog {
                 step.other().kind().label()
             )));
         }
-        lines.extend(exclusion_reason_lines(summary));
+        lines.extend(document_lines(|page| {
+            plan::add_reasons_left_out(page, summary)
+        }));
         lines.extend(truncated_list_lines(&draft.gaps, StyleRole::Unknown));
         lines.extend(setup_notes::configuration_caveat_lines(data));
         lines
@@ -384,6 +385,7 @@ fn one_step_lines(
     data: &ConsoleData,
     now: Now,
 ) -> Vec<Line> {
+    let summary = draft.plan.summary();
     let mut lines = vec![Line::empty()];
     lines.extend(step_lines(
         Some(step.step),
@@ -397,12 +399,14 @@ fn one_step_lines(
         .iter()
         .any(|line| matches!(line, PlanLine::RecordDone { .. }))
     {
-        lines.extend(retry_lines(draft));
+        lines.extend(document_lines(|page| plan::add_consequences(page, summary)));
     }
     if decision::plan_leaves_resume_to_service(&step.promises) {
         let own = decision::application_instruction_lines(data, &step.id, now);
         if own.is_empty() {
-            lines.extend(application_step_line(draft));
+            lines.extend(document_lines(|page| {
+                page.add_note("Your step", &summary.application_step)
+            }));
         }
         lines.extend(own);
         lines.extend(decision::enable_direct_writes_hint_line(data, &step.id));
@@ -411,68 +415,16 @@ fn one_step_lines(
 }
 
 fn many_step_lines(draft: &DraftPlan) -> Vec<Line> {
-    let summary = draft.plan.summary();
-    let mut lines = vec![Line::empty()];
-    lines.extend(correction_lines(&summary.corrections));
-    lines.extend(write_lines(&summary.effects));
-    lines.extend(
-        summary
-            .resends
-            .iter()
-            .map(|resends| labelled_row("WEBHOOKS", resends)),
-    );
-    lines.extend(summary.command.iter().map(|command| {
-        labelled_row(
-            "YOUR COMMAND",
-            format!("runs for each, starting with: {command}"),
-        )
-    }));
-    lines.extend(application_step_line(draft));
-    lines.extend(retry_lines(draft));
-    if !draft
-        .plan
-        .steps()
-        .iter()
-        .any(SavedPlanStep::retries_by_command)
-    {
+    let mut lines = document_lines(|page| {
+        page.add_blank_line();
+        plan::add_effects(page, draft.plan.summary());
+        plan::add_consequences(page, draft.plan.summary());
+        plan::add_events_to_send(page, &draft.webhooks);
+        plan::add_unwanted_events(page, &draft.webhooks);
+    });
+    let steps = draft.plan.steps();
+    if !steps.iter().any(SavedPlanStep::retries_by_command) {
         lines.push(no_charge_line());
     }
-    lines.extend(event_lines(
-        "Events to send again:",
-        &draft.webhooks.by_hand,
-    ));
-    lines.extend(event_lines(
-        WebhookNotes::UNWANTED_HEADING,
-        &draft.webhooks.unwanted,
-    ));
     lines
-}
-
-fn event_lines(heading: &str, events: &[String]) -> Vec<Line> {
-    if events.is_empty() {
-        return Vec::new();
-    }
-    let mut lines = vec![
-        Line::empty(),
-        Line::new(StyleRole::Caution, format!(" {heading}")),
-    ];
-    lines.extend(
-        events
-            .iter()
-            .map(|text| Line::empty().append_plain(format!("   {text}"))),
-    );
-    lines
-}
-
-fn application_step_line(draft: &DraftPlan) -> Option<Line> {
-    let step = draft.plan.summary().application_step.as_ref()?;
-    Some(labelled_row(
-        "YOUR STEP",
-        format!("is needed for each, as for {step}"),
-    ))
-}
-
-fn retry_lines(draft: &DraftPlan) -> impl Iterator<Item = Line> {
-    let retries = draft.plan.summary().retries.iter();
-    retries.map(|retry| labelled_row("THE CLIENT'S RETRY", retry))
 }

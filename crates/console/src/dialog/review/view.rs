@@ -2,15 +2,13 @@
 
 use super::ReviewDialog;
 use crate::data::ConsoleData;
-use crate::dialog::plan_text::{
-    approval_reason_lines, correction_lines, effects_line, excluded_payment_total_lines,
-    exclusion_reason_lines, step_lines, subtotal_lines, write_lines,
-};
+use crate::dialog::plan_text::{approval_reason_lines, effects_line, step_lines, subtotal_lines};
 use crate::dialog::setup_notes;
 use crate::dialog::steps::step_name::{PHRASE, REASON, REQUEST, RESULT};
 use crate::dialog::steps::{DialogPhase, DialogWizardState, Outline, labelled_row};
 use crate::effect::ReviewSubject;
-use crate::ui::{Line, StyleRole};
+use crate::ui::{Line, StyleRole, document_lines};
+use document::{Text, plan};
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::saved_plan::{ApprovalReview, ApprovalVerdict, PlanStepStatus};
 use payments::next_step::ResumeKind;
@@ -121,16 +119,14 @@ impl ReviewDialog {
             lines.extend(many_request_lines(review));
         }
         if let Some(stated) = review.requester_summary() {
-            if stated.planned != review.subtotals() {
-                lines.push(
-                    Line::new(StyleRole::Heading, "THE WHOLE PLAN")
-                        .append_styled(StyleRole::Dim, "   as its author saw it"),
-                );
-                let planned = stated.planned.iter();
-                lines.extend(planned.map(|subtotal| Line::plain(subtotal.table_row())));
-            }
-            lines.extend(excluded_payment_total_lines(stated));
-            lines.extend(exclusion_reason_lines(stated));
+            lines.extend(document_lines(|page| {
+                if stated.planned != review.subtotals() {
+                    page.add_heading("The whole plan, as its author saw it");
+                    plan::add_steps(page, &stated.planned, &Text::default());
+                }
+                plan::add_left_out(page, stated);
+                plan::add_reasons_left_out(page, stated);
+            }));
         }
         lines.extend(setup_notes::configuration_caveat_lines(data));
         lines
@@ -195,13 +191,8 @@ fn many_request_lines(review: &ApprovalReview) -> Vec<Line> {
         ),
     ];
     lines.extend(subtotal_lines(&review.subtotals()));
-    lines.extend(correction_lines(&review.corrections()));
-    lines.extend(write_lines(&review.effects()));
-    lines.extend(review.first_planned_command().map(|command| {
-        labelled_row(
-            "A COMMAND",
-            format!("runs for each, starting with: {command}"),
-        )
+    lines.extend(document_lines(|page| {
+        plan::add_requested_effects(page, review)
     }));
     if review.subtotals().len() == 1 {
         return lines;

@@ -1,7 +1,6 @@
 //! Draws the charges of a purchase, with KEEP or REFUND beside each if it was charged twice.
 
-use super::view::style;
-use crate::ui::{Line, StyleRole};
+use crate::ui::{Line, StyleRole, tone_role};
 use payments::text::glyphs::Charset;
 use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
 use triage::page::charges::{Advice, ChargeRow};
@@ -67,7 +66,7 @@ pub fn charge_table_lines(
             Some(Advice::Keep) | None => StyleRole::Heading,
         };
         let advice = format!("{:>margin$}", row.advice.map_or("", Advice::label));
-        draw(Line::new(role, advice), cells(row), style(row.tone))
+        draw(Line::new(role, advice), cells(row), tone_role(row.tone))
     }));
     if !more.is_empty() {
         lines.push(Line::new(

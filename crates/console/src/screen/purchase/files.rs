@@ -4,13 +4,13 @@
 use super::judge::SupportCaseWithVerdict;
 use crate::effect::ExportFile;
 use crate::screen::ticket::Identity;
+use document::ticket::build_support_verdict_page;
 use payments::mask::SensitiveDataMasker;
 use payments::text::safe_text;
 use payments::time::{Instant, Now};
 use triage::bundle::case_to_masked_json;
 use triage::command::TriageCommand;
 use triage::lanes::CaseTimeline;
-use document::ticket::build_support_verdict_page;
 use triage::page::svg::render_timeline_svg;
 use triage::reply::{self, ReplyLanguage};
 use triage::verdict::decide_support_case_verdict;

@@ -8,7 +8,7 @@ use crate::screen::record;
 use crate::screen::ticket::{Identity, warning_line};
 use crate::ui::widgets::lanes;
 use crate::ui::widgets::rows::data_unavailable_line;
-use crate::ui::{Line, StyleRole};
+use crate::ui::{Line, StyleRole, tone_role};
 use payments::ids::PaymentId;
 use payments::ids::RecordId;
 use payments::record::RecordStatus;
@@ -77,17 +77,6 @@ pub fn page_lines(
             let order = answered.and_then(|answered| order_line(page, answered));
             search_warnings(page).chain([asking]).chain(order).collect()
         }
-    }
-}
-
-pub(super) fn style(tone: Tone) -> StyleRole {
-    match tone {
-        Tone::Good => StyleRole::Good,
-        Tone::Plain => StyleRole::Normal,
-        Tone::Faint => StyleRole::Dim,
-        Tone::Caution => StyleRole::Caution,
-        Tone::Critical => StyleRole::Critical,
-        Tone::Unknown => StyleRole::Unknown,
     }
 }
 
@@ -198,7 +187,7 @@ fn headline(summary: &PurchaseSummary, page: &PurchasePage) -> Line {
         Tone::Good | Tone::Plain | Tone::Faint => "ok",
     };
     let badge = format!(" {sign} {} ", summary.state.to_uppercase());
-    Line::new(style(tone).badge_variant(), badge)
+    Line::new(tone_role(tone).badge_variant(), badge)
         .append_styled(StyleRole::Heading, format!("  {}", summary.meaning))
 }
 

@@ -1,0 +1,40 @@
+//! Writes a document as the console's lines.
+
+use super::{Line, StyleRole};
+use ::document::{Document, Emphasis, Span, Text, Tone};
+
+/// Returns the lines of what `add` puts into a document.
+pub(crate) fn document_lines(add: impl FnOnce(&mut Document)) -> Vec<Line> {
+    let mut page = Document::default();
+    add(&mut page);
+    let rows = page.to_console_rows().into_iter();
+    rows.map(|row| Line::from(row.lead + row.text)).collect()
+}
+
+impl From<Text> for Line {
+    fn from(text: Text) -> Self {
+        let spans = text.0.into_iter();
+        spans.fold(Self::empty(), |line, span| {
+            line.append_styled(role(&span), span.text)
+        })
+    }
+}
+
+fn role(span: &Span) -> StyleRole {
+    match (span.emphasis, span.tone) {
+        (Emphasis::Badge, tone) => tone_role(tone).badge_variant(),
+        (Emphasis::Strong, Tone::Plain | Tone::Good) => StyleRole::Heading,
+        (Emphasis::None | Emphasis::Strong | Emphasis::Command, tone) => tone_role(tone),
+    }
+}
+
+pub(crate) fn tone_role(tone: Tone) -> StyleRole {
+    match tone {
+        Tone::Good => StyleRole::Good,
+        Tone::Plain => StyleRole::Normal,
+        Tone::Faint => StyleRole::Dim,
+        Tone::Caution => StyleRole::Caution,
+        Tone::Critical => StyleRole::Critical,
+        Tone::Unknown => StyleRole::Unknown,
+    }
+}

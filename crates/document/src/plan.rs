@@ -1,0 +1,183 @@
+//! The parts of a plan, as its operator and its approver read them in the console and from `unstuck resume`.
+
+use crate::{Count, Document, Text, Tone};
+use guard::payment_state::PaymentState;
+use guard::plan::PlanAssumptions;
+use guard::saved_plan::{
+    ApprovalReview, ChargedLeftOut, PlanStepStatus, PlanSummary, Subtotal, WebhookNotes,
+};
+use payments::next_step::{ResumeKind, StepInPlan};
+
+/// A summary names this many items of a list that grows with the plan.
+const MAX_ITEMS_IN_SUMMARY: usize = 3;
+
+pub fn add_steps(page: &mut Document, steps: &[Subtotal], hint: &Text) {
+    for subtotal in steps {
+        page.add_count(Count {
+            count: subtotal.count,
+            label: step_label(&subtotal.step),
+            money: subtotal.money_text(),
+            hint: hint.clone(),
+        });
+    }
+}
+
+pub fn step_label(step: &StepInPlan) -> Text {
+    let tone = match step {
+        StepInPlan::Resume(ResumeKind::Adopt) => Tone::Good,
+        StepInPlan::Resume(_) | StepInPlan::Nothing => Tone::Plain,
+        StepInPlan::Refuse | StepInPlan::Wait => Tone::Caution,
+        StepInPlan::Unrecognised(_) => Tone::Unknown,
+    };
+    Text::strong(tone, step.label())
+}
+
+/// Adds what follows from the steps outside the database.
+pub fn add_consequences(page: &mut Document, plan: &PlanSummary) {
+    if let Some(resends) = &plan.resends {
+        page.add_remark(resends);
+    }
+    for retry in &plan.retries {
+        page.add_remark(format!("Afterwards, the client's retry {retry}."));
+    }
+}
+
+/// Adds what the steps write and run, and their warnings.
+pub fn add_effects(page: &mut Document, plan: &PlanSummary) {
+    page.add_note("Writes", &plan.effects.writes);
+    let warnings = plan.effects.warning.iter();
+    page.add_note(
+        "Warning",
+        warnings.map(|warning| Text::toned(Tone::Caution, warning)),
+    );
+    page.add_note("Corrections", &plan.corrections);
+    if let Some(step) = &plan.application_step {
+        page.add_remark(format!(
+            "Each payment needs your application's step, as for {step}"
+        ));
+    }
+    if let Some(command) = &plan.command {
+        let sentence = Text::from("Your command runs for each payment, starting with: ");
+        page.add_remark(sentence + Text::command(command));
+    }
+}
+
+/// Adds the effects of the requests that wait for an approver, as the database has stored them.
+pub fn add_requested_effects(page: &mut Document, review: &ApprovalReview) {
+    let requested = PlanSummary {
+        effects: review.effects(),
+        corrections: review.corrections(),
+        command: review.first_planned_command(),
+        ..PlanSummary::default()
+    };
+    add_effects(page, &requested);
+}
+
+/// Returns the sentences with one step's writes and its warning.
+pub fn effect_sentences(step: &PlanAssumptions) -> impl Iterator<Item = String> {
+    let writes = step
+        .writes_text()
+        .map(|writes| format!("Writes: {writes}."));
+    let warning = step.warning.as_ref().map(|text| format!("Warning: {text}"));
+    writes.into_iter().chain(warning)
+}
+
+/// Counts what is left out, by its state. A plan of an earlier release, or of one named payment, has only its
+/// exceptions.
+pub fn add_left_out(page: &mut Document, plan: &PlanSummary) {
+    let purchases = &plan.left_out.purchases;
+    if purchases.is_empty() && plan.exceptions.is_empty() {
+        return;
+    }
+    page.add_heading("Not part of the plan");
+    let mut add = |count, state: &str, money| {
+        let exception = plan.exceptions.iter().find(|group| group.label() == state);
+        let step = if state == PaymentState::ChargedTwice.label() {
+            Some("refund one charge")
+        } else {
+            exception.map(|group| group.step.label())
+        };
+        let is_charged = [PaymentState::Charged, PaymentState::ChargedTwice]
+            .map(PaymentState::label)
+            .contains(&state);
+        let tone = if is_charged {
+            Tone::Critical
+        } else {
+            Tone::Plain
+        };
+        page.add_count(Count {
+            count,
+            label: Text::toned(tone, state),
+            money,
+            hint: step.filter(|step| *step != state).unwrap_or("").into(),
+        });
+    };
+    for line in purchases {
+        add(line.count, &line.state, line.money.to_string());
+    }
+    if purchases.is_empty() {
+        for group in &plan.exceptions {
+            add(group.count, group.label(), group.money_text());
+        }
+    }
+}
+
+/// Says why charged payments are left out. The examples are details, unless nothing else explains an empty plan.
+pub fn add_reasons_left_out(page: &mut Document, plan: &PlanSummary) {
+    let reasons = || plan.left_out.charged.iter().map(ChargedLeftOut::sentence);
+    let examples = plan
+        .exceptions
+        .iter()
+        .map(|group| group.examples.iter().cloned());
+    page.details(|page| {
+        let all = reasons().chain(examples.clone().flatten());
+        page.add_note("Why some are left out", all);
+    });
+    let per_group = usize::from(plan.planned.is_empty());
+    let first = examples.flat_map(|group| group.take(per_group));
+    let brief = reasons().map(|reason| first_sentence(&reason));
+    page.summary(|page| page.add_note("Why", brief.chain(first)));
+}
+
+fn first_sentence(text: &str) -> String {
+    text.split_inclusive(". ").take(1).collect()
+}
+
+pub fn add_events_to_send(page: &mut Document, webhooks: &WebhookNotes) {
+    if !webhooks.by_hand.is_empty() {
+        page.add_heading("Events to send again");
+        add_long_list(page, &webhooks.by_hand);
+    }
+}
+
+pub fn add_unwanted_events(page: &mut Document, webhooks: &WebhookNotes) {
+    if !webhooks.unwanted.is_empty() {
+        page.add_paragraph(Text::toned(Tone::Caution, WebhookNotes::UNWANTED_HEADING));
+        add_long_list(page, &webhooks.unwanted);
+    }
+}
+
+/// Adds indented items, of which a summary names the first and counts the rest.
+pub fn add_long_list(page: &mut Document, items: &[String]) {
+    let (first, rest) = items.split_at(items.len().min(MAX_ITEMS_IN_SUMMARY));
+    first.iter().for_each(|item| page.add_item("    ", item));
+    page.details(|page| rest.iter().for_each(|item| page.add_item("    ", item)));
+    if !rest.is_empty() {
+        let more = Text::faint(format!("and {} more, with --verbose", rest.len()));
+        page.summary(|page| page.add_item("    ", more));
+    }
+}
+
+pub fn status_label(status: PlanStepStatus) -> Text {
+    let tone = match status {
+        PlanStepStatus::Done | PlanStepStatus::Approved => Tone::Good,
+        PlanStepStatus::WaitingForService
+        | PlanStepStatus::AwaitingApproval
+        | PlanStepStatus::Refused
+        | PlanStepStatus::Withdrawn => Tone::Plain,
+        PlanStepStatus::Skipped | PlanStepStatus::NotAttempted => Tone::Caution,
+        PlanStepStatus::CommandFailed | PlanStepStatus::Contradicted => Tone::Critical,
+        PlanStepStatus::NotKnown => Tone::Unknown,
+    };
+    Text::toned(tone, status.label())
+}
