@@ -1,6 +1,8 @@
 //! `unstuck findings` lists where the providers and our database disagree. `unstuck acknowledge`
 //! stops a finding from raising an alarm.
 
+mod page;
+
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -25,7 +27,7 @@ use guard::log::Outcome;
 use guard::plan::OperatorInput;
 use monitor::incident::Incident;
 use monitor::snapshot::Snapshot;
-use payments::ids::RecordId;
+use payments::ids::{OrderId, RecordId};
 use payments::live::{FindingAcknowledgementKey, is_live_reconciliation_rule};
 use payments::policy::OperatorContext;
 use payments::rule::RuleState;
@@ -87,6 +89,24 @@ impl ReconciledDatabase {
                 one.into(),
             )
         }))
+    }
+
+    fn has_findings(&self) -> bool {
+        self.open_findings_with_ids().next().is_some()
+    }
+
+    /// Returns the order of each open finding. Without its number, an order goes by its id.
+    async fn order_numbers(&self) -> Vec<Option<OrderId>> {
+        let findings = || self.snapshot.open_findings();
+        let ids: Vec<_> = findings()
+            .map(|finding| (finding.payment.as_ref(), finding.order.as_ref()))
+            .collect();
+        let names = self.console.observer.store().customer_details_by_ids(&ids);
+        let mut names = names.await.unwrap_or_default().into_iter();
+        let mut next_number = || names.next()?.order_code;
+        findings()
+            .map(|finding| next_number().or_else(|| finding.order.clone()))
+            .collect()
     }
 
     /// Returns what an id names: the finding of a charge, else the findings of a payment, else a row's violations.
@@ -191,19 +211,25 @@ pub(crate) async fn list_findings(
     if let Some(file) = &args.refunds {
         refund_file::check_name(file)?;
     }
+    out.show_activity("Comparing the provider's charges with your payments");
     let compared = reconcile_all_databases(all, variable).await?;
     if args.json {
         let databases: Value = compared.iter().map(findings_json).collect();
         out.print_json(&json!({ "databases": databases }));
     } else {
         for database in &compared {
+            let mut flags = String::new();
             if compared.len() > 1 {
-                out.print_line(&database.console.setup.context.environment.name);
+                let name = &database.console.setup.context.environment.name;
+                out.print_line(name);
+                flags = format!(" -e {name}");
             }
-            print_findings(database, out).await;
+            let orders = database.order_numbers().await;
+            out.print(&page::build(database, &orders, &flags));
         }
     }
     if let Some(file) = &args.refunds {
+        out.show_activity("Reading each charge to refund again");
         let sheet = Box::pin(write_refunds(&compared, file, out)).await?;
         let summary = format!(
             "{}: {}",
@@ -221,10 +247,7 @@ pub(crate) async fn list_findings(
             }
         }
     }
-    if compared
-        .iter()
-        .any(|one| one.open_findings_with_ids().next().is_some())
-    {
+    if compared.iter().any(ReconciledDatabase::has_findings) {
         return Ok(ExitCode::Finding);
     }
     match compared
@@ -283,54 +306,6 @@ async fn write_refunds(
         }
     }
     Ok(sheet)
-}
-
-async fn print_findings(database: &ReconciledDatabase, out: &mut Out<'_>) {
-    let snapshot = &database.snapshot;
-    let ids: Vec<_> = snapshot
-        .open_findings()
-        .map(|finding| (finding.payment.as_ref(), finding.order.as_ref()))
-        .collect();
-    // Without its number, an order goes by its id.
-    let names = database
-        .console
-        .observer
-        .store()
-        .customer_details_by_ids(&ids)
-        .await
-        .unwrap_or_default();
-    for (position, finding) in snapshot.open_findings().enumerate() {
-        let order = names
-            .get(position)
-            .and_then(|names| names.order_code.as_ref())
-            .or(finding.order.as_ref());
-        let order = order.map(|id| format!(" Order {id}.")).unwrap_or_default();
-        let description = FindingToAcknowledge::from(finding).description;
-        let line = format!("{} {description}.{order}", finding.kind.rule_id());
-        out.print_line(&safe_text(&line));
-        if let Some(link) = &finding.dashboard {
-            out.print_line(&safe_text(&format!("   {link}")));
-        }
-    }
-    for mismatch in database.settlement_mismatches() {
-        out.print_line(&safe_text(
-            &FindingToAcknowledge::from(mismatch).description,
-        ));
-    }
-    for summary in &snapshot.live {
-        if let Some(sentence) = summary.summary_sentence(snapshot.db_now) {
-            out.print_line(&format!("{sentence}."));
-        }
-    }
-    if let Some(sentence) = Incident::of_findings(snapshot).sentence() {
-        out.print_line(&format!("{sentence}."));
-    }
-    if let (Some(_), Some(why)) = (
-        database.open_findings_with_ids().next(),
-        database.why_findings_may_be_incomplete(),
-    ) {
-        out.print_line(&safe_text(&format!("There may be more findings: {why}")));
-    }
 }
 
 fn findings_json(database: &ReconciledDatabase) -> Value {

@@ -1,0 +1,196 @@
+//! The result of `unstuck findings` for one database: the purchases by state, their cause and the next commands.
+
+use std::collections::HashMap;
+
+use super::ReconciledDatabase;
+use document::{Count, Document, Text, Tone};
+use guard::acknowledgement::FindingToAcknowledge;
+use guard::payment_state::PaymentState;
+use monitor::cause;
+use monitor::incident::{Incident, Subject};
+use payments::ids::{OrderId, RecordId};
+use payments::time::{age, format_duration_for_prose, format_hh_mm_dated_unless_today};
+
+/// The examples of a state end once they take this many columns.
+const EXAMPLES_WIDTH: usize = 12;
+
+const CHARGED_TWICE: Subject = Subject::Payment(PaymentState::ChargedTwice);
+
+/// `orders` has the order number of each open finding. `flags` are what a next command needs to reach this database.
+pub fn build(database: &ReconciledDatabase, orders: &[Option<OrderId>], flags: &str) -> Document {
+    let snapshot = &database.snapshot;
+    let incident = Incident::of_findings(snapshot);
+    let mut page = Document::default();
+    page.details(|page| add_each_finding(page, database, orders));
+    page.summary(|page| {
+        page.add_title(verdict(database, &incident));
+        add_states(page, database, &incident, orders);
+    });
+    for summary in &snapshot.live {
+        if let Some(sentence) = summary.summary_sentence(snapshot.db_now) {
+            let tone = if summary.not_covered.is_empty() {
+                Tone::Faint
+            } else {
+                Tone::Plain
+            };
+            page.add_paragraph(Text::toned(tone, format!("{sentence}.")));
+        }
+    }
+    if let Some(sentence) = incident.sentence() {
+        page.details(|page| page.add_paragraph(format!("{sentence}.")));
+    }
+    if !database.has_findings() {
+        return page;
+    }
+    if let Some(why) = database.why_findings_may_be_incomplete() {
+        let doubt = format!("There may be more findings: {why}");
+        page.add_paragraph(Text::toned(Tone::Unknown, doubt));
+    }
+    if let Some(cause) = main_cause(database, &incident) {
+        page.add_labelled_value("Cause", cause);
+    }
+    for (nth, command) in next_commands(&incident).into_iter().enumerate() {
+        let name = if nth == 0 { "Next" } else { "" };
+        page.add_labelled_value(name, Text::command(format!("unstuck {command}{flags}")));
+    }
+    page.add_verbose_hint("to list each finding");
+    page
+}
+
+fn add_each_finding(
+    page: &mut Document,
+    database: &ReconciledDatabase,
+    orders: &[Option<OrderId>],
+) {
+    for (finding, order) in database.snapshot.open_findings().zip(orders) {
+        let order = order.as_ref().map(|id| format!(" Order {id}."));
+        let description = FindingToAcknowledge::from(finding).description;
+        let rule = Text::strong(Tone::Plain, finding.kind.rule_id()) + " ";
+        page.add_item(rule, format!("{description}.{}", order.unwrap_or_default()));
+        if let Some(link) = &finding.dashboard {
+            page.add_item("   ", Text::faint(link));
+        }
+    }
+    for mismatch in database.settlement_mismatches() {
+        page.add_paragraph(FindingToAcknowledge::from(mismatch).description);
+    }
+}
+
+fn verdict(database: &ReconciledDatabase, incident: &Incident) -> Text {
+    let snapshot = &database.snapshot;
+    let times = || snapshot.open_findings().map(|finding| finding.at);
+    let Some((first, last)) = times().min().zip(times().max()) else {
+        return if database.has_findings() {
+            Text::verdict(
+                Tone::Caution,
+                "The settlement reports differ from our database",
+            )
+        } else if database.why_findings_may_be_incomplete().is_some() {
+            Text::verdict(Tone::Unknown, "No findings so far, but there may be some")
+        } else {
+            Text::verdict(Tone::Good, "No findings")
+        };
+    };
+    let headline = match incident.unescalated() {
+        1 => "1 purchase needs attention".to_owned(),
+        count => format!("{count} purchases need attention"),
+    };
+    let tone = if incident.has_state(PaymentState::is_charged) {
+        Tone::Critical
+    } else {
+        Tone::Caution
+    };
+    Text::verdict(tone, &headline)
+        + Text::faint(format!(
+            "  since {}, the latest {} ago",
+            format_hh_mm_dated_unless_today(first, snapshot.db_now),
+            format_duration_for_prose(age(last, snapshot.db_now))
+        ))
+}
+
+fn add_states(
+    page: &mut Document,
+    database: &ReconciledDatabase,
+    incident: &Incident,
+    orders: &[Option<OrderId>],
+) {
+    let mut names: HashMap<RecordId, &str> = HashMap::new();
+    for (finding, order) in database.snapshot.open_findings().zip(orders) {
+        let name = order
+            .as_ref()
+            .map_or(finding.charge.as_str(), OrderId::as_str);
+        names.insert(finding.operation(), name);
+    }
+    for (subject, total) in incident.totals() {
+        let lines = incident.lines.iter();
+        let ids = lines.filter(|(key, _)| key.subject == subject);
+        let named = ids
+            .flat_map(|(_, line)| &line.ids)
+            .filter_map(|id| names.get(id));
+        let tone = if subject.is_charged() {
+            Tone::Critical
+        } else {
+            Tone::Plain
+        };
+        page.add_count(Count {
+            count: total.count,
+            label: Text::toned(tone, subject.label()),
+            money: total.money.to_string(),
+            hint: Text::faint(examples(named.copied())),
+        });
+    }
+    let mismatches = database.settlement_mismatches();
+    if !mismatches.is_empty() {
+        page.add_count(Count {
+            count: mismatches.len(),
+            label: "in settlement reports".into(),
+            ..Count::default()
+        });
+    }
+}
+
+fn examples<'n>(names: impl Iterator<Item = &'n str>) -> String {
+    let mut shown: Vec<&str> = Vec::new();
+    for name in names {
+        if shown.concat().len() >= EXAMPLES_WIDTH {
+            shown.push("…");
+            break;
+        }
+        shown.push(name);
+    }
+    shown.join(", ")
+}
+
+/// Returns the first cause that concerns a purchase with a finding.
+fn main_cause(database: &ReconciledDatabase, incident: &Incident) -> Option<String> {
+    let snapshot = &database.snapshot;
+    let stuck_after = database.console.setup.context.policy.stuck_after;
+    let positions = cause::unresolved_record_list_indexes(snapshot, stuck_after);
+    let mut records = cause::unresolved_records_by_index(snapshot, &positions);
+    records.retain(|record| incident.covers(Some(&record.id), None));
+    let causes = cause::group_records_by_cause(snapshot, &records);
+    match causes.as_slice() {
+        [] => None,
+        [only] => Some(format!("{}.", only.description)),
+        [first, ..] => Some(format!(
+            "{} of them: {}.",
+            first.count_label(),
+            first.description
+        )),
+    }
+}
+
+fn next_commands(incident: &Incident) -> Vec<&'static str> {
+    let mut commands = Vec::new();
+    for subject in incident.totals().into_keys() {
+        let command = match subject {
+            CHARGED_TWICE => "findings --refunds refunds.csv",
+            Subject::Payment(_) => "resume --all",
+            Subject::Finding(_) | Subject::Unasked | Subject::Unlisted => "triage ORDER --lookup",
+        };
+        if !commands.contains(&command) {
+            commands.push(command);
+        }
+    }
+    commands
+}
