@@ -94,6 +94,7 @@ pub async fn run(
     } else {
         vec![(TriageSearchExtent::AnyCharge, all)]
     };
+    out.show_activity("Searching for the payment and its charges");
     let mut found = DatabaseSearchResult::Nothing;
     let gap = std::sync::OnceLock::new();
     for (search, places) in passes {
@@ -206,14 +207,16 @@ impl ExtraTriageOutput {
         if self.customer.len() > 1 {
             let zone = case.zone.as_ref();
             let name = zone.map_or("UTC", |zone| &zone.name);
-            page.add_section(format!("This customer's payments ({name})"));
             let mut masks = SensitiveDataMasker::default();
             let rows = customer_payment_table_rows(&self.customer, zone).into_iter();
             let rows = rows.map(|row| {
                 row.map(|cell| masks.mask_personal_data_in_id(&cell).into_owned())
                     .to_vec()
             });
-            page.add_table(&["order", "amount", "when", "our status"], rows.collect());
+            page.details(|page| {
+                page.add_section(format!("This customer's payments ({name})"));
+                page.add_table(&["order", "amount", "when", "our status"], rows.collect());
+            });
         }
         page
     }
@@ -264,7 +267,7 @@ fn print_verdict(
             &subtitle,
         ));
     } else {
-        out.print_lines(&whole_page().to_plain_text());
+        out.print(&whole_page());
     }
     if let Some(file) = &args.export {
         out.print_error(&format!(

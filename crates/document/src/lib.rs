@@ -9,6 +9,7 @@
 mod layout;
 mod markdown;
 pub mod plan;
+pub mod purchase;
 mod terminal;
 mod text;
 pub mod ticket;

@@ -1,20 +1,23 @@
-//! A case as a page: the verdict, then the evidence, then the reply and the next step.
+//! The answer to a ticket. Its summary has the verdict, the reply and the next step, and its details add the evidence.
 
-use crate::Document;
+use crate::{Document, Text, Tone, purchase};
 use payments::ids::ProviderRef;
 use payments::text::glyphs::Charset;
 use triage::case::SupportCase;
 use triage::inquiry::application_recovery_instructions;
 use triage::lanes::{CaseTimeline, TimelineLane};
+use triage::page::summary::PurchaseSummary;
 use triage::page::{
     MAX_SHOWN_TIMELINE_ENTRIES, format_timeline_date_range, format_timeline_timestamp,
     unrefunded_charge_labels,
 };
 use triage::reply::{ReplyLanguage, customer_reply_text, message_to_on_call_engineer};
 use triage::sequence::SequenceDiagram;
-use triage::verdict::{OrderVerdict, SupportCaseVerdict};
+use triage::verdict::{
+    OrderVerdict, SupportCaseVerdict, SupportNextStep, describe_incomplete_evidence,
+};
 
-/// Builds the export page with the verdict on a support case and the customer reply in the given language. `link` is
+/// Builds the page with the verdict on a support case and the customer reply in the given language. `link` is
 /// the command line that shows the page again.
 pub fn build_support_verdict_page(
     case: &SupportCase,
@@ -22,11 +25,72 @@ pub fn build_support_verdict_page(
     language: &ReplyLanguage,
     link: &str,
 ) -> Document {
-    let (verdict, sure) = (
+    let mut page = Document::default();
+    let reply = customer_reply_text(case, triage, language);
+    page.summary(|page| add_summary(page, case, triage, &reply));
+    page.details(|page| {
+        add_evidence(page, case, triage);
+        page.add_section("Tell the customer");
+        page.add_quotation(&reply);
+        page.add_section("Next");
+        page.add_labelled_value("Action", triage.next.description());
+    });
+    for step in application_recovery_instructions(case, triage) {
+        page.add_labelled_value("Your step", step);
+    }
+    for charge in triage.charges_to_refund() {
+        page.add_labelled_value("Refund", charge.describe());
+    }
+    page.details(|page| {
+        for address in case.dashboard_links() {
+            page.add_labelled_value("Dashboard", address);
+        }
+        if let Some(request) = message_to_on_call_engineer(triage) {
+            page.add_labelled_value("For on-call", request);
+        }
+        page.add_labelled_value("Check again", Text::command(link));
+    });
+    page.add_verbose_hint("for the timeline and the evidence");
+    page
+}
+
+fn add_summary(page: &mut Document, case: &SupportCase, triage: &SupportCaseVerdict, reply: &str) {
+    let summary = PurchaseSummary::new(case, triage);
+    purchase::add_overview(page, &summary, triage);
+    if triage.orders.len() > 1 {
+        for order in &triage.orders {
+            page.add_labelled_value("Order", format_order_verdict(order));
+        }
+    }
+    if summary.charges.is_some() {
+        for doubt in describe_incomplete_evidence(case) {
+            page.add_labelled_value("Doubt", Text::toned(Tone::Unknown, doubt));
+        }
+    }
+    page.add_labelled_value("Reply", reply);
+    page.add_labelled_value(
+        "Next",
+        match triage.purchase_step() {
+            SupportNextStep::TellCustomer => "Send the reply.",
+            SupportNextStep::RefundOne => {
+                "Send the reply, and ask payments on-call for the refund."
+            }
+            SupportNextStep::Resume => {
+                "Send the reply, and ask payments on-call to run unstuck resume."
+            }
+            SupportNextStep::Escalate => "Send the reply, and escalate it to payments on-call.",
+            SupportNextStep::Wait => "Send the reply, and check again later.",
+            SupportNextStep::Lookup => "Ask the provider again, with --lookup.",
+        },
+    );
+}
+
+fn add_evidence(page: &mut Document, case: &SupportCase, triage: &SupportCaseVerdict) {
+    page.add_title(format!(
+        "ANSWER  {}. Confidence {}.",
         triage.verdict.as_str().to_uppercase(),
         triage.confidence.as_str().to_uppercase(),
-    );
-    let mut page = Document::new(format!("ANSWER  {verdict}. Confidence {sure}."));
+    ));
     let facts = [
         ("Order", triage.format_order_numbers()),
         ("Question", case.asked.clone()),
@@ -43,7 +107,7 @@ pub fn build_support_verdict_page(
         ),
         (
             "Overcharged",
-            Some(triage.too_much.to_string()).filter(|_| !triage.too_much.is_empty()),
+            (!triage.too_much.is_empty()).then(|| triage.too_much.to_string()),
         ),
     ];
     for (name, value) in facts {
@@ -66,25 +130,7 @@ pub fn build_support_verdict_page(
     }
     page.add_list("Reasons", &triage.because);
     page.add_list("Not known", &triage.missing);
-    add_timeline_section(case, &mut page);
-    page.add_section("Tell the customer");
-    page.add_quotation(customer_reply_text(case, triage, language));
-    page.add_section("Next");
-    page.add_labelled_value("Action", triage.next.description());
-    for step in application_recovery_instructions(case, triage) {
-        page.add_labelled_value("Your step", step);
-    }
-    triage
-        .charges_to_refund()
-        .for_each(|charge| page.add_labelled_value("Refund", charge.describe()));
-    for address in case.dashboard_links() {
-        page.add_labelled_value("Dashboard", address);
-    }
-    if let Some(request) = message_to_on_call_engineer(triage) {
-        page.add_labelled_value("For on-call", request);
-    }
-    page.add_labelled_value("Check again", link);
-    page
+    add_timeline_section(case, page);
 }
 
 fn format_order_verdict(one: &OrderVerdict) -> String {
