@@ -68,9 +68,11 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
             verdict,
             language,
         });
-        out.print_lines(
-            &text::build_record_details_page(&record_facts, &decision, purchase).to_plain_text(),
-        );
+        out.print(&text::build_record_details_page(
+            &record_facts,
+            &decision,
+            purchase,
+        ));
     }
     warning.map_or(Ok(at_best), |warning| Err(warning.into()))
 }

@@ -10,6 +10,7 @@ mod layout;
 mod markdown;
 pub mod plan;
 pub mod purchase;
+pub mod record;
 mod terminal;
 mod text;
 pub mod ticket;

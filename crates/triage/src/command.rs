@@ -30,7 +30,7 @@ impl fmt::Display for TriageCommand {
 }
 
 /// Quotes a word for a shell, if necessary.
-fn quoted(text: &str) -> String {
+pub fn quoted(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:@%+=,".contains(c);
     if !text.is_empty() && !text.starts_with('-') && text.chars().all(plain) {
         text.to_owned()

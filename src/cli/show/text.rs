@@ -1,27 +1,19 @@
-//! Formats a record as text, to be read in a terminal or pasted into a ticket.
+//! The result of `unstuck show`. Its summary is the page of the purchase, and its details have the whole record.
 
-use crate::cli::format_timestamp;
-use document::Document;
+use document::record::{add_lookups, describe_lease, text_or_placeholder};
+use document::{Document, Text, Tone, purchase};
 use guard::action;
 use guard::record_history::RecordWithHistory;
-use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::{
-    AbsenceCertainty, ChargeOwner, ChargeStatusClass, DisputeState, LookupOutcome, ObservedCharge,
-    RefundState,
-};
 use payments::money::Money;
-use payments::record::{Lease, RecordDetail};
+use payments::record::RecordStatus;
 use payments::recovery::{Decision, RecoveryStep};
-use payments::time::{self, Instant};
+use payments::time::{self, Instant, format_timestamp};
 use payments::timeline::TimelineEntry;
 use triage::case::SupportCase;
-use triage::page::charges::{Advice, ChargeRow};
-use triage::page::summary::{Amounts, PurchaseSummary};
+use triage::command::quoted;
+use triage::page::summary::PurchaseSummary;
 use triage::reply::{ReplyLanguage, customer_reply_text};
 use triage::verdict::{SupportCaseVerdict, SupportNextStep};
-
-/// The placeholder for an unknown value.
-const UNKNOWN_VALUE_PLACEHOLDER: &str = "-";
 
 /// The purchase of a record, as far as its stored lookups show it.
 #[derive(Clone, Copy)]
@@ -38,97 +30,115 @@ pub fn build_record_details_page(
     decision: &Decision,
     purchase: Option<Purchase<'_>>,
 ) -> Document {
-    let detail = &record_facts.detail;
-    let record = &detail.record;
-    let now = record_facts.at;
-    let mut page = Document::new(format!("{}  as of {}", record.id, format_timestamp(now)));
-    let triage = purchase.map(|purchase| purchase.verdict);
-    if let Some(purchase) = purchase {
-        add_purchase(purchase, &mut page);
-        page.add_section("The payment");
+    let (record, now) = (&record_facts.detail.record, record_facts.at);
+    let title = format!("{}  as of {}", record.id, format_timestamp(now));
+    let verdict = purchase.map(|purchase| purchase.verdict);
+    let mut page = Document::default();
+    page.details(|page| page.add_title(&title));
+    match purchase {
+        Some(purchase) => add_purchase(purchase, &mut page),
+        None => page.summary(|page| page.add_title(&title)),
     }
-    let mut field = |name: &str, value: String| page.add_labelled_value(name, value);
+    add_payment(&mut page, record_facts, verdict);
+    let next = next_step_text(record_facts, decision, verdict);
+    page.details(|page| {
+        if record_facts.evidence.is_empty() {
+            page.add_paragraph("Evidence: none. No lookup is stored.");
+        } else {
+            page.add_section("Evidence, newest first");
+            add_lookups(page, record_facts, now);
+        }
+        add_timeline_section(record_facts, page);
+        page.add_paragraph(format!("Next step: {next}"));
+    });
+    page.summary(|page| {
+        page.add_blank_line();
+        page.add_labelled_value("Next", &next);
+        if record.status != RecordStatus::Done {
+            let words = [record.id.scope.as_str(), record.id.key.as_str()];
+            let words = words.map(quoted).join(" ");
+            page.add_labelled_value("", Text::command(format!("unstuck resume {words}")));
+        }
+    });
+    page.add_verbose_hint("for the lookups and the timeline");
+    page
+}
+
+fn add_payment(
+    page: &mut Document,
+    record_facts: &RecordWithHistory,
+    verdict: Option<&SupportCaseVerdict>,
+) {
+    let (detail, now) = (&record_facts.detail, record_facts.at);
+    let record = &detail.record;
     let status = format!(
         "{}, recovery point {}, attempt {}",
         record.status,
         text_or_placeholder(record.recovery_point.as_ref()),
-        record.attempt.map_or_else(
-            || UNKNOWN_VALUE_PLACEHOLDER.to_owned(),
-            |attempt| attempt.0.to_string()
-        ),
+        text_or_placeholder(record.attempt.map(|attempt| attempt.0).as_ref()),
     );
-    field("record", status);
-    field("lease", describe_lease(&record.lease, now));
-    let order = text_or_placeholder(record.order.as_ref());
-    match triage.and_then(|is| is.orders.first()?.order_code.as_ref()) {
-        Some(code) if code.as_str() != order => field("order", format!("{code} (id {order})")),
-        Some(_) | None => field("order", order),
+    let add_record = |page: &mut Document| {
+        page.add_labelled_value("record", status);
+        page.add_labelled_value("lease", describe_lease(&record.lease, now));
+    };
+    if record.id.is_keyless_payment() && record.lease.until.is_none() {
+        page.details(add_record);
+    } else {
+        add_record(page);
     }
+    let id = text_or_placeholder(record.order.as_ref());
+    let order = match verdict.and_then(|verdict| verdict.orders.first()?.order_code.as_ref()) {
+        Some(code) if code.as_str() != id => format!("{code} (id {id})"),
+        Some(_) | None => id,
+    };
+    page.details(|page| page.add_labelled_value("order", order));
+    let money = record.money.as_ref();
     let payment = format!(
         "{} {} {}",
         text_or_placeholder(record.payment.as_ref()),
         text_or_placeholder(record.payment_status.as_ref()),
-        record
-            .money
-            .as_ref()
-            .map_or_else(|| "amount not known".to_owned(), Money::to_string),
+        money.map_or_else(|| "amount not known".to_owned(), Money::to_string),
     );
-    field("payment", payment);
+    page.add_labelled_value("payment", payment);
     let provider = format!(
         "{}, provider id {}, key {}",
         text_or_placeholder(record.provider.as_ref()),
         text_or_placeholder(record.provider_ref.as_ref()),
         text_or_placeholder(detail.provider_key.as_ref()),
     );
-    field("provider", provider);
-    field("first use", format_time_with_age(record.first_key_use, now));
-    field(
-        "last attempt",
-        format_time_with_age(detail.last_attempt_at, now),
-    );
-    field(
-        "created",
-        format_time_with_age(Some(record.created_at), now),
-    );
-    field(
-        "changed",
-        format_time_with_age(Some(record.changed_at), now),
-    );
-    field(
-        "response",
-        detail
-            .response_code
-            .map_or_else(|| "none stored".to_owned(), |code| code.to_string()),
-    );
+    page.add_labelled_value("provider", provider);
+    page.details(|page| {
+        for (name, at) in [
+            ("first use", record.first_key_use),
+            ("last attempt", detail.last_attempt_at),
+            ("created", Some(record.created_at)),
+            ("changed", Some(record.changed_at)),
+        ] {
+            let time = at.map(|at| format_time_with_age(at, now));
+            page.add_labelled_value(name, text_or_placeholder(time.as_ref()));
+        }
+        let response = detail.response_code.map(|code| code.to_string());
+        page.add_labelled_value("response", response.as_deref().unwrap_or("none stored"));
+    });
     if let Some(owner) = &record.owner {
-        field("escalated", format!("to {owner}"));
+        page.add_labelled_value("escalated", format!("to {owner}"));
     }
     for sibling in &detail.siblings {
         let message = format!(
             "{} {} {} under {}/{}, provider id {}",
             sibling.payment,
             sibling.status,
-            sibling
-                .money
-                .as_ref()
-                .map_or_else(|| UNKNOWN_VALUE_PLACEHOLDER.to_owned(), Money::to_string),
+            text_or_placeholder(sibling.money.as_ref()),
             sibling.scope,
             sibling.key,
             text_or_placeholder(sibling.provider_ref.as_ref()),
         );
-        field("same order", message);
+        page.add_labelled_value("same order", message);
     }
     if let Some(other) = &detail.ref_owner {
-        field(
-            "same charge",
-            format!("payment {other} has the same provider id"),
-        );
+        let warning = format!("payment {other} has the same provider id");
+        page.add_labelled_value("same charge", Text::toned(Tone::Critical, warning));
     }
-    add_provider_lookups_section(record_facts, &mut page);
-    add_timeline_section(record_facts, &mut page);
-    let next = next_step_text(record_facts, decision, triage);
-    page.add_paragraph(format!("Next step: {next}"));
-    page
 }
 
 fn next_step_text(
@@ -164,184 +174,23 @@ fn add_purchase(
     page: &mut Document,
 ) {
     let summary = PurchaseSummary::new(case, verdict);
-    page.add_paragraph(format!(
-        "{}. {}",
-        summary.state.to_uppercase(),
-        summary.meaning
-    ));
-    for (name, sum) in summary.amounts.iter().flat_map(Amounts::named) {
-        page.add_labelled_value(name, sum);
-    }
-    for why in summary.why.iter().map(String::as_str).chain(summary.doubt) {
-        page.add_paragraph(why);
-    }
-    if let Some(charges) = summary.charges.filter(|charges| !charges.is_empty()) {
-        let row = |row: ChargeRow| {
-            let advice = row.advice.map_or("", Advice::label).to_owned();
-            vec![advice, row.id, row.amount, row.when, row.status, row.ours]
-        };
-        let heads = ["", "charge", "amount", "UTC", "status", "ours"];
-        page.add_table(&heads, charges.into_iter().map(row).collect());
-    }
-    page.add_section("Reply");
-    page.add_quotation(customer_reply_text(case, verdict, language));
+    let reply = customer_reply_text(case, verdict, language);
+    page.summary(|page| {
+        purchase::add_overview(page, &summary, verdict);
+        page.add_labelled_value("Reply", &reply);
+        page.add_blank_line();
+    });
+    page.details(|page| {
+        purchase::add_balance(page, &summary);
+        page.add_section("Reply");
+        page.add_quotation(&reply);
+        page.add_section("The payment");
+    });
 }
 
-fn text_or_placeholder<T: ToString>(value: Option<&T>) -> String {
-    value.map_or_else(|| UNKNOWN_VALUE_PLACEHOLDER.to_owned(), T::to_string)
-}
-
-fn format_time_with_age(instant: Option<Instant>, now: Instant) -> String {
-    instant.map_or_else(
-        || UNKNOWN_VALUE_PLACEHOLDER.to_owned(),
-        |instant| {
-            format!(
-                "{} ({} ago)",
-                format_timestamp(instant),
-                time::format_duration(time::age(instant, now))
-            )
-        },
-    )
-}
-
-fn describe_lease(lease: &Lease, now: Instant) -> String {
-    let holder = text_or_placeholder(lease.holder.as_ref());
-    match lease.until {
-        None => UNKNOWN_VALUE_PLACEHOLDER.to_owned(),
-        Some(until) if lease.is_live(now) => {
-            format!(
-                "LIVE until {}, held by {holder}",
-                time::format_time_dated_unless_today(until, now)
-            )
-        }
-        Some(until) => format!(
-            "expired at {} (was held by {holder})",
-            time::format_time_dated_unless_today(until, now)
-        ),
-    }
-}
-
-fn add_provider_lookups_section(record_facts: &RecordWithHistory, page: &mut Document) {
-    let all = &record_facts.evidence;
-    let now = record_facts.at;
-    if all.is_empty() {
-        page.add_paragraph("Evidence: none. No lookup is stored.");
-        return;
-    }
-    page.add_section("Evidence, newest first");
-    for one in all {
-        let stored = one
-            .id
-            .map_or_else(|| "not stored".to_owned(), |id| id.to_string());
-        let (at, age) = (
-            time::format_time_dated_unless_today(one.started_at, now),
-            time::format_duration(time::age(one.started_at, now)),
-        );
-        let mut message = format!(
-            "{} by {}, {age} ago, {stored}",
-            one.outcome.as_str(),
-            one.provider
-        );
-        if let Some(disputed) = &one.disputed {
-            message = format!("{message}; DISPUTED by {disputed}");
-        }
-        page.add_labelled_value(&at, message);
-        if let Some(calibration) = one
-            .provider_calibration_result()
-            .filter(|state| *state != LookUpCalibrationResult::Confirmed)
-        {
-            page.add_labelled_value(
-                "",
-                format!(
-                    "the provider account is not confirmed: {}",
-                    calibration.describe()
-                ),
-            );
-        }
-        match &one.outcome {
-            LookupOutcome::Found { observed, .. } => {
-                for charge in observed {
-                    page.add_labelled_value("", describe_found_charge(charge));
-                    for detail in charge_detail_lines(charge, &record_facts.detail) {
-                        page.add_labelled_value("", format!("  {detail}"));
-                    }
-                }
-            }
-            LookupOutcome::NotFound {
-                absence: AbsenceCertainty::Consistent,
-                why,
-            } => {
-                page.add_labelled_value("", format!("reliable result: {why}"));
-            }
-            LookupOutcome::NotFound {
-                absence: AbsenceCertainty::MayHaveMissed,
-                why,
-            } => {
-                page.add_labelled_value(
-                    "",
-                    format!("this lookup does not prove that there is no charge: {why}"),
-                );
-            }
-            LookupOutcome::Unreachable { why, .. } => page.add_labelled_value("", why),
-        }
-    }
-}
-
-fn describe_found_charge(charge: &ObservedCharge) -> String {
-    format!(
-        "{} {} ({}) {}, key {}, our reference {}",
-        charge.provider_ref,
-        charge.class,
-        charge.raw,
-        charge.money(),
-        text_or_placeholder(charge.provider_key.as_ref()),
-        text_or_placeholder(charge.reference.as_ref()),
-    )
-}
-
-/// Returns further details of a charge, one per line.
-fn charge_detail_lines(charge: &ObservedCharge, detail: &RecordDetail) -> Vec<String> {
-    let details = &charge.details;
-    let mut lines = details.caveats.clone();
-    if charge.determine_charge_owner(detail) == ChargeOwner::Unnamed {
-        lines.push("unattributed: no id links this charge to this payment".to_owned());
-    }
-    if let (ChargeStatusClass::Authorised, Some(expiry)) = (charge.class, details.hold_expires_at) {
-        lines.push(format!(
-            "the authorisation hold expires at {}",
-            format_timestamp(expiry)
-        ));
-    }
-    lines.extend(
-        details
-            .declined_because
-            .iter()
-            .map(|why| format!("declined: {why}")),
-    );
-    lines.extend(details.dispute.map(|state| {
-        match state {
-            DisputeState::Open => "the dispute is open",
-            DisputeState::Won => "the dispute was won",
-            DisputeState::Lost => "the dispute was lost",
-        }
-        .to_owned()
-    }));
-    lines.extend(details.refunds.iter().map(|refund| {
-        let amount = refund
-            .amount
-            .map(|minor| Money::new(minor, &charge.money.currency));
-        let state = match refund.state {
-            RefundState::Pending => "is not final",
-            RefundState::Succeeded => "succeeded",
-            RefundState::Failed => "FAILED",
-        };
-        let id = text_or_placeholder(refund.provider_ref.as_ref());
-        format!(
-            "refund {id} of {} {state}",
-            text_or_placeholder(amount.as_ref())
-        )
-    }));
-    lines
+fn format_time_with_age(at: Instant, now: Instant) -> String {
+    let age = time::format_duration(time::age(at, now));
+    format!("{} ({age} ago)", format_timestamp(at))
 }
 
 fn add_timeline_section(record_facts: &RecordWithHistory, page: &mut Document) {

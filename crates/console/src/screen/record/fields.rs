@@ -2,9 +2,10 @@
 
 use std::cmp::Ordering;
 
-use super::summary::{KeyTimeLeft, describe_lease, provider_key_time_left};
+use super::summary::{KeyTimeLeft, provider_key_time_left};
 use crate::data::ConsoleData;
 use crate::ui::{Line, StyleRole};
+use document::record::describe_lease;
 use monitor::cause;
 use payments::ids::RecordId;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
@@ -238,7 +239,7 @@ pub fn record_field_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Li
             fact("scope", record.id.scope.to_string()),
             fact("key", record.id.key.to_string()),
             fact("recovery point", or(point)),
-            fact("lease", describe_lease(record, at)),
+            fact("lease", describe_lease(&record.lease, at)),
             fact("attempt", or(record.attempt.map(|a| a.0.to_string()))),
             fact("key kept for", provider_key_retention_text(data, id, now)),
         ]);

@@ -4,6 +4,7 @@ use crate::data::ConsoleData;
 use crate::decision;
 use crate::retry_text;
 use crate::ui::{Line, StyleRole};
+use document::record::describe_lease;
 use guard::approval::{ApprovalState, ResumeRequestState, newest_own_approval_request};
 use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
@@ -14,10 +15,7 @@ use payments::recovery::RecoveryStep;
 use payments::rule::RuleViolation;
 use payments::terms::OperatorHoldKind;
 use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
-use payments::time::{
-    Instant, Now, Seconds, age, format_duration, format_time_dated_unless_today,
-    format_time_of_day, time_until,
-};
+use payments::time::{Instant, Now, Seconds, format_duration, format_time_of_day, time_until};
 
 const RESPONSE_REPLAYED_TEXT: &str = "Retries receive the stored response.";
 const HOLD_ENDS_TEXT: &str = "The hold expires by itself. To release it, press a, then u.";
@@ -545,7 +543,7 @@ pub(crate) fn record_preview_lines(data: &ConsoleData, id: &RecordId, now: Now) 
         let point = record.recovery_point.as_ref().map(ToString::to_string);
         fact("recovery point", or(point));
         fact("attempt", or(record.attempt.map(|a| a.0.to_string())));
-        fact("lease", describe_lease(record, at));
+        fact("lease", describe_lease(&record.lease, at));
         fact("key left", provider_key_time_left_text(data, record, now));
     }
     lines.push(Line::empty());
@@ -611,22 +609,5 @@ pub(super) fn provider_key_time_left(data: &ConsoleData, record: &Record, now: N
         Some(end) if end <= at => KeyTimeLeft::Expired,
         Some(end) => KeyTimeLeft::Running(time_until(end, at)),
         None => KeyTimeLeft::NotKnown,
-    }
-}
-
-/// Describes a record's lease: who holds it, and when it expires or expired.
-pub fn describe_lease(record: &Record, at: payments::time::Instant) -> String {
-    let holder = record
-        .lease
-        .holder
-        .as_ref()
-        .map_or_else(|| "nobody".to_owned(), ToString::to_string);
-    match record.lease.until {
-        None => format!("{holder}, expiry not known"),
-        Some(until) if until > at => format!(
-            "{holder}, until {}",
-            format_time_dated_unless_today(until, at)
-        ),
-        Some(until) => format!("{holder}, expired {} ago", format_duration(age(until, at))),
     }
 }

@@ -3,13 +3,13 @@
 use crate::data::ConsoleData;
 use crate::navigation::TimeDisplayMode;
 use crate::ui::widgets::rows::data_unavailable_line;
-use crate::ui::{Line, StyleRole};
-use payments::evidence::{ChargeOwner, Evidence, LookupOutcome, ObservedCharge};
+use crate::ui::{Line, StyleRole, document_lines};
+use document::record::add_lookups;
 use payments::ids::RecordId;
-use payments::record::{Record, RecordDetail, RecoveryPoint};
+use payments::record::{Record, RecoveryPoint};
 use payments::text::safe_truncated_text;
 use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
-use payments::time::{Instant, Now, age, format_duration, format_time_of_day};
+use payments::time::{Instant, Now, age, format_duration};
 
 /// Returns the record's timeline: its events, oldest first, followed by the recovery points that were not reached.
 pub fn timeline_lines(data: &ConsoleData, id: &RecordId) -> Vec<Line> {
@@ -115,47 +115,13 @@ fn format_event_time(data: &ConsoleData, at: Instant, start: Option<Instant>) ->
     }
 }
 
-/// Describes one charge that a provider lookup found, and says which payment it belongs to.
-fn found_charge_line(hit: &ObservedCharge, detail: &RecordDetail) -> Line {
-    let owner = match hit.determine_charge_owner(detail) {
-        ChargeOwner::ThisPayment => "ours: has our key, payment id or provider id".to_owned(),
-        ChargeOwner::ThisOrder => {
-            "same order, other key: cannot mark this payment as paid".to_owned()
-        }
-        ChargeOwner::Another { theirs } => format!("not ours: belongs to {theirs}"),
-        ChargeOwner::Contested { ours, theirs } => {
-            format!("has our {ours}, but belongs to {theirs}")
-        }
-        ChargeOwner::Unnamed => "may be ours: has no identifying reference".to_owned(),
-    };
-    let no_refund = if hit.details.refund_visibility.is_shown() {
-        "not refunded"
-    } else {
-        "refunds NOT KNOWN"
-    };
-    let back = hit
-        .money
-        .refunded
-        .filter(|m| *m != 0)
-        .map_or(no_refund, |_| "REFUNDED");
-    let (name, class, raw, money) = (&hit.provider_ref, hit.class, &hit.raw, hit.money());
-    Line::plain(
-        safe_truncated_text(&format!(
-            "     {name}  {class} ({raw})  {money}  {back}  {owner}"
-        ))
-        .into_owned(),
-    )
-}
-
 /// Returns the record's provider lookups, newest first, with the charges that each one found.
 pub fn provider_lookup_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(record) = data.records.get(id) else {
         return Vec::new();
     };
     let at = data.database_time_for_ages(now);
-    let mut all: Vec<&Evidence> = record.evidence.iter().collect();
-    all.sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
-    if all.is_empty() {
+    if record.evidence.is_empty() {
         let text = match data.payment_state_at_provider(&record.detail.record) {
             Some(_) => "  was asked in the background. Press l to see its response.",
             None => "  has not been asked yet. Press l to look up this record.",
@@ -165,72 +131,6 @@ pub fn provider_lookup_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec
         ];
     }
     let mut lines = vec![Line::new(StyleRole::Heading, " PROVIDER LOOKUPS")];
-    for evidence in all {
-        // The id is what `unstuck audit dispute` takes.
-        let name = evidence
-            .id
-            .map_or_else(|| "not stored".to_owned(), |id| id.to_string());
-        lines.push(
-            Line::plain(format!("   {} ", format_time_of_day(evidence.started_at)))
-                .append_styled(
-                    style_for_lookup_outcome(evidence),
-                    evidence.outcome.as_str(),
-                )
-                .append_styled(
-                    StyleRole::Dim,
-                    format!(
-                        "  {} asked by {}, {name}, {} old",
-                        evidence.provider,
-                        evidence.operator,
-                        format_duration(age(evidence.started_at, at))
-                    ),
-                ),
-        );
-        let requests: Vec<&str> = evidence
-            .steps
-            .iter()
-            .filter_map(|step| step.request_id.as_deref())
-            .collect();
-        if !requests.is_empty() {
-            lines.push(
-                Line::new(StyleRole::Dim, "     the provider's request id ")
-                    .append_plain(requests.join(", ")),
-            );
-        }
-        if let Some(disputed) = &evidence.disputed {
-            lines.push(Line::new(
-                StyleRole::Unknown,
-                format!("     DISPUTED by {}", safe_truncated_text(disputed)),
-            ));
-        }
-        match &evidence.outcome {
-            LookupOutcome::Found { observed, .. } => {
-                lines.extend(
-                    observed
-                        .iter()
-                        .map(|hit| found_charge_line(hit, &record.detail)),
-                );
-            }
-            LookupOutcome::NotFound { why, .. } => {
-                lines.push(Line::plain(format!(
-                    "     {}. This alone does not prove that there was no charge.",
-                    safe_truncated_text(why)
-                )));
-            }
-            LookupOutcome::Unreachable { why, .. } => {
-                lines.push(Line::plain(format!(
-                    "     {}. No conclusion can be drawn.",
-                    safe_truncated_text(why)
-                )));
-            }
-        }
-    }
+    lines.extend(document_lines(|page| add_lookups(page, record, at)));
     lines
-}
-
-fn style_for_lookup_outcome(evidence: &Evidence) -> StyleRole {
-    match &evidence.outcome {
-        LookupOutcome::Found { .. } => StyleRole::Info,
-        LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => StyleRole::Unknown,
-    }
 }
