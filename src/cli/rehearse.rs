@@ -11,6 +11,7 @@ use serde_json::json;
 use super::connect;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use config::settings::Settings;
+use document::{Document, Text, Tone};
 use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
 use engine::rehearse::Rehearsal;
@@ -33,6 +34,7 @@ pub async fn run(
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
+    out.show_activity("Reading the payments that your service has finished");
     let rehearsed = Box::pin(rehearse_configuration(settings, variable, out)).await;
     let report = rehearsed
         .as_ref()
@@ -49,12 +51,16 @@ pub async fn run(
     if !args.json {
         print_rehearsal_report(&report, &summary, out);
     }
-    Ok(match (report.differences.is_empty(), report.tried) {
+    Ok(exit_code(&report))
+}
+
+fn exit_code(report: &RehearsalReport) -> ExitCode {
+    match (report.differences.is_empty(), report.tried) {
         (_, 0) => ExitCode::NotKnown,
         (true, _) if !report.not_compared.is_empty() => ExitCode::NotKnown,
         (true, _) => ExitCode::Ok,
         (false, _) => ExitCode::Finding,
-    })
+    }
 }
 
 pub(crate) async fn rehearse_configuration(
@@ -173,31 +179,40 @@ pub(crate) fn print_rehearsal_report(
     summary: &SavedRehearsalSummary,
     out: &mut Out<'_>,
 ) {
-    out.print_line(&format!("{}.", summary.headline()));
-    print_rehearsal_differences(report, out);
-    let accepted = report.accepted.iter().map(|one| {
-        let column = one.column.as_deref().unwrap_or_default();
-        format!("{}.{column}: {}", one.table, one.detail)
-    });
-    for (heading, lines) in [
-        ("Accepted differences:", &accepted.collect()),
-        (
-            "Wrong in the configuration, and corrected from your paid payments:",
-            &report.corrected,
-        ),
-        ("Not judged:", &report.not_judged),
-    ] {
-        if !lines.is_empty() {
-            out.print_line("");
-            out.print_line(heading);
-        }
-        for line in lines {
-            out.print_line(&format!("  {line}"));
-        }
+    let tone = match exit_code(report) {
+        ExitCode::Ok => Tone::Good,
+        ExitCode::Finding | ExitCode::Critical => Tone::Critical,
+        ExitCode::NotKnown => Tone::Unknown,
+    };
+    let mut page = Document::new(Text::toned(tone, format!("{}.", summary.headline())));
+    add_differences(&mut page, report);
+    let mut accepted = Vec::new();
+    for difference in &report.accepted {
+        let column = difference.column.as_deref().unwrap_or_default();
+        accepted.push(format!(
+            "{}.{column}: {}",
+            difference.table, difference.detail
+        ));
     }
+    page.details(|page| page.add_list("Accepted differences:", &accepted));
+    page.add_list(
+        "Wrong in the configuration, and corrected from your paid payments:",
+        &report.corrected,
+    );
+    page.add_list("Not judged:", &report.not_judged);
+    if !accepted.is_empty() {
+        page.add_verbose_hint("for the differences that the configuration accepts");
+    }
+    out.print(&page);
 }
 
 pub(crate) fn print_rehearsal_differences(report: &RehearsalReport, out: &mut Out<'_>) {
+    let mut page = Document::default();
+    add_differences(&mut page, report);
+    out.print(&page);
+}
+
+fn add_differences(page: &mut Document, report: &RehearsalReport) {
     for difference in &report.differences {
         let subject = match (difference.column.as_deref(), difference.step) {
             (Some("*"), Some(step)) => format!("[finish.{}] {}", step.as_str(), difference.table),
@@ -207,12 +222,11 @@ pub(crate) fn print_rehearsal_differences(report: &RehearsalReport, out: &mut Ou
             (Some(COLUMN_LABEL_FOR_UNMATCHED_JOIN), None) => "The link to the records".to_owned(),
             _ => "The lookup".to_owned(),
         };
-        out.print_line("");
-        out.print_line(&match difference.payments {
+        page.add_section(match difference.payments {
             0 => format!("{subject} does not work."),
             count => format!("{subject} differs for {}.", format_payment_count(count)),
         });
-        out.print_line(&format!("  {}", difference.detail));
-        out.print_line(&format!("  fix: {}", difference.fix));
+        page.add_item("  ", &difference.detail);
+        page.add_item(Text::faint("  fix: "), &difference.fix);
     }
 }
