@@ -7,6 +7,7 @@ mod closing;
 mod databases;
 mod findings;
 mod gateways;
+mod one_screen;
 mod open_items;
 mod recheck;
 mod resuming;

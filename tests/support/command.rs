@@ -42,7 +42,12 @@ impl Place {
 
     /// Returns the console as it starts in this place.
     pub fn console(&self) -> Launch {
-        let launch = Launch::unstuck(&[])
+        self.in_terminal(&[])
+    }
+
+    /// Returns a command as it starts in a terminal in this place.
+    pub fn in_terminal(&self, words: &[&str]) -> Launch {
+        let launch = Launch::unstuck(words)
             .folder(self.path())
             .env("HOME", self.path());
         (self.variables.iter()).fold(launch, |launch, (name, value)| launch.env(name, value))
