@@ -60,6 +60,25 @@ async fn a_plan_counts_two_open_payments_of_one_order_as_one_double_charge() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_plan_counts_each_purchase_without_a_row_that_it_leaves_out_once() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell_many("a", 12).await;
+    for name in ["b", "bagain", "foreign"] {
+        shop.sell(name, HOUR, Row::Missing).await;
+    }
+    shop.stripe
+        .change("evt_foreign", &json!({"pending_webhooks": 0}));
+
+    let line = shop.place.run(&["check"]).output;
+    assert!(line.contains(" 1 charged twice"), "{line}");
+    let plan = shop.place.run(&["resume", "--all"]).output;
+    let words = Vec::from_iter(plan.split_whitespace()).join(" ");
+    for state in ["charged but not recorded", "charged twice"] {
+        assert!(words.contains(&format!(" 1 {state} EUR 25.00")), "{plan}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_subscribed_events_of_a_payment_are_sent_oldest_first() {
     let shop = WebhookShop::open(IDEMPOTENT).await;
     shop.sell("a", HOUR, Row::Pending).await;

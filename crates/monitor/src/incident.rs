@@ -200,7 +200,7 @@ impl Incident {
             let first = &purchase.most_urgent;
             if purchase
                 .all()
-                .any(|finding| list.covers(finding.record.as_ref(), None))
+                .any(|finding| list.records.contains(&finding.operation()))
                 || (first.record.is_some() && list.covers(None, first.order.as_ref()))
             {
                 continue;

@@ -1,6 +1,6 @@
 //! One seeded webhook outage in two shops. One has written pending rows, and the handler of the other inserts them.
 //!
-//! In each, the Overview, the lists that it opens, `check`, `findings` and the report must have the true counts and sums.
+//! In each, the Overview, the lists that it opens, `check`, `findings`, a plan and the report must have the true counts and sums.
 //! And both must name the same refunds and affected customers, before and after some of Stripe's retries.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -103,6 +103,7 @@ async fn play(purchases: &[Purchase], row: Row, seed: u64) -> Told {
     let before = block_in_place(|| {
         assert_commands_count(&shop, &truth, &label);
         assert_overview_counts(&shop, &truth, &unpaid);
+        assert_plan_leaves_out(&shop, truth.get(TWICE).map_or(0, BTreeSet::len), &label);
         ask(&shop, "before")
     });
     assert_eq!(
@@ -184,6 +185,17 @@ fn assert_commands_count(
         expected,
         "{label}"
     );
+}
+
+/// A plan resends every missed event, apart from those of the double charges.
+fn assert_plan_leaves_out(shop: &WebhookShop, doubles: usize, label: &str) {
+    let plan = shop.place.run(&["resume", "--all"]).output;
+    let words = Vec::from_iter(plan.split_whitespace()).join(" ");
+    let line = regex::Regex::new(&format!(r"\d+ ({TWICE}|{UNRECORDED}) EUR [\d.]+")).unwrap();
+    let counted: Vec<&str> = line.find_iter(&words).map(|found| found.as_str()).collect();
+    let expected =
+        (doubles > 0).then(|| format!("{doubles} {TWICE} EUR {}.00", doubles * PRICE_IN_EUROS));
+    assert_eq!(counted, expected.as_slice(), "{label}: {plan}");
 }
 
 fn assert_overview_counts(
