@@ -269,6 +269,10 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     }
     let record = common.record.as_deref();
     match (&cli.command, all.as_slice()) {
+        (None, [only]) if Box::pin(console::offer::is_unknown(only)).await => {
+            Box::pin(console::offer::run(common, only, variable, out)).await?;
+            Box::pin(dispatch_command(cli, out)).await
+        }
         (None, _) => console::run(&all, ConsoleUserRole::OnCall, record, variable, out).await,
         (Some(Command::Check(args)), _) => Ok(check::run(args, &all, variable, out).await),
         (Some(Command::Findings(args)), _) => {

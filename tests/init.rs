@@ -2,7 +2,9 @@
 
 mod again;
 mod by_values;
+mod dashboard;
 pub(crate) mod recovery;
+mod resuming;
 mod shapes;
 mod shops;
 mod stored_ids;
@@ -263,8 +265,7 @@ async fn what_is_written_can_be_used_at_once_and_stays_as_a_person_changes_it() 
     let first = place.run(&["init", "--yes"]);
     assert_eq!(first.code, 0, "{first:?}");
     assert!(
-        first.output.contains("Right now: 3 payments open")
-            && first.output.contains("written to unstuck.toml"),
+        first.output.contains("3 payments open") && first.output.contains("Wrote unstuck.toml"),
         "{first:?}"
     );
     let file = place.path().join("unstuck.toml");

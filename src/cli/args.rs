@@ -82,7 +82,7 @@ impl CommonArgs {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Args)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a command-line flag")]
 pub struct InitArgs {
     /// Print what was found as one JSON object, and write nothing

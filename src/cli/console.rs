@@ -1,5 +1,7 @@
 //! `unstuck` without a command: the console on a real database.
 
+pub mod offer;
+
 use std::io::IsTerminal as _;
 use std::path::Path;
 

@@ -143,7 +143,8 @@ async fn what_nobody_confirmed_is_reported_by_init_check_doctor_and_the_first_sc
     let guess =
         "unstuck.toml were guessed by unstuck init and are not confirmed yet: payments.amount_unit";
     assert!(
-        shop.output.contains("Guess: payments.amount_unit"),
+        (shop.output.lines())
+            .any(|line| line.contains("Guess") && line.contains("payments.amount_unit")),
         "{}",
         shop.output
     );

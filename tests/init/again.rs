@@ -1,6 +1,6 @@
 //! A second `init` keeps answers and removals, and revises guesses.
 
-use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
+use super::recovery::{assert_has_lines, configuration, init, set_up_resuming};
 use super::shapes::{ORDERS, Shop};
 
 /// Neither the names nor the charges show that these are orders.
@@ -15,12 +15,13 @@ const QUESTION: &str = "Which table holds the orders";
 async fn the_orders_are_asked_for_once() {
     let shop = Shop::start(WIBS).await;
     init(&shop.place);
-    let ran = init_with_answers(&shop.place, &["wibs", "1", "no"]);
+    let ran = set_up_resuming(&shop.place, &["wibs", "no"]);
     assert!(
         ran.output.contains("wibs by wob  8 of 8 payments"),
         "{ran:?}"
     );
-    let ran = init_with_answers(&shop.place, &["yes", ""]);
+    assert_eq!(ran.output.matches(QUESTION).count(), 1, "{ran:?}");
+    let ran = set_up_resuming(&shop.place, &["yes", ""]);
     assert!(!ran.output.contains(QUESTION), "{ran:?}");
     assert_has_lines(
         &configuration(&shop.place),
@@ -32,12 +33,12 @@ async fn the_orders_are_asked_for_once() {
 async fn none_of_these_is_remembered() {
     let shop = Shop::start(WIBS).await;
     assert!(
-        init_with_answers(&shop.place, &["-"])
+        set_up_resuming(&shop.place, &["-"])
             .output
             .contains(QUESTION)
     );
     assert!(
-        !init_with_answers(&shop.place, &[""])
+        !set_up_resuming(&shop.place, &[""])
             .output
             .contains(QUESTION)
     );

@@ -9,6 +9,7 @@ use super::{finds, made};
 use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
+use crate::support::generic_provider::Provider;
 
 /// The payment row is written first and carries the key. Both rows and the response hold customers' data.
 const TICKETS: &str = "
@@ -80,6 +81,11 @@ pub(crate) fn init_with_answers(place: &Place, answers: &[&str]) -> Ran {
     child.wait_with_output().unwrap().into()
 }
 
+/// Leaves the source of the rates for later, agrees to set up resuming, and gives these answers.
+pub(crate) fn set_up_resuming(place: &Place, answers: &[&str]) -> Ran {
+    init_with_answers(place, &[&["", "yes"], answers].concat())
+}
+
 #[track_caller]
 pub(crate) fn assert_has_lines(text: &str, expected: &str) {
     for line in expected
@@ -149,13 +155,22 @@ async fn orders_that_were_paid_twice_do_not_turn_the_rule_off() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_is_asked_what_rows_cannot_tell() {
     let (_database, place) = service(TOP_UPS).await;
+    let provider = Provider::start().await;
+    let section = format!(
+        "[providers.acquirer]\nadapter = 'generic'\nbase_url = '{}'\n",
+        provider.address()
+    );
+    let place = place
+        .with("UNSTUCK_PROVIDER_KEY", "read_only")
+        .file("unstuck.toml", &section);
     let answers = [
-        "-",
         "several",
-        "no",
         "90",
         "90s",
-        "staging",
+        "",
+        "yes",
+        "-",
+        "no",
         "{charge}",
         "top:{key}",
     ];

@@ -3,7 +3,9 @@
 use serde_json::{Value, json};
 use sqlx::ConnectOptions as _;
 
-use super::recovery::{assert_has_lines, configuration, init, init_with_answers, service};
+use super::recovery::{
+    assert_has_lines, configuration, init, init_with_answers, service, set_up_resuming,
+};
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
 use crate::support::stripe::{Stripe, intent};
@@ -27,7 +29,7 @@ pub(super) const ORDERS: &str = "
 
 pub(super) struct Shop {
     database: WatchedDatabase,
-    stripe: Stripe,
+    pub stripe: Stripe,
     pub place: Place,
 }
 
@@ -101,19 +103,17 @@ impl Shop {
 async fn shipped_orders_prove_no_status_so_a_person_is_asked() {
     let shop = Shop::start(ORDERS).await;
     let ran = shop.init_with_finish(1);
-    assert_eq!(
-        ran.output.lines().last(),
-        Some("Next:  unstuck init   (it asks for that)")
-    );
+    let next = ran.output.lines().last().unwrap();
+    assert!(next.ends_with("unstuck init (it asks for that)"), "{ran:?}");
     assert_has_lines(
         &configuration(&shop.place),
         "## Which status does an order have right after it is paid?
         ##   shipped: 6 of 6 paid orders, 6 changed after the payment",
     );
-    init_with_answers(&shop.place, &["", "yes", ""]);
+    set_up_resuming(&shop.place, &["", "yes", ""]);
     assert!(!configuration(&shop.place).contains("\norders = "));
 
-    init_with_answers(&shop.place, &["9", "1", "yes", ""]);
+    set_up_resuming(&shop.place, &["9", "1", "yes", ""]);
     assert_has_lines(
         &configuration(&shop.place),
         r#"paid = ["shipped", "processing"]
@@ -209,10 +209,15 @@ async fn check_names_what_it_cannot_compare() {
     let shop = Shop::start("").await;
     init(&shop.place);
     let ran = shop.place.run(&["check"]);
-    assert!(
-        ran.output.contains("not checked: order statuses, refunds"),
-        "{ran:?}"
-    );
+    let gaps = "not checked: order statuses, refunds, look-alike payments of a customer.";
+    assert!(ran.output.contains(gaps), "{ran:?}");
+
+    shop.execute("ALTER TABLE payments ADD locked_at timestamptz, ADD customer_id int")
+        .await;
+    shop.edit(".payments]\n", ".payments]\ncustomer_id = 'customer_id'\n");
+    let ran = shop.place.run(&["check"]);
+    let gaps = "not checked: order statuses, refunds, the lease in payments.locked_at.";
+    assert!(ran.output.contains(gaps), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -220,7 +225,7 @@ async fn instalments_that_are_not_due_are_not_open_payments() {
     let shop = Shop::start("ALTER TABLE payments ADD due_at timestamptz; UPDATE payments SET due_at = created_at;
         INSERT INTO payments SELECT 10 + id, 'pending', amount, currency, NULL, created_at, created_at, now() + interval '30 days' FROM payments").await;
     let ran = shop.place.run(&["init", "--yes"]);
-    assert!(ran.output.contains("Right now: 2 payments open"), "{ran:?}");
+    assert!(ran.output.contains(" 2 payments open"), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -235,7 +240,7 @@ async fn a_balance_that_changes_in_the_next_statement_is_named_until_a_person_di
     )
     .await;
     assert!(shop.init_with_finish(1).complained.contains("public.users"));
-    init_with_answers(&shop.place, &["-", "yes", "yes", ""]);
+    set_up_resuming(&shop.place, &["-", "yes", "yes", ""]);
     assert_has_lines(
         &configuration(&shop.place),
         "ignored_tables = [\"public.users\"]\ncorrections = true",
@@ -316,7 +321,8 @@ async fn the_states_come_from_the_status_column_that_a_person_chose() {
     .await;
     let ran = init_with_answers(&shop.place, &["payment_status"]);
     assert!(
-        ran.output.contains("Which column holds the status?"),
+        ran.output
+            .contains("Which column of bookings holds the status?"),
         "{ran:?}"
     );
     let text = configuration(&shop.place);
@@ -335,7 +341,8 @@ async fn two_columns_with_the_words_of_a_payment_are_a_question() {
     .await;
     let ran = init_with_answers(&shop.place, &["payment_status"]);
     assert!(
-        ran.output.contains("Which column holds the status?"),
+        ran.output
+            .contains("Which column of bookings holds the status?"),
         "{ran:?}"
     );
     assert_has_lines(

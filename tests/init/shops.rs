@@ -225,7 +225,7 @@ async fn a_person_can_add_the_provider_whose_mode_shows_the_environment() {
     let (_database, place) = service(THEATRE).await;
     let stripe = theatre_stripe(|number| json!({ "order_id": number.to_string() })).await;
     let place = place.with("UNSTUCK_STRIPE_KEY", "rk_test_1");
-    let ran = init_with_answers(&place, &["yes", stripe.url()]);
+    let ran = init_with_answers(&place, &[stripe.url()]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_has_lines(
         &configuration(&place),

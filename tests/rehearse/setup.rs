@@ -4,7 +4,7 @@ use serde_json::Value;
 use sqlx::ConnectOptions as _;
 
 use super::{MAPPING, Shop, rehearse};
-use crate::init::recovery::{assert_has_lines, configuration, init_with_answers};
+use crate::init::recovery::{assert_has_lines, configuration, set_up_resuming};
 
 fn plan(shop: &Shop) -> Value {
     let ran = shop.place.run(&["resume", "key", "request-8", "--json"]);
@@ -72,13 +72,13 @@ async fn a_step_with_a_value_that_no_rule_gives_stays_off() {
 async fn only_a_person_turns_finish_on_or_calls_a_worker_guarded() {
     let shop = Shop::start("").await;
     shop.configure("");
-    let ran = init_with_answers(&shop.place, &[""]);
-    for condition in ["only if these rows are all", "  deleted rows, e-mails"] {
+    let ran = set_up_resuming(&shop.place, &[""]);
+    for condition in ["only if these rows are all", "deleted rows, e-mails"] {
         assert!(ran.output.contains(condition), "{ran:?}");
     }
     assert!(configuration(&shop.place).contains("\n# [schemas."));
 
-    let ran = init_with_answers(&shop.place, &["yes", "soon", "guarded"]);
+    let ran = set_up_resuming(&shop.place, &["yes", "soon", "guarded"]);
     let text = configuration(&shop.place);
     assert_has_lines(&text, "late_worker = \"guarded\"");
     assert!(!text.contains("\n# [schemas."), "{ran:?}\n{text}");
@@ -229,7 +229,7 @@ async fn a_person_is_asked_for_the_one_value_that_no_rule_gives() {
     assert!(configuration(&shop.place).contains("response_code = 201"));
 
     shop.configure("");
-    init_with_answers(&shop.place, &["keep", "yes", ""]);
+    set_up_resuming(&shop.place, &["keep", "yes", ""]);
     let (code, report) = rehearse(&shop.place);
     assert_eq!(
         (code, &report["accepted"][0]["column"]),
@@ -239,9 +239,10 @@ async fn a_person_is_asked_for_the_one_value_that_no_rule_gives() {
 
     shop.configure("");
     let sql = r#"{ sql = "md5({key})" }"#;
-    let ran = init_with_answers(&shop.place, &["{now+7d}", sql, sql, "yes", ""]);
+    let ran = set_up_resuming(&shop.place, &["{now+7d}", sql, sql, "yes", ""]);
+    let words: Vec<&str> = ran.output.split_whitespace().collect();
     assert!(
-        ran.output.contains("To compute a value, write SQL"),
+        words.join(" ").contains("To compute a value, write SQL"),
         "{ran:?}"
     );
     let (code, report) = rehearse(&shop.place);

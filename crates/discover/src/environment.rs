@@ -33,7 +33,7 @@ pub fn live_test_mismatch_warning(
 }
 
 /// Returns an environment of the given kind with its default name, such as `prod` or `dev`.
-pub fn default_environment_for_kind(kind: EnvironmentKind) -> Environment {
+fn default_environment_for_kind(kind: EnvironmentKind) -> Environment {
     let name = match kind {
         EnvironmentKind::Production => "prod",
         EnvironmentKind::Development => "dev",

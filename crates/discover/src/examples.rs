@@ -1,4 +1,4 @@
-//! Reads a few recent rows: to find the link in them, and as examples of what the service writes when it finishes.
+//! Reads a few recent rows, to find the link in them.
 //!
 //! A query that fails or runs out of time gives no rows, and the proposal is then made without them.
 
@@ -6,19 +6,11 @@ use serde_json::Value;
 
 use super::DatabaseInspector;
 use super::catalogue::Table;
-use super::finish::{
-    CompletedPaymentExample, ExamplePaymentOutcome, PaidAndFailedPaymentExamples,
-    PastPaymentsWithSameOutcome,
-};
 use super::link::{self, LinkedTableMapping};
 use super::proposal::ProposedTableMapping;
 use super::request_link::{find_order_id_field_in_stored_requests, link_payments_by_order_id};
 use super::row::Row;
 use super::{Basis, DiscoveredDatabase, TABLE_SAMPLE_TIMEOUT, roles, sample, sample_or_log_error};
-use payments::evidence::ObservedCharge;
-use rehearsal::changes::InferredColumnChanges;
-use rehearsal::history::PaymentHistorySample;
-use rehearsal::paid_statuses::PaidStatuses;
 use store::reading::SqlParameter;
 
 /// The newest rows that meet a condition. The columns are listed because the login may not be allowed to read all.
@@ -92,75 +84,6 @@ impl DatabaseInspector<'_> {
                 )
                 .await;
             link_payments_by_order_id(&mut records, &mut payments, &field, &rows);
-        }
-    }
-
-    pub(super) async fn read_paid_and_failed_examples(
-        &self,
-        found: &DiscoveredDatabase,
-        history: &PaymentHistorySample,
-        charges: &[Option<&ObservedCharge>],
-    ) -> PaidAndFailedPaymentExamples {
-        PaidAndFailedPaymentExamples {
-            paid_statuses: PaidStatuses::new(history, charges),
-            succeeded: self
-                .read_outcome_examples(found, history, charges, ExamplePaymentOutcome::Succeeded)
-                .await,
-            failed: self
-                .read_outcome_examples(found, history, charges, ExamplePaymentOutcome::Failed)
-                .await,
-        }
-    }
-
-    /// Reads past payment operations that ended with `outcome`, as examples of what the service writes. A payment that
-    /// no idempotency record links to is read without a record.
-    async fn read_outcome_examples(
-        &self,
-        found: &DiscoveredDatabase,
-        history: &PaymentHistorySample,
-        charges: &[Option<&ObservedCharge>],
-        outcome: ExamplePaymentOutcome,
-    ) -> PastPaymentsWithSameOutcome {
-        let changes = InferredColumnChanges::infer_from_past_payments(
-            history,
-            outcome.to_rehearsal_outcome(),
-        );
-        let all = history
-            .operations
-            .iter()
-            .zip(charges.iter().copied().chain(std::iter::repeat(None)));
-        let mut operations: Vec<CompletedPaymentExample> = all
-            .enumerate()
-            .filter(|(_, (operation, _))| operation.outcome == outcome.to_rehearsal_outcome())
-            .map(|(nth, (operation, charge))| {
-                CompletedPaymentExample::new(
-                    nth,
-                    operation,
-                    charge,
-                    changes.id_stored_before_completion(history, operation),
-                    changes.estimate_payment_completion_time(history, operation),
-                )
-            })
-            .collect();
-        // A payment that failed before it reached the provider is no example of a decline.
-        if operations.iter().any(CompletedPaymentExample::has_charge) {
-            operations.retain(CompletedPaymentExample::has_charge);
-        }
-        if let Some(mapped) = found.mapped_payments_table()
-            && operations.iter().all(|one| one.payment.is_none())
-        {
-            let alone = self
-                .sample_rows_in_payment_states(mapped, &[outcome.payment_state_name()])
-                .await;
-            operations.extend(
-                alone
-                    .into_iter()
-                    .map(CompletedPaymentExample::from_payment_row),
-            );
-        }
-        PastPaymentsWithSameOutcome {
-            operations,
-            changes,
         }
     }
 

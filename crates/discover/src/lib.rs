@@ -71,7 +71,7 @@ use std::time::Duration;
 pub use basis::{Basis, Candidate};
 pub use catalogue::{CatalogueColumn, Table};
 pub use earlier_run::EarlierRun;
-pub use finish::{ColumnAssignments, FILL_IN_MARKER, ProposedResumeWrites, ResumeStepWrites};
+pub use finish::proposal::{ColumnAnswer, OpenColumn, ProposedResumeWrites};
 pub use known_providers::KNOWN_PROVIDERS;
 pub use learn::{FoundCharge, PaidPaymentSample, SampledPaidPayment, SettingsInferredFromCharges};
 pub use methods::{PaymentMethodColumn, STRIPE};
@@ -87,11 +87,9 @@ pub use related::{DiscoveredPaymentRelations, UnpaidOrders};
 pub use row_security::HiddenRows;
 pub use sample::PaidOrderCounts;
 
-use ::payments::evidence::ObservedCharge;
 use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;
 use rehearsal::changes::{ColumnChangeOnCompletion, InferredColumnChanges};
-use rehearsal::footprint::Footprint;
 use rehearsal::history::{PaymentHistorySample, PaymentOperationRowKind, SampledOperationOutcome};
 use store::postgres::PgStore;
 
@@ -386,24 +384,6 @@ impl<'s> DatabaseInspector<'s> {
             async |reading| sample::sample_column_values(table, relation, column, reading).await,
         );
         sample_or_log_error(looked.await);
-    }
-
-    /// Proposes what a resume should write, based on payments that the service completed itself. `charges` holds the
-    /// provider's charge, if any, for each sampled payment in `history`.
-    pub async fn infer_what_resume_should_write(
-        &self,
-        found: &DiscoveredDatabase,
-        history: &PaymentHistorySample,
-        charges: &[Option<&ObservedCharge>],
-        footprint: &Footprint,
-    ) -> ProposedResumeWrites {
-        finish::propose_resume_writes(
-            found,
-            &self
-                .read_paid_and_failed_examples(found, history, charges)
-                .await,
-            footprint,
-        )
     }
 }
 

@@ -132,16 +132,14 @@ impl ProposedDatabaseMapping {
         })
     }
 
-    /// Sets a long lease duration for the idempotency records if none is known, and returns it.
-    pub fn set_assumed_lease_if_missing(&mut self) -> Option<&'static str> {
-        let is_needed = self.needs_lease_duration();
-        let records = self.records.as_mut().filter(|_| is_needed)?;
-        records.set_field_mapping(
-            "lease",
-            ColumnRoleSource::One(ASSUMED_LEASE_DURATION.to_owned()),
-            Basis::Proven,
-        );
-        Some(ASSUMED_LEASE_DURATION)
+    /// Guesses a long lease for the idempotency records if none is known.
+    pub fn set_assumed_lease_if_missing(&mut self) {
+        if self.needs_lease_duration()
+            && let Some(records) = &mut self.records
+        {
+            let lease = ColumnRoleSource::One(ASSUMED_LEASE_DURATION.to_owned());
+            records.set_field_mapping("lease", lease, Basis::Guess);
+        }
     }
 
     /// Whether a resume can write to the payments. It cannot if they are mapped as a SELECT.

@@ -1,6 +1,8 @@
 //! Adds the mapping to the text of the configuration. Existing text is kept as the user wrote it.
 
+pub mod finish;
 pub(crate) mod offered;
+mod response_table;
 mod revision;
 
 use std::collections::BTreeSet;
@@ -14,8 +16,9 @@ use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
-use super::{commented, provider_section};
+use super::provider_section;
 use offered::Offered;
+pub use response_table::response_table_section;
 use revision::{Origin, Revision};
 
 /// The first line of a new configuration file.
@@ -57,7 +60,6 @@ pub struct ProposedConfigSections<'a> {
     pub is_checked_with_provider: bool,
     /// The tables that, as a person has said, a resume need not write.
     pub ignored_tables: &'a [String],
-    pub finish: ResumeConfigText<'a>,
     /// A provider's name, and which field of its charges holds which of our id columns, as learned from its charges.
     pub links: Option<(&'a str, &'a ChargeFieldLinks)>,
     /// The column whose value the service sends to the provider in `links` as the merchant reference, if that value is
@@ -68,23 +70,38 @@ pub struct ProposedConfigSections<'a> {
     pub provider_comment: Option<&'a str>,
 }
 
-/// The proposed `[finish]` section, which says what a resume writes. It is added only to a schema that has none.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct ResumeConfigText<'a> {
-    /// The commented-out form of the `[finish]` section.
-    pub commented: &'a str,
-    /// The TOML text of the enabled `[finish]` sections, which replaces their commented-out version.
-    pub active: Option<&'a str>,
-    /// The columns, as `TABLE.COLUMN`, that the user has chosen to leave as they are.
-    pub accepted: &'a [String],
-}
-
 /// The text of a configuration after the proposed table mapping was added to it.
 #[derive(Debug)]
 pub struct MergedConfig {
     pub text: String,
     /// The proposed configuration lines that were not written, because the file already has their sections.
     pub suggestions: String,
+    pub offer: FinishOffer,
+}
+
+/// Where a proposal for `[finish]` goes that is not turned on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FinishOffer {
+    File,
+    Suggestions,
+    Nowhere,
+}
+
+impl MergedConfig {
+    pub fn offer_finish(&mut self, commented: &str) {
+        let place = match self.offer {
+            FinishOffer::File => &mut self.text,
+            FinishOffer::Suggestions => &mut self.suggestions,
+            FinishOffer::Nowhere => return,
+        };
+        place.extend(["\n", commented]);
+    }
+
+    /// `commented` is the proposal as an earlier run would have left it.
+    pub fn turn_on(&mut self, finish: &finish::Finish, commented: &str) -> Result<(), String> {
+        self.text = finish.add_to(&self.text.replace(commented, ""))?;
+        Ok(())
+    }
 }
 
 /// Adds what a configuration's text does not have yet, and revises its guesses.
@@ -98,28 +115,20 @@ pub fn merge_into_config(
     let ProposedConfigSections {
         schema,
         mapping: proposal,
-        finish,
         ..
     } = *addition;
     let (offered, text) = Offered::split_off(text, schema);
     let mut document: DocumentMut = text
         .parse()
         .map_err(|error: toml_edit::TomlError| error.to_string())?;
-    let described = get_or_create_section(
-        get_or_create_section(document.as_table_mut(), "schemas")?,
-        schema,
-    )?;
-    let has_finish = described.contains_key("finish");
-    let has_commented_finish = text.contains(&commented::resume_config_heading(schema));
+    let described = schema_section(&mut document, schema)?;
+    let has_finish = described.contains_key("finish") || text.contains(&finish::heading(schema));
     let revision = Revision::apply(described, offered, addition)?;
     let is_new = revision.origin == Origin::New;
     let mut suggestions = revision.suggestions;
     let links_fit = is_new
         || charge_links_fit_existing_mapping(get_or_create_section(described, "tables")?, proposal);
     extend_list(described, "ignored_tables", addition.ignored_tables)?;
-    if !has_finish {
-        extend_list(described, "accepted_differences", finish.accepted)?;
-    }
     if let Some((provider, links)) = addition.links.filter(|_| links_fit) {
         provider_section::add_charge_links_setting(&mut document, provider, links);
         if let Some(reference) = addition.reference {
@@ -133,20 +142,44 @@ pub fn merge_into_config(
     if let Some(comment) = addition.provider_comment.filter(|_| is_new) {
         append_section(&mut text, comment);
     }
-    let is_writable = proposal.has_writable_payments();
     if !revision.has_same_tables {
         suggestions.clear();
-    } else if let Some(active) = finish.active
-        && !has_finish
-    {
-        text = text.replace(finish.commented, "");
-        append_section(&mut text, active);
-    } else if !has_finish && !has_commented_finish && is_writable && !finish.commented.is_empty() {
-        let place = if is_new { &mut text } else { &mut suggestions };
-        place.push('\n');
-        place.push_str(finish.commented);
     }
-    Ok(MergedConfig { text, suggestions })
+    let offer = if has_finish || !revision.has_same_tables || !proposal.has_writable_payments() {
+        FinishOffer::Nowhere
+    } else if is_new {
+        FinishOffer::File
+    } else {
+        FinishOffer::Suggestions
+    };
+    Ok(MergedConfig {
+        text,
+        suggestions,
+        offer,
+    })
+}
+
+fn schema_section<'d>(
+    document: &'d mut DocumentMut,
+    schema: &str,
+) -> Result<&'d mut Table, String> {
+    get_or_create_section(get_or_create_section(document, "schemas")?, schema)
+}
+
+pub fn has_confirms(config: &str, provider: &str) -> bool {
+    let document = config.parse::<DocumentMut>().unwrap_or_default();
+    let section = document.get("providers").and_then(|all| all.get(provider));
+    section.is_some_and(|section| section.get("confirms").is_some())
+}
+
+/// Sets `confirms` in a provider's section.
+pub fn set_confirms(config: &str, provider: &str, who: &str) -> Result<String, String> {
+    let mut document = config
+        .parse::<DocumentMut>()
+        .map_err(|why| why.to_string())?;
+    let providers = get_or_create_section(&mut document, "providers")?;
+    get_or_create_section(providers, provider)?.insert("confirms", value(who));
+    Ok(document.to_string())
 }
 
 fn extend_list(schema: &mut Table, key: &str, items: &[String]) -> Result<(), String> {
@@ -398,7 +431,6 @@ mod tests {
             is_checked_with_provider: false,
             ignored_tables: &[],
             mapping: &sample_mapping_proposal(),
-            finish: ResumeConfigText::default(),
             reference: None,
             links: None,
             provider_comment: None,

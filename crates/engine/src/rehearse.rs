@@ -62,17 +62,21 @@ impl Rehearsal {
     /// Returns an empty rehearsal (a dry run of resumes) that records why the service's completed payments could not be
     /// read.
     pub fn for_unreadable_payment_history(why: &StoreError) -> Self {
+        let mut history = PaymentHistorySample::default();
+        let what = "the finished payments, which could not be read";
+        store::service_history::note_gap(&mut history, what, why);
         Self {
-            history: PaymentHistorySample {
-                gaps: vec![format!(
-                    "the finished payments, which could not be read: {why}"
-                )],
-                ..PaymentHistorySample::default()
-            },
+            history,
             results: Vec::new(),
             footprint: None,
             uncalibrated: BTreeMap::new(),
         }
+    }
+
+    /// The charge of each sampled payment, where it was found.
+    pub fn charges(&self) -> Vec<Option<&ObservedCharge>> {
+        let results = self.results.iter();
+        results.map(|result| result.charge.as_ref()).collect()
     }
 
     /// Whether, in any of the rehearsal's lookups, a provider's settings failed calibration (a test search for known
@@ -103,15 +107,39 @@ impl Rehearsal {
         }
         if self.results.len() == self.history.operations.len() {
             self.explain_missing_charges(session).await?;
-            let charges = self
-                .results
-                .iter()
-                .map(|one| Some(one.charge.as_ref()?.provider_ref.clone()));
-            let charges: Vec<_> = charges.collect();
-            session
-                .store
-                .link_payments_by_charge_id(&mut self.history, &charges)
-                .await?;
+            self.link_payments_by_charge(session).await?;
+        }
+        Ok(())
+    }
+
+    /// Finds the payments of records that name none, as a declined request's often does.
+    async fn link_payments_by_charge(
+        &mut self,
+        session: &OperatorSession,
+    ) -> Result<(), StoreError> {
+        let charges: Vec<_> = (self.charges().into_iter())
+            .map(|charge| Some(charge?.provider_ref.clone()))
+            .collect();
+        let has_payment =
+            |operation: &SampledPaymentOperation| operation.detail.record.payment.is_some();
+        let had_payment: Vec<bool> = self.history.operations.iter().map(has_payment).collect();
+        session
+            .store
+            .link_payments_by_charge_id(&mut self.history, &charges)
+            .await?;
+        let all = self.history.operations.iter().zip(&mut self.results);
+        for ((operation, result), had_payment) in all.zip(had_payment) {
+            // The first lookup did not hide that row, and so took the charge for another payment's.
+            if !had_payment
+                && has_payment(operation)
+                && matches!(result.verdict, RehearsalVerdict::Differs(_))
+            {
+                let alone = slice::from_ref(operation);
+                let again = look_up_after_simulated_crash(session, alone, self.history.crash);
+                if let Some((relinked, _)) = again.await?.pop() {
+                    *result = relinked;
+                }
+            }
         }
         Ok(())
     }
@@ -207,8 +235,7 @@ impl Rehearsal {
         let table = table.map(|table| table.name.clone()).unwrap_or_default();
         let footprint = self.footprint.as_ref().filter(|_| settings.has_writes);
         let footprint = footprint.map(|all| all.without(&settings.ignored_tables));
-        let charges: Vec<Option<&ObservedCharge>> =
-            self.results.iter().map(|one| one.charge.as_ref()).collect();
+        let charges = self.charges();
         for step in RehearsedRecoveryStep::ALL {
             let scene = RecoveryStepRehearsal::new(&self.history, step, &charges);
             match session

@@ -15,6 +15,7 @@ mod citus;
 pub mod database;
 pub mod file;
 pub mod finish;
+mod gaps;
 pub mod gate;
 mod identity;
 mod indexes;
@@ -39,6 +40,7 @@ pub mod zone;
 use std::collections::BTreeMap;
 
 use monitor::snapshot::DataWarning;
+use payments::terms::PaidState;
 use payments::time::Seconds;
 use strum::VariantArray as _;
 use triage::case::PaymentsAllowedPerOrder;
@@ -303,33 +305,11 @@ impl Mapping {
             .duration_setting("kept_for")
     }
 
-    /// Names what cannot be compared with the provider's charges, because no table or column is mapped for it.
-    pub fn comparison_gaps(&self) -> Vec<&'static str> {
-        let has = |relation, role| {
-            self.tables
-                .get(&relation)
-                .is_some_and(|table| table.has_column_role(role))
-        };
-        if !self.tables.contains_key(&Relation::Payments) {
-            return Vec::new();
+    pub fn paid_state(&self) -> PaidState {
+        match self.tables.get(&Relation::Payments) {
+            Some(payments) if !payments.has_column_role("succeeded") => PaidState::Unmapped,
+            Some(_) | None => PaidState::Known,
         }
-        let has_currency = has(Relation::Payments, "currency") || has(Relation::Orders, "currency");
-        let refunds = if has(Relation::Payments, "refunded") {
-            "partial refunds"
-        } else {
-            "refunds"
-        };
-        let subjects = [
-            ("paid payments", has(Relation::Payments, "succeeded")),
-            ("amounts", has(Relation::Payments, "amount") && has_currency),
-            ("order statuses", has(Relation::Orders, "paid")),
-            (refunds, has(Relation::Refunds, "amount")),
-        ];
-        subjects
-            .into_iter()
-            .filter(|(_, is_mapped)| !is_mapped)
-            .map(|(subject, _)| subject)
-            .collect()
     }
 
     /// Returns a warning that lists the column roles which `init` guessed and nobody has confirmed.

@@ -18,8 +18,8 @@ use payments::policy::RuleParameters;
 use payments::rule::RuleMetadata;
 use payments::terms::{
     BookedIn, ColumnWriteOnResume, Corrections, FinishValues, IdempotencyRecordWriteOnResume,
-    NonProductionChargeModes, OrderPaymentModel, PaymentRowInsertTiming, ServiceRowWriteSupport,
-    TableMappingVersion, UnchargedTerms,
+    NonProductionChargeModes, OrderPaymentModel, PaidState, PaymentRowInsertTiming,
+    ServiceRowWriteSupport, TableMappingVersion, UnchargedTerms,
 };
 use payments::time::Seconds;
 use triage::case::PaymentsAllowedPerOrder;
@@ -132,6 +132,7 @@ pub struct WriteCapabilities {
     pub payment_row: PaymentRowInsertTiming,
     /// This holds for a record of which neither the payment nor the order is known.
     pub booked_in: BookedIn,
+    pub paid_state: PaidState,
     pub payments_name_order: bool,
     pub worker_life: Option<Seconds>,
     pub staging_charges: NonProductionChargeModes,

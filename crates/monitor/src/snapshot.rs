@@ -277,9 +277,9 @@ pub struct Snapshot {
     pub outcomes: Option<RecentOutcomes>,
     #[serde(default)]
     pub locks: Locks,
-    /// What the mapping gives no way to compare with the provider, such as `refunds`.
+    /// What the mapping gives no way to judge, such as `refunds`.
     #[serde(skip)]
-    pub comparison_gaps: Vec<&'static str>,
+    pub comparison_gaps: Vec<String>,
     #[serde(default)]
     pub storage: StorageFaults,
     /// Whether a resume would work. Only `check` adds it, so it keeps no incident open.

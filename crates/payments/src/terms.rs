@@ -41,6 +41,8 @@ pub struct PaymentMappingDetails {
     pub payment_row: PaymentRowInsertTiming,
     #[serde(default, skip_serializing_if = "BookedIn::is_record")]
     pub booked_in: BookedIn,
+    #[serde(default, skip_serializing_if = "PaidState::is_known")]
+    pub paid_state: PaidState,
     /// The time after a lease has expired during which its worker may still overwrite a resumed payment. It is `None`
     /// if the worker's final write is guarded against that.
     pub worker_life: Option<Seconds>,
@@ -247,6 +249,22 @@ impl BookedIn {
     }
 }
 
+/// Whether the mapping can tell a paid payment from an open one.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PaidState {
+    #[default]
+    Known,
+    /// The payments have no `succeeded`, so every healthy one looks charged but not recorded.
+    Unmapped,
+}
+
+impl PaidState {
+    pub fn is_known(&self) -> bool {
+        *self == Self::Known
+    }
+}
+
 /// The payment operation that sends a given idempotency key to the provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderIdempotencyKeyOwner {
@@ -276,6 +294,7 @@ impl Default for PaymentMappingDetails {
             orders: OrderPaymentModel::default(),
             payment_row: PaymentRowInsertTiming::default(),
             booked_in: BookedIn::default(),
+            paid_state: PaidState::default(),
             worker_life: None,
             staging_charges: NonProductionChargeModes::Test,
             corrections: Corrections::Off,

@@ -9,6 +9,7 @@ use chrono::TimeDelta;
 use payments::time::Instant;
 use serde_json::Value;
 
+use crate::history::PaymentOperationRowKind::{Order, Payment, Record};
 use crate::history::{
     MappedTable, PaymentHistorySample, PaymentOperationRowKind, SampledOperationOutcome,
     SampledPaymentOperation, SampledRow, TableColumn,
@@ -75,11 +76,9 @@ impl InferredColumnChanges {
         let of_table = |(part, table): (&PaymentOperationRowKind, &MappedTable)| {
             let finished: Vec<(&SampledRow, Instant)> = history
                 .operations_with_outcome(outcome)
-                .filter_map(|one| {
-                    Some((
-                        one.row_as_written_for_outcome(*part)?,
-                        one.detail.record.created_at,
-                    ))
+                .filter_map(|operation| {
+                    let row = operation.row_as_written_for_outcome(*part)?;
+                    Some((row, operation.detail.record.created_at))
                 })
                 .collect();
             (*part, infer_table_column_changes(table, &finished))
@@ -122,16 +121,16 @@ impl InferredColumnChanges {
             return Some(id.as_str().into());
         }
         let stored = |part| {
-            let mut columns = history.tables.get(&part)?.columns.iter();
-            let column = columns.find(|one| one.role.as_deref() == Some("provider_ref"))?;
+            let column = history.column(part, "provider_ref")?;
             let id = self
                 .row_before_payment_completed(part, operation)?
-                .remove(&column.name)?;
+                .remove(column)?;
             (id.is_string() && !is_empty(&id)).then_some(id)
         };
-        let payment = stored(PaymentOperationRowKind::Payment)
-            .filter(|_| !history.inserts_payment_row_on_completion());
-        payment.or_else(|| stored(PaymentOperationRowKind::Record))
+        if history.is_inserted(Payment) {
+            return stored(Record);
+        }
+        stored(Payment).or_else(|| stored(Record))
     }
 
     /// Estimates when the service completed a sampled payment, independently of the `[finish]` configuration. The
@@ -142,58 +141,35 @@ impl InferredColumnChanges {
         history: &PaymentHistorySample,
         operation: &SampledPaymentOperation,
     ) -> Instant {
-        let created_at = operation.detail.record.created_at;
-        let is_written_last =
-            |part: PaymentOperationRowKind, column: &TableColumn| match column.role.as_deref() {
-                Some("updated_at") => true,
-                Some("created_at") => {
-                    part == PaymentOperationRowKind::Payment
-                        && history.inserts_payment_row_on_completion()
-                }
-                Some(_) => false,
-                None => matches!(
-                    self.for_column(part, &column.name),
+        let started = operation.detail.record.created_at;
+        let mut times = Vec::new();
+        for (part, table) in &history.tables {
+            if operation.row_as_written_for_outcome(*part).is_none() {
+                continue;
+            }
+            for column in &table.columns {
+                let may_be_set = matches!(
+                    self.for_column(*part, &column.name),
                     ColumnChangeOnCompletion::Set { .. } | ColumnChangeOnCompletion::Unclear
-                ),
-            };
-        let columns = history
-            .tables
-            .iter()
-            .flat_map(|(part, table)| table.columns.iter().map(move |column| (*part, column)));
-        let times = columns
-            .filter(|(part, column)| {
-                is_written_last(*part, column) && !is_expiry_or_deadline_column_name(&column.name)
-            })
-            .filter_map(|(part, column)| {
-                let time = StoredTime::parse_from_json_value(
-                    operation
-                        .row_as_written_for_outcome(part)?
-                        .get(&column.name)?,
-                    created_at,
-                )?;
-                let at = time.utc_instant(operation.utc_offset);
-                // Some services never touch `updated_at`.
-                let least = if column.role.is_some() {
-                    1
-                } else {
-                    -timestamp_tolerance_seconds(0)
+                );
+                let least = match column.role.as_deref() {
+                    _ if is_expiry_or_deadline_column_name(&column.name) => continue,
+                    // Some services never touch `updated_at`.
+                    Some("updated_at") => 1,
+                    Some("created_at") if history.is_inserted(*part) => 1,
+                    None if may_be_set => -timestamp_tolerance_seconds(0),
+                    Some(_) | None => continue,
                 };
-                ((at - created_at).num_seconds() >= least).then_some(at)
-            });
-        times.min().unwrap_or(created_at)
+                let time = operation.time(*part, &column.name);
+                times.extend(time.filter(|at| (*at - started).num_seconds() >= least));
+            }
+        }
+        times.into_iter().min().unwrap_or(started)
     }
 
     /// Returns the exact times that the service wrote into a payment's rows when it finished. The list is empty if the
     /// rows have no such time.
     pub(crate) fn finish_moments(
-        &self,
-        history: &PaymentHistorySample,
-        operation: &SampledPaymentOperation,
-    ) -> Vec<Instant> {
-        self.finish_moments_in(&PaymentOperationRowKind::ALL, history, operation)
-    }
-
-    pub(crate) fn finish_moments_in(
         &self,
         parts: &[PaymentOperationRowKind],
         history: &PaymentHistorySample,
@@ -206,12 +182,11 @@ impl InferredColumnChanges {
             .iter()
             .filter(|(part, _)| parts.contains(part))
         {
-            let time = |column: &TableColumn| time_in_row(operation, *part, &column.name);
-            let has_role = |column: &TableColumn, role| column.role.as_deref() == Some(role);
-            let created = table.columns.iter().find(|one| has_role(one, "created_at"));
-            let is_inserted = *part == PaymentOperationRowKind::Payment
-                && history.inserts_payment_row_on_completion();
-            let inserted_at = created.and_then(time).filter(|_| !is_inserted);
+            let is_inserted = history.is_inserted(*part);
+            let inserted_at = match history.column(*part, "created_at") {
+                Some(created) if !is_inserted => operation.time(*part, created),
+                Some(_) | None => None,
+            };
             let written = table
                 .columns
                 .iter()
@@ -227,7 +202,8 @@ impl InferredColumnChanges {
                     }
                 });
             let earliest = inserted_at.unwrap_or(started).max(started) + SAME_WRITE;
-            moments.extend(written.filter_map(time).filter(|at| *at > earliest));
+            let times = written.filter_map(|column| operation.time(*part, &column.name));
+            moments.extend(times.filter(|at| *at > earliest));
         }
         let first = moments.iter().min().copied();
         moments.retain(|at| first.is_some_and(|first| *at - first <= LATER_CHANGE));
@@ -235,64 +211,39 @@ impl InferredColumnChanges {
     }
 }
 
-pub(crate) fn time_in_row(
-    operation: &SampledPaymentOperation,
-    part: PaymentOperationRowKind,
-    column: &str,
-) -> Option<Instant> {
-    let value = operation.rows.get(&part)?.get(column)?;
-    let time = StoredTime::parse_from_json_value(value, operation.detail.record.created_at)?;
-    Some(time.utc_instant(operation.utc_offset))
-}
-
 impl PaymentHistorySample {
     /// Whether most paid payments were created when their record was finished, and not when it began.
     pub fn are_payments_created_at_finish(&self) -> bool {
-        let time = |operation, part, role: &str| {
-            let mut columns = self.tables.get(&part)?.columns.iter();
-            time_in_row(
-                operation,
-                part,
-                &columns.find(|one| one.role.as_deref() == Some(role))?.name,
-            )
-        };
-        let is_late = |operation| {
-            let began = time(operation, PaymentOperationRowKind::Record, "created_at")?;
-            let ended = time(operation, PaymentOperationRowKind::Record, "updated_at")?;
-            let created = time(operation, PaymentOperationRowKind::Payment, "created_at")?;
+        self.holds_for_most_paid(|operation| {
+            let time = |part, role| operation.time(part, self.column(part, role)?);
+            let began = time(Record, "created_at")?;
+            let ended = time(Record, "updated_at")?;
+            let created = time(Payment, "created_at")?;
             Some(ended - began > SAME_WRITE * 10 && (ended - created).abs() * 10 < ended - began)
-        };
-        let paid = self.operations_with_outcome(SampledOperationOutcome::Paid);
-        let all: Vec<bool> = paid.filter_map(is_late).collect();
-        all.iter().filter(|late| **late).count() * 2 > all.len()
+        })
     }
 
     /// Whether most paid orders were created at the time when their payment was finished.
     pub fn are_orders_created_at_finish(&self) -> bool {
         let paid = SampledOperationOutcome::Paid;
         let changes = InferredColumnChanges::infer_from_past_payments(self, paid);
-        let part = PaymentOperationRowKind::Order;
-        let mut columns = self
-            .tables
-            .get(&part)
-            .into_iter()
-            .flat_map(|table| &table.columns);
-        let Some(created) =
-            columns.find(|column| column.name.to_lowercase().starts_with("created"))
-        else {
-            return false;
-        };
-        let is_late = |operation: &SampledPaymentOperation| {
+        self.holds_for_most_paid(|operation| {
+            let mut columns = self.tables.get(&Order)?.columns.iter();
+            let created =
+                columns.find(|column| column.name.to_lowercase().starts_with("created"))?;
             let started = operation.detail.record.created_at;
-            let finished = changes.finish_moments(self, operation).into_iter().min()?;
-            let at = time_in_row(operation, part, &created.name)?;
+            let moments = changes.finish_moments(&PaymentOperationRowKind::ALL, self, operation);
+            let finished = moments.into_iter().min()?;
+            let at = operation.time(Order, &created.name)?;
             Some(at - started > (finished - started) / 2 && at - finished < LATER_CHANGE)
-        };
-        let all: Vec<bool> = self
-            .operations_with_outcome(paid)
-            .filter_map(is_late)
-            .collect();
-        all.iter().filter(|late| **late).count() * 2 > all.len()
+        })
+    }
+
+    /// Payments for which the test has no result are not counted.
+    fn holds_for_most_paid(&self, test: impl Fn(&SampledPaymentOperation) -> Option<bool>) -> bool {
+        let paid = self.operations_with_outcome(SampledOperationOutcome::Paid);
+        let results: Vec<bool> = paid.filter_map(test).collect();
+        results.iter().filter(|holds| **holds).count() * 2 > results.len()
     }
 }
 

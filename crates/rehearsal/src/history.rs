@@ -10,6 +10,7 @@ use serde_json::{Map, Value};
 
 use crate::crash::{CrashModel, KeptOrLostInCrash};
 use crate::paid_orders::OrderSincePayment;
+use crate::value::StoredTime;
 
 /// The values of a row by column name.
 pub type SampledRow = Map<String, Value>;
@@ -117,10 +118,14 @@ pub struct PaymentHistorySample {
     pub crash: CrashModel,
     /// The problem and its fix, if a payment cannot be joined to its idempotency record, or could not be after a crash.
     pub broken_link: Option<(String, String)>,
+    /// The problem and its fix, if unfinished idempotency records have expired.
+    pub expired_records: Option<String>,
     /// Whether the service makes the order only when it finishes the payment.
     pub makes_order_last: bool,
     /// A sentence for each part of the sampled payment history that could not be read.
     pub gaps: Vec<String>,
+    /// The first of the `gaps` that a timeout has caused. The rows may prove more than this sample does.
+    pub timeout: Option<String>,
     /// The tables of the mapping whose rows could not be read, so that no write can be compared.
     pub unread: Vec<String>,
     /// The tables that look like stores of idempotency keys, and are neither mapped nor ignored.
@@ -131,7 +136,7 @@ impl PaymentOperationRowKind {
     pub const ALL: [Self; 3] = [Self::Record, Self::Payment, Self::Order];
 
     /// Returns the name that the configuration uses for the relation with this kind of row.
-    pub(crate) fn mapped_table_config_name(self) -> &'static str {
+    pub fn mapped_table_config_name(self) -> &'static str {
         match self {
             Self::Record => "idempotency_keys",
             Self::Payment => "payments",
@@ -159,6 +164,14 @@ impl RehearsedRecoveryStep {
         }
     }
 
+    /// The state that the step gives a payment, as the mapping names it.
+    pub fn resulting_state(self) -> &'static str {
+        match self {
+            Self::Adopt => "succeeded",
+            Self::Fail => "failed",
+        }
+    }
+
     /// Returns the outcome, paid or declined, of the past payments whose rows show what this recovery step has to
     /// write.
     pub fn resulting_payment_outcome(self) -> SampledOperationOutcome {
@@ -180,6 +193,17 @@ impl SampledPaymentOperation {
         self.rows.get(&part).filter(|_| is_own)
     }
 
+    /// Returns one column of [`Self::row_as_written_for_outcome`].
+    pub(crate) fn written(&self, part: PaymentOperationRowKind, column: &str) -> Option<&Value> {
+        self.row_as_written_for_outcome(part)?.get(column)
+    }
+
+    pub(crate) fn time(&self, part: PaymentOperationRowKind, column: &str) -> Option<Instant> {
+        let time =
+            StoredTime::in_row(self.rows.get(&part)?, column, self.detail.record.created_at)?;
+        Some(time.utc_instant(self.utc_offset))
+    }
+
     /// Returns a label such as `payment 42`, with the id by which `unstuck show` finds this payment operation.
     pub fn label(&self) -> String {
         let record = &self.detail.record;
@@ -198,6 +222,20 @@ impl MappedTable {
 }
 
 impl PaymentHistorySample {
+    pub(crate) fn column(&self, part: PaymentOperationRowKind, role: &str) -> Option<&str> {
+        let mut columns = self.tables.get(&part)?.columns.iter();
+        Some(
+            &columns
+                .find(|column| column.role.as_deref() == Some(role))?
+                .name,
+        )
+    }
+
+    /// Whether this kind of row comes into being only with the finish.
+    pub(crate) fn is_inserted(&self, part: PaymentOperationRowKind) -> bool {
+        part == PaymentOperationRowKind::Payment && self.inserts_payment_row_on_completion()
+    }
+
     pub fn operations_with_outcome(
         &self,
         outcome: SampledOperationOutcome,

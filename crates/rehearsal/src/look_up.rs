@@ -348,12 +348,8 @@ fn settings_for_decline(
         .filter(|(is_missing, _)| *is_missing)
         .map(|(_, name)| *name)
         .collect();
-    (!missing.is_empty()).then(|| {
-        format!(
-            "a decline needs {}; and [finish.fail], which init then offers",
-            missing.join("; ")
-        )
-    })
+    (!missing.is_empty())
+        .then(|| format!("a decline needs {}; and [finish.fail]", missing.join("; ")))
 }
 
 fn decide_recovery_step(

@@ -5,9 +5,7 @@
 
 use chrono::TimeDelta;
 
-use crate::changes::{
-    InferredColumnChanges, LATER_CHANGE, SAME_WRITE, is_last_change_name, time_in_row,
-};
+use crate::changes::{InferredColumnChanges, LATER_CHANGE, SAME_WRITE, is_last_change_name};
 use crate::history::PaymentOperationRowKind::{Order, Payment, Record};
 use crate::history::{PaymentHistorySample, SampledOperationOutcome, SampledPaymentOperation};
 
@@ -16,16 +14,6 @@ pub const SEVERAL_ORDERS: usize = 2;
 
 /// Where no row says when a payment was finished, a change this soon after its start is taken for the finish.
 const QUICK_PAYMENT: TimeDelta = TimeDelta::minutes(2);
-
-/// Parts of the statuses which say that the goods are on their way.
-const FULFILMENT_WORDS: &[&str] = &[
-    "shipped",
-    "dispatched",
-    "delivered",
-    "fulfilled",
-    "packed",
-    "transit",
-];
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum OrderSincePayment {
@@ -36,15 +24,6 @@ pub enum OrderSincePayment {
     MovedOn,
     /// It has changed, and is not compared.
     SetAside,
-}
-
-/// Whether a status names a stage that comes after paying, such as `shipped`.
-pub fn names_fulfilment(status: &str) -> bool {
-    let status = status.to_lowercase();
-    let is_still_due = ["un", "not", "to", "await"]
-        .iter()
-        .any(|start| status.starts_with(start));
-    !is_still_due && FULFILMENT_WORDS.iter().any(|word| status.contains(word))
 }
 
 impl PaymentHistorySample {
@@ -107,7 +86,7 @@ impl PaymentHistorySample {
         let last_change = columns
             .iter()
             .find(|column| is_last_change_name(&column.name))?;
-        let changed = time_in_row(operation, Order, &last_change.name)?;
+        let changed = operation.time(Order, &last_change.name)?;
         let started = operation.detail.record.created_at;
         // A time that the payment did not move may not be moved by a shipment either.
         if changed <= started + SAME_WRITE {
@@ -117,8 +96,8 @@ impl PaymentHistorySample {
         let paid_at = columns
             .iter()
             .filter(|column| column.name.to_lowercase().starts_with("paid"))
-            .filter_map(|column| time_in_row(operation, Order, &column.name));
-        let moments = changes.finish_moments_in(&[Record, Payment], self, operation);
+            .filter_map(|column| operation.time(Order, &column.name));
+        let moments = changes.finish_moments(&[Record, Payment], self, operation);
         let Some(finished) = moments.into_iter().chain(paid_at).min() else {
             return (changed - started <= QUICK_PAYMENT).then_some(OrderSincePayment::Unchanged);
         };

@@ -6,17 +6,15 @@ use std::collections::BTreeSet;
 
 use chrono::TimeDelta;
 use payments::evidence::ObservedCharge;
+use vocabulary::{is_plainly_paid, names_fulfilment};
 
-use crate::changes::{LATER_CHANGE, SAME_WRITE, is_last_change_name, time_in_row};
+use crate::changes::{LATER_CHANGE, SAME_WRITE, is_last_change_name};
 use crate::history::PaymentOperationRowKind::Payment;
 use crate::history::{PaymentHistorySample, SampledOperationOutcome};
-use crate::paid_orders::{SEVERAL_ORDERS, names_fulfilment};
+use crate::paid_orders::SEVERAL_ORDERS;
 
 /// A row that changed more than this long after its charge may have moved on. Webhooks usually come sooner.
 const RECORDED_WITHIN: TimeDelta = TimeDelta::minutes(10);
-
-/// The statuses that say nothing but that the payment was paid.
-const PLAINLY_PAID: [&str; 4] = ["paid", "succeeded", "success", "successful"];
 
 /// The status of each sampled paid row, as text.
 #[derive(Debug, Default)]
@@ -38,13 +36,10 @@ impl PaidStatuses {
     /// `charges` has the charge of each sampled operation, where one was found.
     pub fn new(history: &PaymentHistorySample, charges: &[Option<&ObservedCharge>]) -> Self {
         let mut statuses = Self::default();
-        let Some(table) = history.tables.get(&Payment) else {
-            return statuses;
-        };
-        let Some(status) = table
-            .columns
-            .iter()
-            .find(|column| column.role.as_deref() == Some("status"))
+        let Some((table, status)) = history
+            .tables
+            .get(&Payment)
+            .zip(history.column(Payment, "status"))
         else {
             return statuses;
         };
@@ -52,18 +47,14 @@ impl PaidStatuses {
             column.role.as_deref() == Some("updated_at") || is_last_change_name(&column.name)
         });
         for (nth, operation) in history.operations.iter().enumerate() {
-            let value = operation
-                .rows
-                .get(&Payment)
-                .and_then(|row| row.get(&status.name));
+            let value = operation.written(Payment, status);
             let (SampledOperationOutcome::Paid, Some(value)) = (operation.outcome, value) else {
                 continue;
             };
             let began = operation.detail.record.created_at;
             let charged = charges.get(nth).and_then(|charge| (*charge)?.made_at());
             let paid = charged.unwrap_or(began).max(began);
-            let changed =
-                last_change.and_then(|column| time_in_row(operation, Payment, &column.name));
+            let changed = last_change.and_then(|column| operation.time(Payment, &column.name));
             if changed.is_some_and(|changed| changed - paid > RECORDED_WITHIN) {
                 statuses.late.push(status_text(value));
             } else {
@@ -87,7 +78,7 @@ impl PaidStatuses {
             candidates.extend(self.late.iter().chain(mapped));
         }
         if candidates.len() > 1 {
-            candidates.retain(|status| PLAINLY_PAID.contains(&status.to_lowercase().as_str()));
+            candidates.retain(|status| is_plainly_paid(status));
         }
         let only = candidates.pop_first()?;
         if !candidates.is_empty() || names_fulfilment(only) {

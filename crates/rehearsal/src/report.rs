@@ -175,21 +175,19 @@ impl<'h> RehearsalReportBuilder<'h> {
         self.report
             .not_compared
             .extend(self.history.unread.iter().cloned());
-        let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for table in &footprint.unjudged {
             self.report.not_compared.push(table.name.clone());
-            by_reason.entry(&table.why).or_default().push(&table.name);
+            by_reason
+                .entry(&table.why)
+                .or_default()
+                .push(table.name.clone());
         }
         for (why, tables) in by_reason {
-            let more = match tables.len().saturating_sub(MAX_TABLES_NAMED) {
-                0 => String::new(),
-                more => format!(" and {more} more tables"),
-            };
-            let named: Vec<&str> = tables.into_iter().take(MAX_TABLES_NAMED).collect();
             self.add_inconclusive_note(format!(
-                "whether your service writes {}{more} when it finishes, because {why}. If it does not, list the table in \
+                "whether your service writes {} when it finishes, because {why}. If it does not, list the table in \
                  `ignored_tables`; \"SCHEMA.*\" lists a whole schema",
-                named.join(", ")
+                list_tables(&tables, MAX_TABLES_NAMED)
             ));
         }
         self.add_inconclusive_note(
@@ -375,6 +373,15 @@ impl<'h> RehearsalReportBuilder<'h> {
             self.report.agreed += usize::from(!differs);
         }
         self.report
+    }
+}
+
+pub(crate) fn list_tables(tables: &[String], most: usize) -> String {
+    match tables.split_at_checked(most) {
+        Some((first, rest)) if !rest.is_empty() => {
+            format!("{} and {} more", first.join(", "), rest.len())
+        }
+        Some(_) | None => tables.join(", "),
     }
 }
 

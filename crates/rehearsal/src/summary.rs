@@ -3,7 +3,7 @@
 use payments::time::{Instant, age, format_duration_for_prose};
 use serde::{Deserialize, Serialize};
 
-use crate::report::RehearsalReport;
+use crate::report::{RehearsalReport, list_tables};
 
 /// The format version of a saved rehearsal summary.
 const SUMMARY_FORMAT_VERSION: u32 = 1;
@@ -87,12 +87,12 @@ impl SavedRehearsalSummary {
             None if self.has_writes => "; only the mapped tables were compared".to_owned(),
             Some(tables) if !tables.left_out.is_empty() => format!(
                 "; [finish] leaves out {}, which your service writes",
-                list_tables(&tables.left_out)
+                list_tables(&tables.left_out, MAX_TABLES_NAMED)
             ),
             Some(tables) if !tables.not_compared.is_empty() => {
                 format!(
                     "; {} could not be compared",
-                    list_tables(&tables.not_compared)
+                    list_tables(&tables.not_compared, MAX_TABLES_NAMED)
                 )
             }
             Some(_) | None => String::new(),
@@ -113,15 +113,6 @@ impl SavedRehearsalSummary {
             ),
         };
         result + &self.limits()
-    }
-}
-
-fn list_tables(tables: &[String]) -> String {
-    match tables.split_at_checked(MAX_TABLES_NAMED) {
-        Some((first, rest)) if !rest.is_empty() => {
-            format!("{} and {} more", first.join(", "), rest.len())
-        }
-        Some(_) | None => tables.join(", "),
     }
 }
 

@@ -6,6 +6,8 @@ use chrono::{DateTime, NaiveDateTime, SecondsFormat, TimeDelta};
 use payments::time::Instant;
 use serde_json::Value;
 
+use crate::history::SampledRow;
+
 /// The encoding in which a column value stores a JSON document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DocumentEncoding {
@@ -126,6 +128,10 @@ impl StoredTime {
         .into_iter()
         .filter_map(|(at, form)| Some(time(at?, form)))
         .find(|time| (time.at - near).abs() < MAX_TIMESTAMP_DISTANCE)
+    }
+
+    pub(crate) fn in_row(row: &SampledRow, column: &str, near: Instant) -> Option<Self> {
+        Self::parse_from_json_value(row.get(column)?, near)
     }
 
     /// Returns this time in UTC. `utc_offset` is the number of seconds by which timestamps without a time zone are

@@ -212,10 +212,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 self.check_payment_status_is_first(row, &column.name, status, tally);
             }
             let mismatches = self.cases.iter().zip(values).filter_map(|(case, ours)| {
-                let theirs = case
-                    .operation
-                    .row_as_written_for_outcome(part)?
-                    .get(&column.name)?;
+                let theirs = case.operation.written(part, &column.name)?;
                 let mismatch = case.compare_column_values(column, ours, theirs)?;
                 let is_explained =
                     self.is_mismatch_from_later_update(part, &column.name, role, case, &mismatch)
@@ -240,19 +237,11 @@ impl<'h> RecoveryStepRehearsal<'h> {
             Ok(values) => return Some(values),
             Err(why) => why,
         };
-        let difference = RehearsalDifference {
-            detail: format!(
-                "The value of {} cannot be computed or stored: {why}.",
-                column.name
-            ),
-            fix: format!(
-                "{}: correct the value of {}.",
-                self.history.config_location(row.line),
-                column.name
-            ),
-            ..self.new_difference_for_table(&row.table, Some(&column.name))
-        };
-        tally.add_difference(self.cases.iter().map(|case| case.nth), difference);
+        let name = &column.name;
+        let detail = format!("The value of {name} cannot be computed or stored: {why}.");
+        let fix = format!("correct the value of {name}");
+        let difference = self.difference(&row.table, name, row.line, detail, &fix);
+        tally.add_difference(self.positions(), difference);
         None
     }
 
@@ -293,13 +282,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
             let is_mapped = value
                 .as_str()
                 .is_some_and(|word| table.paid_statuses.iter().any(|paid| paid == word));
-            is_mapped
-                || cases.any(|case| {
-                    case.operation
-                        .row_as_written_for_outcome(part)
-                        .and_then(|row| row.get(column))
-                        == Some(value)
-                })
+            is_mapped || cases.any(|case| case.operation.written(part, column) == Some(value))
         };
         let is_unfinished = table
             .unfinished
@@ -349,31 +332,41 @@ impl<'h> RecoveryStepRehearsal<'h> {
             .iter()
             .all(|(case, mismatch)| case.lacks_found_id(mismatch))
         {
-            " Your service writes the id of the charge, which is {found_ref}. {ref} is the id that the open row has."
+            ". Your service writes the id of the charge, which is {found_ref}. {ref} is the id that the open row has"
         } else {
             ""
         };
-        let difference = RehearsalDifference {
-            detail: format!(
-                "For {}, a resume would write {ours} to {place}, and your service wrote {theirs}.",
-                case.operation.label()
-            ),
-            fix: format!(
-                "{}: change the value of {column}.{hint}",
-                self.history.config_location(row.line)
-            ),
-            ..self.new_difference_for_table(&row.table, Some(column))
-        };
+        let detail = format!(
+            "For {}, a resume would write {ours} to {place}, and your service wrote {theirs}.",
+            case.operation.label()
+        );
+        let fix = format!("change the value of {column}{hint}");
+        let difference = self.difference(&row.table, column, row.line, detail, &fix);
         tally.add_difference(mismatches.iter().map(|(case, _)| case.nth), difference);
     }
 
-    fn new_difference_for_table(&self, table: &str, column: Option<&str>) -> RehearsalDifference {
+    /// `fix` says what to change at that line of the configuration, without a full stop.
+    fn difference(
+        &self,
+        table: &str,
+        column: &str,
+        line: usize,
+        detail: String,
+        fix: &str,
+    ) -> RehearsalDifference {
         RehearsalDifference {
             table: table.to_owned(),
-            column: column.map(str::to_owned),
+            column: Some(column.to_owned()),
+            detail,
+            fix: format!("{}: {fix}.", self.history.config_location(line)),
             step: Some(self.step),
-            ..RehearsalDifference::default()
+            payments: 0,
         }
+    }
+
+    /// The positions of all rehearsed payments in the sample.
+    fn positions(&self) -> impl Iterator<Item = usize> {
+        self.cases.iter().map(|case| case.nth)
     }
 }
 
@@ -417,14 +410,10 @@ fn creation_time(
     operation: &SampledPaymentOperation,
     part: PaymentOperationRowKind,
 ) -> Option<StoredTime> {
-    if part == PaymentOperationRowKind::Payment && history.inserts_payment_row_on_completion() {
+    if history.is_inserted(part) {
         return None;
     }
-    let mut columns = history.tables.get(&part)?.columns.iter();
-    let column = columns.find(|column| column.role.as_deref() == Some("created_at"))?;
-    let value = operation
-        .row_as_written_for_outcome(part)?
-        .get(&column.name)?;
+    let value = operation.written(part, history.column(part, "created_at")?)?;
     StoredTime::parse_from_json_value(value, operation.detail.record.created_at)
 }
 

@@ -48,7 +48,7 @@ mod record_history;
 mod rewinding;
 pub mod rows;
 mod search;
-mod service_history;
+pub mod service_history;
 mod set_aside;
 pub mod settlement;
 pub mod stored_items;

@@ -433,7 +433,7 @@ impl SlowPanelQueries {
             escalated: asking
                 .run_panel_query(NamedQuery::HandedOver, &self.page)
                 .await,
-            comparison_gaps: asking.bound.schema.mapping().comparison_gaps(),
+            comparison_gaps: asking.bound.schema.comparison_gaps(),
             remarks: guesses
                 .map(Remark::GuessedMapping)
                 .into_iter()

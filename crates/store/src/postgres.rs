@@ -265,6 +265,11 @@ impl PgStore {
         self.poll_with(RuleRound::Untried).await
     }
 
+    /// Polls without checking any rule, which may take several passes over a table that has no index.
+    pub async fn poll_without_rules(&self) -> Result<Snapshot, StoreError> {
+        self.poll_with(RuleRound::None).await
+    }
+
     async fn poll_with(&self, rules: RuleRound) -> Result<Snapshot, StoreError> {
         let polled = Box::pin(self.poll_on_dedicated_connection(rules)).await;
         // Other work would compete with the first scan, and has no keys yet.

@@ -210,6 +210,7 @@ impl IdempotencyRecordRow {
                 terms.payment_row
             },
             booked_in: self.booked_in(profile),
+            paid_state: terms.paid_state,
             worker_life: terms.worker_life,
             staging_charges: terms.staging_charges,
             corrections: profile.corrections.clone(),

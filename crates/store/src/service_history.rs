@@ -113,9 +113,11 @@ impl PgStore {
             ..PaymentHistorySample::default()
         };
         if let Err(why) = decided {
-            history.gaps.push(format!(
-                "whether unstuck finished some of these payments itself, because its decisions could not be read: {why}"
-            ));
+            note_gap(
+                &mut history,
+                "whether unstuck finished some of these payments itself, because its decisions could not be read",
+                &why,
+            );
         }
         let given = [SqlParameter::int(UNFINISHED_ROW_SAMPLE_SIZE)];
         let unfinished: Vec<UnfinishedRowSample> = match self
@@ -124,9 +126,11 @@ impl PgStore {
         {
             Ok(unfinished) => unfinished,
             Err(why) => {
-                history.gaps.push(format!(
-                    "the unfinished rows, which could not be read: {why}"
-                ));
+                note_gap(
+                    &mut history,
+                    "the unfinished rows, which could not be read",
+                    &why,
+                );
                 Vec::new()
             }
         };
@@ -144,10 +148,8 @@ impl PgStore {
                 )
                 .await
             {
-                history.gaps.push(format!(
-                    "the rows of {}, which could not be read: {why}",
-                    table.name
-                ));
+                let what = format!("the rows of {}, which could not be read", table.name);
+                note_gap(&mut history, &what, &why);
                 history.unread.push(table.name.clone());
             }
             history.tables.insert(part, table);
@@ -155,10 +157,13 @@ impl PgStore {
         match self.check_idempotency_mapping().await {
             Ok(problems) => {
                 history.broken_link = problems.broken_link.map(|link| (link.what, link.fix));
+                history.expired_records = problems.expired.map(|found| found.message_with_fix());
             }
-            Err(why) => history.gaps.push(format!(
-                "the link between payments and records, which could not be checked: {why}"
-            )),
+            Err(why) => note_gap(
+                &mut history,
+                "the link between payments and records, which could not be checked",
+                &why,
+            ),
         }
         history.crash = crash::infer_data_lost_in_crash(schema, &history, &unfinished);
         let first = if history.inserts_payment_row_on_completion() {
@@ -170,14 +175,18 @@ impl PgStore {
         history.unfinished = own.map(UnfinishedRowSample::operation).collect();
         history.set_aside_orders_that_moved_on();
         if let Err(why) = self.find_links_lost_in_crash(schema, &mut history).await {
-            history.gaps.push(format!(
-                "whether a crash loses a payment's order or record, which could not be checked: {why}"
-            ));
+            note_gap(
+                &mut history,
+                "whether a crash loses a payment's order or record, which could not be checked",
+                &why,
+            );
         }
         if let Err(why) = self.find_refs_before_finish(schema, &mut history).await {
-            history.gaps.push(format!(
-                "the provider's id that an open payment has, which could not be computed: {why}"
-            ));
+            note_gap(
+                &mut history,
+                "the provider's id that an open payment has, which could not be computed",
+                &why,
+            );
             let payments = history.tables.get(&PaymentOperationRowKind::Payment);
             history
                 .unread
@@ -378,6 +387,15 @@ impl PgStore {
             Some(_) | None => Ok(Vec::new()),
         }
     }
+}
+
+/// Records a part of the history that is missing.
+pub fn note_gap(history: &mut PaymentHistorySample, what: &str, why: &StoreError) {
+    let gap = format!("{what}: {why}");
+    if matches!(why, StoreError::TimedOut { .. }) {
+        history.timeout.get_or_insert_with(|| gap.clone());
+    }
+    history.gaps.push(gap);
 }
 
 fn parse_sampled_json<T: DeserializeOwned>(document: Value) -> Result<T, StoreError> {

@@ -1,27 +1,22 @@
-//! Asks the user what the rows do not prove. The default answer stands in brackets.
+//! Asks a person what the rows do not prove. The default answer stands in brackets.
+//!
+//! The dashboard's questions come first. Whatever only a write depends on is asked after "Set up resuming now?".
 
-mod finish;
-mod recovery;
-mod resend;
+pub mod finish;
+pub mod recovery;
 mod tables;
 
-pub use finish::{
-    ask_for_unknown_column_values, ask_how_long_late_worker_may_run, ask_to_enable_resume_writes,
-    ask_to_ignore_tables,
-};
-pub use recovery::ask_for_provider_key;
-pub use resend::ask_for_webhook_handler;
 pub use tables::{
-    ask_about_guesses, ask_for_order_table, ask_for_paid_mark, ask_for_payments_table,
+    ask_about_guesses, ask_before_resuming, ask_for_order_table, ask_for_paid_mark,
+    ask_for_payments_table,
 };
 
 use std::io::BufRead;
 
-use discover::{Candidate, STRIPE};
+use discover::Candidate;
 
 use super::show::print_wrapped;
 use crate::cli::out::Out;
-use payments::environment::Environment;
 use toml_edit::Value;
 
 /// The source of the user's answers. At the end of the input, the remaining proposals are kept as
@@ -32,12 +27,15 @@ pub struct PromptInputReader<'a> {
 
 impl PromptInputReader<'_> {
     /// Prints a question and reads the user's answer. An empty line accepts the default, which is shown in brackets.
-    pub(super) fn prompt_user(
+    pub fn prompt_user(
         &mut self,
         question: &str,
         proposed: &str,
         out: &mut Out<'_>,
     ) -> Option<String> {
+        if question != BELOW_CANDIDATES {
+            out.print_line("");
+        }
         print_wrapped("", &format!("{question} [{proposed}]"), out);
         let mut line = String::new();
         let read = self.input.read_line(&mut line).unwrap_or(0);
@@ -80,63 +78,89 @@ impl PromptInputReader<'_> {
             out.print_line(format!("{number:>3}  {answer:width$}  {evidence}").trim_end());
         }
         out.print_line(&format!("{USER_INPUT_FOR_NONE:>3}  none of these"));
-        loop {
-            let reply = self.prompt_user(
-                "Your answer",
-                question.default.unwrap_or(USER_INPUT_FOR_NONE),
-                out,
-            )?;
+        let default = question.default.unwrap_or(USER_INPUT_FOR_NONE);
+        self.ask_until_valid(BELOW_CANDIDATES, default, out, |reply| {
             let number = reply.parse::<usize>().ok();
             let mut numbered = (1..).zip(candidates);
             if let Some((_, chosen)) = numbered.find(|(own, candidate)| {
                 candidate.answer == reply || (is_numbered && number == Some(*own))
             }) {
-                return Some(Choice::Answer(chosen.answer.clone()));
+                return Ok(Choice::Answer(chosen.answer.clone()));
             }
-            if reply == USER_INPUT_FOR_NONE
-                || reply.eq_ignore_ascii_case("none")
-                || reply == "none of these"
-            {
-                return Some(Choice::None);
+            if [USER_INPUT_FOR_NONE, "none", "none of these"].contains(&&*reply.to_lowercase()) {
+                return Ok(Choice::None);
             }
             let is_wrong_position = is_numbered && number.is_some();
-            if question.default == Some(&reply) || (is_allowed(&reply) && !is_wrong_position) {
-                return Some(Choice::Answer(reply));
+            if reply == default || (is_allowed(reply) && !is_wrong_position) {
+                return Ok(Choice::Answer(reply.to_owned()));
             }
-            out.print_line(&format!("  {reply} is not one of the choices."));
-        }
+            Err(format!("{reply} is not one of the choices."))
+        })
     }
 
     /// Asks for a yes or a no.
-    fn confirm(&mut self, question: &str, proposed: &str, out: &mut Out<'_>) -> Option<bool> {
-        let reply = self.ask_choice(question, proposed, &["yes", "y", "no", "n"], out)?;
-        Some(reply.starts_with('y'))
+    pub fn confirm(&mut self, question: &str, proposed: &str, out: &mut Out<'_>) -> Option<bool> {
+        self.ask_until_valid(question, proposed, out, |reply| {
+            parse_yes_or_no(reply).ok_or("Answer yes or no.".to_owned())
+        })
     }
 
-    /// Repeats the question until the answer is one of `known`.
-    pub(super) fn ask_choice(
+    /// Whether the person types yes. Anything else declines, also the end of the input.
+    pub(super) fn agrees(&mut self, question: &str, out: &mut Out<'_>) -> bool {
+        self.confirm(question, "no", out) == Some(true)
+    }
+
+    /// Repeats the question until `parse` accepts the answer, and prints its objections.
+    fn ask_until_valid<T>(
         &mut self,
         question: &str,
         proposed: &str,
-        known: &[&str],
         out: &mut Out<'_>,
-    ) -> Option<String> {
+        parse: impl Fn(&str) -> Result<T, String>,
+    ) -> Option<T> {
         loop {
-            let reply = self.prompt_user(question, proposed, out)?;
-            if reply == proposed || reply == USER_INPUT_FOR_NONE || known.contains(&reply.as_str())
-            {
-                return Some(reply);
+            match parse(&self.prompt_user(question, proposed, out)?) {
+                Ok(answer) => return Some(answer),
+                Err(why) => print_wrapped("  ", &why, out),
             }
-            out.print_line(&format!(
-                "  {reply} is not one of the choices: {}",
-                known.join(", ")
-            ));
         }
     }
+
+    /// Like [`Self::ask_until_valid`], for a question that `-` leaves open.
+    pub(super) fn ask_optional<T>(
+        &mut self,
+        question: &str,
+        proposed: &str,
+        out: &mut Out<'_>,
+        parse: impl Fn(&str) -> Result<T, String>,
+    ) -> Option<T> {
+        self.ask_until_valid(question, proposed, out, |reply| match reply {
+            USER_INPUT_FOR_NONE => Ok(None),
+            reply => parse(reply).map(Some),
+        })?
+    }
+}
+
+pub(super) fn parse_yes_or_no(reply: &str) -> Option<bool> {
+    match reply.to_lowercase().as_str() {
+        "yes" | "y" => Some(true),
+        "no" | "n" | "none" | USER_INPUT_FOR_NONE => Some(false),
+        _ => None,
+    }
+}
+
+fn parse_duration(reply: &str) -> Result<String, String> {
+    if declared::parse_duration(reply).is_ok_and(|duration| duration.0 > 0) {
+        return Ok(reply.to_owned());
+    }
+    Err("Write a duration with its unit, such as 90s or 5m.".to_owned())
 }
 
 /// The text that the user types to answer "there is none".
 const USER_INPUT_FOR_NONE: &str = "-";
+
+/// The prompt that follows a list of candidates.
+const BELOW_CANDIDATES: &str = "Your answer";
 
 struct Question<'q> {
     text: &'q str,
@@ -150,45 +174,23 @@ enum Choice {
     None,
 }
 
-/// Asks which kind of environment the database is.
-pub fn ask_for_environment_kind(
-    proposed: Environment,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) -> Environment {
-    let question = "Is this database production, staging or development?";
-    let kinds = ["production", "staging", "development"];
-    let answer = answers.ask_choice(question, proposed.kind.as_str(), &kinds, out);
-    answer.and_then(|word| word.parse().ok()).map_or(
-        proposed,
-        discover::environment::default_environment_for_kind,
-    )
-}
-
 /// Offers to add Stripe as a provider, and returns its configuration section. An empty answer declines, because
 /// accepting sends requests.
 pub fn offer_to_add_stripe(
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> Option<String> {
-    let question = "These payments seem to go to Stripe. Add it as a provider and look up five paid payments now? \
-     This needs a restricted, read-only API key in UNSTUCK_STRIPE_KEY.";
-    let answer = answers.ask_choice(question, "no", &["yes", "y", "no", "n"], out)?;
-    if !answer.starts_with('y') {
-        return None;
-    }
-    let mut section = "[providers.stripe]\nsecret_env = \"UNSTUCK_STRIPE_KEY\"\n".to_owned();
-    let usual = provider::built_in_adapter(STRIPE)?.address?;
-    loop {
-        let address =
-            answers.prompt_user("What is the base URL of the Stripe API?", &usual, out)?;
-        match provider::check_address(&address) {
-            Ok(_) if address == usual => return Some(section),
-            Ok(_) => {
-                section.extend(["base_url = ", &Value::from(address).to_string(), "\n"]);
-                return Some(section);
-            }
-            Err(why) => out.print_line(&format!("  The address {why}.")),
+    const SECTION: &str = "[providers.stripe]\nsecret_env = \"UNSTUCK_STRIPE_KEY\"\n";
+    let question = "These payments seem to go to Stripe. Compare them with its charges, using the read-only key in \
+        UNSTUCK_STRIPE_KEY? Answer yes, no, or with the address of a proxy.";
+    answers.ask_until_valid(question, "no", out, |reply| {
+        if let Some(is_wanted) = parse_yes_or_no(reply) {
+            return Ok(is_wanted.then(|| SECTION.to_owned()));
         }
-    }
+        provider::check_address(reply).map_err(|why| format!("The address {why}."))?;
+        Ok(Some(format!(
+            "{SECTION}base_url = {}\n",
+            Value::from(reply)
+        )))
+    })?
 }

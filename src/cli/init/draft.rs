@@ -3,7 +3,7 @@
 use super::setup::InitCommandContext;
 use crate::cli::out::Failure;
 use crate::cli::rehearse;
-use discover::write::{self, MergedConfig, ResumeConfigText};
+use discover::write::{self, MergedConfig};
 use discover::{Basis, DiscoveredDatabase, ProposedDatabaseMapping, STRIPE, provider_section};
 use engine::session::OperatorSession;
 use mapping::ColumnRoleSource;
@@ -53,10 +53,7 @@ impl ConfigDraft<'_> {
         mapping
     }
 
-    pub fn merged_config_text(
-        &self,
-        finish: ResumeConfigText<'_>,
-    ) -> Result<MergedConfig, Failure> {
+    pub fn merged_config_text(&self) -> Result<MergedConfig, Failure> {
         let provider_comment = self
             .providers
             .is_empty()
@@ -67,7 +64,6 @@ impl ConfigDraft<'_> {
             declined: &self.found.declined,
             is_checked_with_provider: self.found.is_checked_with_provider,
             ignored_tables: &self.ignored_tables,
-            finish,
             links: self
                 .provider
                 .as_deref()
@@ -83,7 +79,7 @@ impl ConfigDraft<'_> {
     /// with what to do.
     pub fn save_unusable(&self, failure: Failure) -> Failure {
         let place = self.setup.place.with_extension("draft.toml");
-        let text = self.merged_config_text(ResumeConfigText::default());
+        let text = self.merged_config_text();
         let saved = text
             .ok()
             .filter(|_| !self.setup.args.print)
@@ -101,10 +97,7 @@ impl ConfigDraft<'_> {
 
     /// Opens a session for a dry run of resumes with the draft configuration. It fails if the draft cannot be parsed or
     /// does not fit the database.
-    pub async fn open_rehearsal_session(
-        &self,
-        finish: ResumeConfigText<'_>,
-    ) -> Result<OperatorSession, Failure> {
+    pub async fn open_rehearsal_session(&self) -> Result<OperatorSession, Failure> {
         let unusable = |why: &dyn std::fmt::Display| {
             self.setup.config_left_unchanged_failure(&format!(
                 "the proposed configuration cannot be used: {why}"
@@ -112,7 +105,7 @@ impl ConfigDraft<'_> {
         };
         let settings = self
             .setup
-            .resolve_settings(&self.merged_config_text(finish)?.text);
+            .resolve_settings(&self.merged_config_text()?.text);
         let settings = settings.map_err(|failure| unusable(&failure.why))?;
         match rehearse::open_rehearsal_session(&settings, self.setup.variable).await {
             Ok((session, _)) => Ok(session),

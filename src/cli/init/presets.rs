@@ -1,54 +1,48 @@
 //! Presets: the mappings of known applications, which `init` writes instead of guessing.
 
 use super::ask::{self, PromptInputReader};
-use super::resend::{ResendChoice, find_endpoints};
+use super::environment_config_section;
+use super::responses::{self, Answer};
+use super::resume::{Outcome, SET_UP_NOW, resend};
 use super::setup::InitCommandContext;
-use super::{environment_config_section, next_steps, print_open_payments_and_indexes};
 use crate::cli::connect;
 use crate::cli::out::{Failure, Out};
-use crate::cli::rehearse::{self, last_result};
+use crate::cli::rehearse;
 use config::settings::Settings;
 use discover::STRIPE;
-use discover::commented::resume_config_heading;
 use discover::presets::{self, Preset, PresetMatch};
+use discover::write::finish::Finish;
 use discover::{provider_section, write};
 use engine::calibration::calibrate_provider;
 use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use payments::evidence::LiveOrTestMode;
 use payments::links::ChargeFieldLinks;
 use provider::Adapter;
+use rehearsal::report::RehearsalReport;
 use store::postgres::PgStore;
 use toml_edit::DocumentMut;
 
-/// Whether `init` wrote the built-in table mapping of a known application, or has to guess one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PresetOutcome {
-    Written,
-    /// No preset fits, so the mapping is guessed.
-    NoPreset,
-}
-
 impl InitCommandContext<'_> {
-    /// Writes the built-in table mapping (preset) that fits the database. An existing mapping that came from no preset
-    /// is left alone.
-    pub async fn write_matching_preset(
+    /// Returns the configuration with the preset that fits the database. An existing mapping that came from no preset is
+    /// left alone.
+    pub async fn apply_matching_preset(
         &self,
         store: &PgStore,
         settings: &Settings,
         out: &mut Out<'_>,
-    ) -> Result<PresetOutcome, Failure> {
+    ) -> Result<Option<Outcome>, Failure> {
         let mut text = self.base_config_text();
         let presets = presets::all_presets();
         let preset = if settings.mapping.is_some() {
             presets
                 .into_iter()
-                .find(|one| text.contains(&one.marker_comment()))
+                .find(|preset| text.contains(&preset.marker_comment()))
         } else {
             self.append_preset_mapping(presets, store, settings, &mut text, out)
                 .await?
         };
         let Some(preset) = preset else {
-            return Ok(PresetOutcome::NoPreset);
+            return Ok(None);
         };
         let mapping = settings.mapping.as_ref();
         let schema = mapping.map_or_else(|| preset.schema_name(), |mapping| mapping.name.clone());
@@ -60,17 +54,52 @@ impl InitCommandContext<'_> {
         let mode = self
             .add_charge_id_fields_to_config(&preset, &mut text, out)
             .await?;
-        let environment =
-            environment_config_section(self, &text, &schema, mode, answers.as_mut(), out);
+        let environment = environment_config_section(self, &text, &schema, mode, out);
         if let Some(section) = Box::pin(environment).await? {
             write::append_section(&mut text, &section);
         }
-        // Only a person adds to a [finish] that the file already has.
-        if mapping.is_none() || answers.is_some() {
-            Box::pin(self.offer_resend(&mut text, &schema, answers.as_mut(), out)).await?;
+        if let Some(answers) = &mut answers {
+            let target = responses::Target {
+                setup: self,
+                config: &text,
+                schema: &schema,
+                tables: &[],
+            };
+            if let Answer::Section(section) = Box::pin(target.ask_for_source(answers, out)).await? {
+                write::append_section(&mut text, &section);
+            }
         }
-        Box::pin(self.save_preset_config(&text, out)).await?;
-        Ok(PresetOutcome::Written)
+        // Only a person adds to a [finish] that the file already has.
+        if (answers.is_some() || (mapping.is_none() && self.args.finish))
+            && let Some(finish) = Box::pin(self.choose_resend(&text, answers.as_mut(), out)).await?
+        {
+            text = finish
+                .add_to(&text)
+                .map_err(|why| self.config_left_unchanged_failure(&why))?;
+        }
+        let report = Box::pin(self.rehearse(&text, out)).await;
+        if let Some(report) = &report {
+            rehearse::print_rehearsal_differences(report, out);
+        }
+        Ok(Some(Outcome {
+            config: text,
+            suggestions: String::new(),
+            report,
+            off: None,
+            approval_limit: None,
+        }))
+    }
+
+    async fn rehearse(&self, text: &str, out: &mut Out<'_>) -> Option<RehearsalReport> {
+        let settings = self.resolve_settings(text).ok()?;
+        if settings.providers.is_empty() {
+            return None;
+        }
+        let report = rehearse::rehearse_configuration(&settings, self.variable, out);
+        Box::pin(report)
+            .await
+            .inspect_err(|failure| out.print_line(&failure.why))
+            .ok()
     }
 
     /// Finds the first preset (a ready-made table mapping for a known application) that matches the database and works
@@ -146,46 +175,42 @@ impl InitCommandContext<'_> {
         }
     }
 
-    /// Adds `resend` to a preset whose step is to send an event again.
-    async fn offer_resend(
+    /// Offers `resend` for a preset whose step is to send an event again.
+    async fn choose_resend(
         &self,
-        text: &mut String,
-        schema: &str,
+        text: &str,
         answers: Option<&mut PromptInputReader<'_>>,
         out: &mut Out<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<Option<Finish>, Failure> {
         let settings = self.resolve_settings(text)?;
-        let Some(step) = settings
-            .mapping
-            .as_ref()
-            .and_then(|mapping| mapping.finish.as_ref()?.application.as_ref())
-        else {
-            return Ok(());
+        let mapping = settings.mapping.as_ref();
+        let step = mapping.and_then(|mapping| mapping.finish.as_ref()?.application.as_ref());
+        let Some((mapping, step)) = mapping.zip(step) else {
+            return Ok(None);
         };
         if step.event.is_none()
             || step.resend.is_some()
             || step.command.is_some()
             || text.contains("idempotent_handler")
         {
-            return Ok(());
+            return Ok(None);
         }
-        let endpoints = find_endpoints(&settings, step.event.as_deref(), self.variable, out).await;
-        let choice = match answers {
-            Some(answers) => ask::ask_for_webhook_handler(&endpoints, answers, out),
-            None if self.args.finish => ResendChoice::if_unambiguous(&endpoints, &settings),
-            None => None,
+        let event = step.event.as_deref();
+        let endpoints = resend::find_endpoints(&settings, event, self.variable, out).await;
+        if let Some(answers) = answers {
+            if endpoints.is_empty() || !(self.args.finish || answers.agrees(SET_UP_NOW, out)) {
+                return Ok(None);
+            }
+            let handler = ask::finish::ask_for_handler(&endpoints, answers, out);
+            return Ok(handler.map(|handler| Finish::answered(&mapping.name, handler)));
+        }
+        let Some(trial) = resend::unattended_trial(&endpoints, &settings) else {
+            return Ok(None);
         };
-        let heading = format!("\n{}]\n", resume_config_heading(schema));
-        if let Some(choice) = choice
-            && text.contains(&heading)
-        {
-            *text = text.replacen(&heading, &format!("\n{}", choice.section(schema)), 1);
-            out.print_line(&format!(
-                "A resume resends webhooks to {} with Stripe's CLI.",
-                choice.endpoint
-            ));
-        }
-        Ok(())
+        let config = trial.rehearsal(text);
+        let config = config.map_err(|why| self.config_left_unchanged_failure(&why))?;
+        let report = Box::pin(self.rehearse(&config, out)).await;
+        Ok(report.and_then(|report| trial.pass(&report)))
     }
 
     fn add_stripe_section(
@@ -280,54 +305,13 @@ impl InitCommandContext<'_> {
         let provider = provider.map_err(|why| why.to_string())?;
         Ok(Box::pin(calibrate_provider(&store, &provider)).await)
     }
-
-    async fn save_preset_config(&self, text: &str, out: &mut Out<'_>) -> Result<(), Failure> {
-        let settings = self.resolve_settings(text)?;
-        if self.args.print {
-            out.print_lines(text);
-            return Ok(());
-        }
-        if let Err(why) = print_open_payments_and_indexes(&settings, out).await {
-            out.print_line(&format!("The open payments could not be counted: {why}"));
-        }
-        let place = self.place.display();
-        if self.before.as_deref() == Some(text) {
-            out.print_line(&format!(
-                "{place} already describes this database. Nothing was changed."
-            ));
-            return Ok(());
-        }
-        write::save_config_atomically(&self.place, text)
-            .map_err(|why| self.config_left_unchanged_failure(&why))?;
-
-        out.print_line(
-            "To see which open payments were charged and how to finish each in your application, \
-         run unstuck resume --all.",
-        );
-        out.print_line(&format!(
-            "The configuration was written to {place}. To open the console, run unstuck."
-        ));
-        if !settings.providers.is_empty()
-            && let Ok(report) = Box::pin(rehearse::rehearse_configuration(
-                &settings,
-                self.variable,
-                out,
-            ))
-            .await
-        {
-            let summary =
-                last_result::save_rehearsal_result(&report, &settings, self.variable, out);
-            rehearse::print_rehearsal_report(&report, &summary, out);
-        }
-        let install = Box::pin(next_steps::print_next_steps(&settings, None, out)).await;
-        super::summary::print_summary(&settings, None, install.as_deref(), out);
-        Ok(())
-    }
 }
 
 /// Returns the provider that uses the Stripe adapter, under whatever name, if there is exactly one.
 fn find_only_stripe_adapter(providers: &[Adapter]) -> Option<&Adapter> {
     let stripe = provider::built_in_adapter(STRIPE)?;
-    let mut found = providers.iter().filter(|one| one.events == stripe.events);
+    let mut found = providers
+        .iter()
+        .filter(|adapter| adapter.events == stripe.events);
     found.next().filter(|_| found.next().is_none())
 }

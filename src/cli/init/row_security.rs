@@ -4,7 +4,7 @@ use config::settings::Settings;
 use discover::{DatabaseInspector, DiscoveredDatabase};
 use rehearsal::footprint::table::names_table;
 
-use super::next_steps::quote_sql_identifier;
+use super::install::quote_sql_identifier;
 use super::show::print_wrapped;
 use crate::cli::out::{Failure, Out};
 

@@ -1,22 +1,14 @@
 //! Completes the draft by rehearsing it, and keeps only what passes.
 
-use std::collections::BTreeSet;
-
-use super::ask::{self, PromptInputReader};
 use super::draft::ConfigDraft;
 use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse;
-use discover::commented::{self, LateWorkerBehaviour};
-use discover::write::ResumeConfigText;
-use discover::{Basis, ProposedResumeWrites};
 use engine::rehearse::Rehearsal;
 use engine::session::OperatorSession;
-use payments::evidence::ObservedCharge;
 use payments::links::ChargeLinkColumn;
 use provider::Adapter;
-use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep, SampledOperationOutcome};
+use rehearsal::history::SampledOperationOutcome;
 use rehearsal::look_up::RehearsalVerdict;
-use rehearsal::report::RehearsalReport;
 
 /// The number of paid payments that are looked up at the provider to test a guessed setting.
 const GUESSED_SETTING_SAMPLE_SIZE: usize = 5;
@@ -32,31 +24,17 @@ const REFERENCE_COLUMN_CANDIDATES: [ChargeLinkColumn; 4] = [
 /// The optional roles of the payments with which a wrong guess makes every lookup fail.
 const DROPPABLE_GUESSES: [&str; 4] = ["provider", "provider_key", "provider_account", "reference"];
 
-/// How long a worker is assumed to keep running after its lease has ended, unless the user says otherwise.
-pub const DEFAULT_WORKER_LIFETIME: &str = "30m";
-
 /// The provider lookups that `unstuck init` made to test a draft configuration, and the session that it used for them.
 pub struct DraftConfigTestLookups {
     pub session: OperatorSession,
     pub rehearsal: Rehearsal,
 }
 
-/// The resume steps of a proposed `[finish]` section that pass the rehearsal on finished payments.
-pub struct ResumeStepsPassingRehearsal {
-    pub steps: Vec<RehearsedRecoveryStep>,
-    /// The report of the dry run for the resume steps that passed it, or for the whole proposed `[finish]` section if
-    /// none passed.
-    pub report: RehearsalReport,
-    /// The rehearsal report of a resume step that was left out of the configuration.
-    pub left_out: Option<RehearsalReport>,
-    /// The columns, as `TABLE.COLUMN`, in which the passing steps differ by the user's choice.
-    pub accepted: Vec<String>,
-}
-
 impl DraftConfigTestLookups {
-    pub fn found_charges(&self) -> Vec<Option<&ObservedCharge>> {
-        let results = self.rehearsal.results.iter();
-        results.map(|result| result.charge.as_ref()).collect()
+    /// Looks the sampled payments up with the draft as it stands.
+    pub async fn look_up(draft: &ConfigDraft<'_>, out: &mut Out<'_>) -> Result<Self, Failure> {
+        let started = Self::start_for_draft_config(draft).await?;
+        started.look_up_payments(out).await
     }
 
     fn has_look_up_problems(&self) -> bool {
@@ -71,9 +49,7 @@ impl DraftConfigTestLookups {
     }
 
     async fn start_for_draft_config(draft: &ConfigDraft<'_>) -> Result<Self, Failure> {
-        let session = draft
-            .open_rehearsal_session(ResumeConfigText::default())
-            .await?;
+        let session = draft.open_rehearsal_session().await?;
         let rehearsal = match Rehearsal::begin(&session).await {
             Ok(rehearsal) => rehearsal,
             Err(why) => Rehearsal::for_unreadable_payment_history(&why),
@@ -120,7 +96,6 @@ impl DraftConfigTestLookups {
 /// lookups that were made with the resulting configuration.
 pub async fn infer_provider_lookup_settings(
     draft: &mut ConfigDraft<'_>,
-    answers: Option<&mut PromptInputReader<'_>>,
     out: &mut Out<'_>,
 ) -> Result<DraftConfigTestLookups, Failure> {
     let first = DraftConfigTestLookups::start_for_draft_config(draft).await?;
@@ -137,38 +112,24 @@ pub async fn infer_provider_lookup_settings(
         let by_id = by_id.look_up_payments(out).await?;
         if let Some(key) = draft
             .found
-            .infer_provider_idempotency_key(&by_id.rehearsal.history, &by_id.found_charges())
+            .infer_provider_idempotency_key(&by_id.rehearsal.history, &by_id.rehearsal.charges())
         {
             out.print_line(&format!(
                 "  Your service sends the provider this idempotency key: {key}"
             ));
         }
     }
-    let mut look_ups = DraftConfigTestLookups::start_for_draft_config(draft)
-        .await?
-        .look_up_payments(out)
-        .await?;
+    let mut look_ups = DraftConfigTestLookups::look_up(draft, out).await?;
     if !draft.providers.is_empty()
         && !look_ups.rehearsal.results.is_empty()
         && !look_ups.found_charges_without_differences()
         && let Some(better) = Box::pin(find_draft_that_finds_paid_payments(draft, out)).await
     {
         *draft = better;
-        look_ups = DraftConfigTestLookups::start_for_draft_config(draft)
-            .await?
-            .look_up_payments(out)
-            .await?;
+        look_ups = DraftConfigTestLookups::look_up(draft, out).await?;
     }
     if draft.reference.is_none() {
         draft.reference = look_ups.detect_unlinked_merchant_ref_column(draft).await;
-    }
-    if let Some(answers) = answers.filter(|_| !look_ups.found_charges_without_differences())
-        && ask::ask_for_provider_key(&mut draft.found.proposal, answers, out)
-    {
-        look_ups = DraftConfigTestLookups::start_for_draft_config(draft)
-            .await?
-            .look_up_payments(out)
-            .await?;
     }
     Ok(look_ups)
 }
@@ -200,12 +161,9 @@ async fn find_draft_that_finds_paid_payments<'a>(
             guesses.push((guess, finding));
         }
     }
-    let unchanged = draft
-        .merged_config_text(ResumeConfigText::default())
-        .ok()?
-        .text;
+    let unchanged = draft.merged_config_text().ok()?.text;
     for (guess, finding) in guesses {
-        if guess.merged_config_text(ResumeConfigText::default()).is_ok_and(|merged| merged.text != unchanged)
+        if guess.merged_config_text().is_ok_and(|merged| merged.text != unchanged)
             && let Ok(trial) = DraftConfigTestLookups::start_for_draft_config(&guess).await
             && let Ok(trial) = trial.shrink_sample_to_few_paid_payments().look_up_payments(out).await
             && trial.found_charges_without_differences()
@@ -217,111 +175,4 @@ async fn find_draft_that_finds_paid_payments<'a>(
         }
     }
     None
-}
-
-/// Rehearses (dry-runs) the resume steps of the proposed `[finish]` section, and enables the step that marks payments
-/// as failed only together with the one that marks them as paid. `kept` names the columns that the user has chosen to
-/// leave unchanged or has vouched for, with or without their table.
-pub async fn rehearse_resume_steps(
-    draft: &ConfigDraft<'_>,
-    finish: &ProposedResumeWrites,
-    kept: &[String],
-    look_ups: &DraftConfigTestLookups,
-) -> Result<ResumeStepsPassingRehearsal, Failure> {
-    let mut steps: Vec<RehearsedRecoveryStep> = RehearsedRecoveryStep::ALL
-        .into_iter()
-        .take_while(|step| finish.writes_for_step(*step).basis() != Basis::Guess)
-        .collect();
-    let mut left_out = None;
-    while !steps.is_empty() {
-        let mut report = rehearse_steps(draft, finish, &steps, &[], look_ups).await?;
-        let differences = report.iter().flat_map(|report| &report.differences);
-        let accepted: BTreeSet<String> = differences
-            .filter_map(|one| {
-                let column = one.column.as_ref()?;
-                let name = format!("{}.{column}", one.table);
-                (kept.contains(column) || kept.contains(&name)).then_some(name)
-            })
-            .collect();
-        let accepted = Vec::from_iter(accepted);
-        if !accepted.is_empty() {
-            report = rehearse_steps(draft, finish, &steps, &accepted, look_ups).await?;
-        }
-        if let Some(report) = report {
-            if steps
-                .iter()
-                .all(|step| report.validates_recovery_step(*step))
-            {
-                return Ok(ResumeStepsPassingRehearsal {
-                    steps,
-                    report,
-                    left_out,
-                    accepted,
-                });
-            }
-            left_out.get_or_insert(report);
-        }
-        steps.pop();
-    }
-    let report = Box::pin(look_ups.rehearsal.build_report(&look_ups.session)).await?;
-    Ok(ResumeStepsPassingRehearsal {
-        steps,
-        report,
-        left_out,
-        accepted: Vec::new(),
-    })
-}
-
-/// Rehearses the known part of `adopt`, and keeps what no answer about a column could mend.
-pub async fn find_tables_in_the_way(
-    draft: &ConfigDraft<'_>,
-    finish: &ProposedResumeWrites,
-    look_ups: &DraftConfigTestLookups,
-) -> Result<Option<RehearsalReport>, Failure> {
-    let mut known = finish.clone();
-    known.adopt.guessed_roles.clear();
-    for column in finish.adopt.unknown_columns() {
-        known.adopt.set_undetermined_column_value(column, None);
-    }
-    if known.adopt.basis() == Basis::Guess {
-        return Ok(None);
-    }
-    let steps = [RehearsedRecoveryStep::Adopt];
-    let mut report = rehearse_steps(draft, &known, &steps, &[], look_ups).await?;
-    if let Some(report) = &mut report {
-        report.differences.retain(|one| {
-            report.left_out.contains(&one.table) && one.column.as_deref() == Some("*")
-        });
-    }
-    Ok(report)
-}
-
-/// Returns `None` if the configuration with these steps cannot be read.
-async fn rehearse_steps(
-    draft: &ConfigDraft<'_>,
-    finish: &ProposedResumeWrites,
-    steps: &[RehearsedRecoveryStep],
-    accepted: &[String],
-    look_ups: &DraftConfigTestLookups,
-) -> Result<Option<RehearsalReport>, Failure> {
-    let late_worker = LateWorkerBehaviour::LivesFor(DEFAULT_WORKER_LIFETIME.to_owned());
-    let sections = commented::enabled_resume_steps_toml(&draft.schema, finish, steps, &late_worker);
-    let text = ResumeConfigText {
-        active: Some(&sections),
-        accepted,
-        ..ResumeConfigText::default()
-    };
-    let Ok(session) = draft.open_rehearsal_session(text).await else {
-        return Ok(None);
-    };
-    // An answer may have added a paid status since the history was sampled.
-    let mut rehearsal = look_ups.rehearsal.clone();
-    let sampled = rehearsal
-        .history
-        .tables
-        .get_mut(&PaymentOperationRowKind::Order);
-    if let Some((sampled, orders)) = sampled.zip(draft.proposed_mapping().orders) {
-        sampled.paid_statuses = orders.mapped_values("paid").to_vec();
-    }
-    Ok(Some(Box::pin(rehearsal.build_report(&session)).await?))
 }

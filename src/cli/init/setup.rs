@@ -16,12 +16,15 @@ pub struct InitCommandContext<'a> {
     pub place: PathBuf,
     /// The text of the configuration file before this run, if the file exists.
     pub before: Option<String>,
+    /// Whether that file has a `[finish]`, which `init` never replaces.
+    pub has_finish: bool,
 }
 
 impl<'a> InitCommandContext<'a> {
     pub fn new(
         args: &'a InitArgs,
         common: &'a CommonArgs,
+        settings: &Settings,
         variable: EnvVarReader<'a>,
     ) -> Result<Self, Failure> {
         let file = config::find_config_file(
@@ -34,6 +37,10 @@ impl<'a> InitCommandContext<'a> {
             common,
             variable,
             before: existing.map(config::read_file_with_limits).transpose()?,
+            has_finish: settings
+                .mapping
+                .iter()
+                .any(|mapping| mapping.finish.is_some()),
             place: file.unwrap_or_else(|| PathBuf::from("unstuck.toml")),
         })
     }

@@ -1,164 +1,329 @@
-//! The last lines of `init`: what is on, what is off and why, and the one next command.
+//! The end of `init`: it writes the file, and says which of the four signals and the resume are on.
 
 use config::settings::Settings;
+use discover::write;
+use document::{Document, Text, Tone};
 use mapping::finish::DirectWriteAction;
-use mapping::{Mapping, Relation};
+use mapping::{ColumnRoleSource, Mapping, Relation, RelationMapping};
+use monitor::remark::Remark;
+use monitor::snapshot::{Signal, Snapshot};
+use payments::rule::{RuleReport, RuleState};
+use payments::terms::SendFence;
+use payments::time::{age, format_duration};
+use rehearsal::history::RehearsedRecoveryStep;
+use rehearsal::report::RehearsalReport;
+use store::postgres::PgStore;
 
-use super::show::print_wrapped;
-use crate::cli::out::Out;
+use super::resume::{Off, Outcome};
+use super::setup::InitCommandContext;
+use super::show::format_mapped_field_source;
+use super::{install, responses};
+use crate::cli::connect;
+use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
+use crate::cli::rehearse::last_result;
 
-/// Why a resume writes nothing.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum FinishOff {
-    NoProvider,
-    NoRow,
-    NoExample,
-    /// The service writes these tables too.
-    OtherTables(Vec<String>),
-    NotCompared(Vec<String>),
-    /// These values and roles are neither proven nor answered.
-    Unproven(Vec<String>),
-    Differs,
-    NotChosen,
+/// The state of one line of the summary, with what it rests on or lacks.
+enum Feature {
+    On(String),
+    Off(String),
+    NotKnown(String),
+    Broken(String),
 }
 
-impl FinishOff {
-    /// A phrase that follows "because".
-    pub fn reason(&self) -> String {
-        match self {
-            Self::NoProvider => "nothing can be rehearsed without a provider".to_owned(),
-            Self::NoRow => "a stuck payment has no row that could be updated".to_owned(),
-            Self::NoExample => "no paid payment shows what your service writes".to_owned(),
-            Self::OtherTables(tables) => format!(
-                "your service also writes {} when it finishes a payment",
-                tables.join(", ")
-            ),
-            Self::NotCompared(tables) => format!("{} could not be compared", tables.join(", ")),
-            Self::Unproven(guesses) => format!("your rows do not prove {}", guesses.join(", ")),
-            Self::Differs => "no step passed the rehearsal".to_owned(),
-            Self::NotChosen => "you have not turned it on".to_owned(),
-        }
-    }
-
-    fn next_command(&self) -> &'static str {
-        match self {
-            Self::NoProvider => "unstuck init   (after you uncomment the provider section)",
-            Self::Unproven(_) => "unstuck init   (it asks for that)",
-            Self::NotCompared(_) => "unstuck init   (once it can read them, or to dismiss them)",
-            Self::NotChosen => "unstuck init --finish",
-            Self::NoRow | Self::OtherTables(_) => {
-                "unstuck resume --all   (it lists what your application has to finish)"
-            }
-            Self::NoExample | Self::Differs => "unstuck check",
-        }
-    }
-}
-
-/// `install` is the command that installs this configuration, if that is still to be done.
-pub fn print_summary(
-    settings: &Settings,
-    off: Option<&FinishOff>,
-    install: Option<&str>,
+pub async fn conclude(
+    setup: &InitCommandContext<'_>,
+    outcome: Outcome,
     out: &mut Out<'_>,
-) {
-    let Some(mapping) = &settings.mapping else {
-        return;
-    };
-    out.print_line("");
-    print_wrapped("On:    ", &turned_on(settings, mapping).join(", "), out);
-    if settings.providers.is_empty() {
-        print_wrapped("Off:   ", "lookups, because no provider is configured", out);
-    }
-    if let Some(off) = off {
-        print_wrapped(
-            "Off:   ",
-            &format!(
-                "[finish], because {}. A resume writes nothing to your tables",
-                off.reason()
-            ),
-            out,
-        );
-    } else if has_step(mapping, DirectWriteAction::Adopt)
-        && !has_step(mapping, DirectWriteAction::Fail)
-    {
-        print_wrapped(
-            "Off:   ",
-            "marking as failed, until declined payments prove what it writes",
-            out,
-        );
-    }
-    let gaps = mapping.comparison_gaps();
-    if !gaps.is_empty() {
-        print_wrapped(
-            "Off:   ",
-            &format!(
-                "checking {}, because the mapping does not have them",
-                gaps.join(", ")
-            ),
-            out,
-        );
-    }
-    if !mapping.not_confirmed.is_empty() {
-        print_wrapped("Guess: ", &mapping.not_confirmed.join(", "), out);
-    }
-    let off = if settings.providers.is_empty() {
-        Some(&FinishOff::NoProvider)
+) -> CommandResult {
+    if setup.args.print {
+        out.print_lines(&outcome.config);
     } else {
-        off
+        Box::pin(save_and_summarise(setup, &outcome, out)).await?;
+    }
+    let (true, Some(off)) = (setup.args.finish, &outcome.off) else {
+        return Ok(ExitCode::Ok);
     };
-    out.print_line(&format!(
-        "Next:  {}",
-        off.map(FinishOff::next_command)
-            .or(install)
-            .unwrap_or("unstuck")
-    ));
+    let why = format!("[finish] was not turned on, because {}.", off.reason());
+    if matches!(off, Off::NotKnown(_)) {
+        return Err(Failure::for_undetermined_result(why));
+    }
+    Err(Failure::problem_or_refusal(why))
+}
+
+async fn save_and_summarise(
+    setup: &InitCommandContext<'_>,
+    outcome: &Outcome,
+    out: &mut Out<'_>,
+) -> Result<(), Failure> {
+    let settings = setup.resolve_settings(&outcome.config)?;
+    let place = setup
+        .place
+        .strip_prefix(".")
+        .unwrap_or(&setup.place)
+        .display();
+    let saved = if setup.before.as_ref() == Some(&outcome.config) {
+        format!("Nothing was changed in {place}.")
+    } else {
+        write::save_config_atomically(&setup.place, &outcome.config)
+            .map_err(|why| setup.config_left_unchanged_failure(&why))?;
+        format!("Wrote {place}.")
+    };
+    if let Some(report) = &outcome.report {
+        last_result::save_rehearsal_result(report, &settings, setup.variable, out);
+    }
+    if !outcome.suggestions.is_empty() {
+        out.print_line("A resume can also use these settings. Copy the ones that apply:");
+        out.print_lines(&outcome.suggestions);
+    }
+    let Some(mapping) = &settings.mapping else {
+        return Ok(());
+    };
+    out.show_activity("Counting the open payments");
+    let store = connect::build_store_for_command(&settings)?;
+    let mut polled = Box::pin(store.poll_without_rules()).await;
+    if let Ok(snapshot) = &mut polled
+        && let Some(counts) = responses::read_feed(&settings, setup.variable).await
+    {
+        counts.add_counts_to_snapshot(snapshot);
+    }
+    let mut page = Document::default();
+    let mut rows = match &polled {
+        Ok(snapshot) => signal_rows(&settings, mapping, snapshot),
+        Err(why) => vec![Feature::NotKnown(why.to_string()).row("signals")],
+    };
+    rows.push(resume_feature(&settings, mapping, outcome).row("resume"));
+    page.add_blank_line();
+    page.add_table(&["", "what", "why"], rows);
+    add_limits(&mut page, mapping);
+    if let Ok(snapshot) = &polled {
+        add_poll(&mut page, &settings, snapshot);
+    }
+    page.add_blank_line();
+    let indexes = store.missing_indexes().await.unwrap_or_default();
+    page.details(|page| {
+        for index in &indexes {
+            page.add_paragraph(format!("Missing index: {}", index.definition));
+        }
+    });
+    let next = Box::pin(next_command(&mut page, &store, &settings, outcome)).await;
+    page.add_paragraph(
+        Text::from(format!("{saved} Open the console with ")) + Text::command("unstuck") + ".",
+    );
+    if let Some(next) = next {
+        page.add_labelled_value("Next", next);
+    }
+    out.print(&page);
+    Ok(())
+}
+
+/// Returns the way on, and adds the commands that install a `[finish]` which works.
+async fn next_command(
+    page: &mut Document,
+    store: &PgStore,
+    settings: &Settings,
+    outcome: &Outcome,
+) -> Option<Text> {
+    let report = outcome.report.as_ref();
+    let paid = report.and_then(|report| report.steps.get(&RehearsedRecoveryStep::Adopt));
+    let install;
+    let (command, when) = match &outcome.off {
+        Some(off) => off.way_on()?,
+        None if settings.providers.is_empty() => Off::NoProvider.way_on()?,
+        None if paid.is_some_and(|paid| paid.agreed < paid.tried) => {
+            ("unstuck rehearse", "once the differences are corrected")
+        }
+        None => {
+            let limit = outcome.approval_limit.as_ref();
+            install = install::add_commands(page, store, settings, limit).await?;
+            (
+                install.as_str(),
+                "init --verbose shows the owner's other commands",
+            )
+        }
+    };
+    Some(Text::command(command) + Text::faint(format!(" ({when})")))
+}
+
+impl Feature {
+    fn read(source: String, failure: Option<&str>) -> Self {
+        failure.map_or(Self::On(source), |why| Self::NotKnown(why.to_owned()))
+    }
+
+    fn row(self, name: &str) -> Vec<Text> {
+        let (tone, sign, text) = match self {
+            Self::On(text) => (Tone::Good, "ok", text),
+            Self::Off(text) => (Tone::Caution, "off", text),
+            Self::NotKnown(why) => (Tone::Unknown, "?", format!("NOT KNOWN: {why}")),
+            Self::Broken(text) => (Tone::Critical, "!!", text),
+        };
+        vec![Text::toned(tone, sign), name.into(), text.into()]
+    }
+}
+
+fn signal_rows(settings: &Settings, mapping: &Mapping, snapshot: &Snapshot) -> Vec<Vec<Text>> {
+    let count = |signal: Signal, source: String, needs: &str| {
+        if snapshot.signals_off.contains_key(&signal) {
+            return Feature::Off(format!("needs {needs}"));
+        }
+        Feature::read(source, snapshot.signals.not_known_reason())
+    };
+    let stuck = count(
+        Signal::Stuck,
+        describe_records(mapping),
+        "idempotency records",
+    );
+    let unknown = count(Signal::Unknown, describe_open(mapping), "an open status");
+    let is_on = |rule: &&RuleReport| !matches!(rule.state, RuleState::Off { .. });
+    let invariants = match snapshot.rules.iter().filter(is_on).count() {
+        0 => Feature::Off("none applies to your tables".to_owned()),
+        1 => Feature::On("1 applies to your tables".to_owned()),
+        count => Feature::On(format!("{count} apply to your tables")),
+    };
+    let rates = match responses::source_name(settings) {
+        Some(source) => Feature::read(source, snapshot.rates.missing_value_reason()),
+        None => Feature::Off("needs an access log, a table or Prometheus".to_owned()),
+    };
+    vec![
+        stuck.row("stuck records"),
+        unknown.row("unknown"),
+        invariants.row("invariants"),
+        rates.row("409 / 422"),
+    ]
+}
+
+fn role_text(table: &RelationMapping, role: &str) -> Option<String> {
+    Some(format_mapped_field_source(table.column_role_source(role)?))
+}
+
+/// The table's name, unless it is a SELECT or stands for the payments.
+fn table_name(table: &RelationMapping) -> &str {
+    if table.from.contains([' ', '\n', '@']) {
+        return "payments";
+    }
+    table.from.strip_prefix("public.").unwrap_or(&table.from)
+}
+
+fn describe_records(mapping: &Mapping) -> String {
+    let Some(records) = mapping.tables.get(&Relation::IdempotencyKeys) else {
+        return "keys on the payments".to_owned();
+    };
+    let lease = match ["lease_until", "locked_at", "lease"].map(|role| role_text(records, role)) {
+        [Some(until), ..] => format!("lease in {until}"),
+        [None, Some(since), Some(length)] => format!("lease of {length} from {since}"),
+        [None, ..] => "no lease".to_owned(),
+    };
+    format!("{}, {lease}", table_name(records))
+}
+
+/// Says which rows have an unknown outcome: payments in the state `unknown`, else the open ones, else records.
+fn describe_open(mapping: &Mapping) -> String {
+    let choices: [(Relation, &[&str]); 3] = [
+        (Relation::Payments, &["unknown"]),
+        (Relation::Payments, &["created", "open"]),
+        (Relation::IdempotencyKeys, &["unknown"]),
+    ];
+    let described = choices.into_iter().find_map(|(relation, states)| {
+        let table = mapping.tables.get(&relation)?;
+        let values = states.iter().filter_map(|state| role_text(table, state));
+        let values = values.reduce(|all, next| format!("{all}, {next}"))?;
+        let (name, mut states) = (table_name(table), states.iter());
+        let first = states.find_map(|state| table.column_role_source(state));
+        if let Some(ColumnRoleSource::Where(_)) = first {
+            return Some(format!("{name} where {values}"));
+        }
+        Some(format!(
+            "{name} with {} {values}",
+            role_text(table, "status")?
+        ))
+    });
+    described.unwrap_or_default()
+}
+
+fn resume_feature(settings: &Settings, mapping: &Mapping, outcome: &Outcome) -> Feature {
+    if let Some(off) = &outcome.off {
+        return Feature::Off(off.reason());
+    }
+    if settings.providers.is_empty() {
+        return Feature::Off(Off::NoProvider.reason());
+    }
+    let Some(report) = outcome.report.as_ref().filter(|report| report.tried > 0) else {
+        return Feature::NotKnown("no finished payment could be rehearsed".to_owned());
+    };
+    let RehearsalReport { agreed, tried, .. } = report;
+    let result = match mapping.resend_endpoint() {
+        Some(endpoint) => format!("are found, for a resend to {endpoint}"),
+        None if has_step(mapping, DirectWriteAction::Adopt) => "end as in your service".to_owned(),
+        None => "are found, for your application to finish".to_owned(),
+    };
+    let text = format!("{agreed} of {tried} rehearsed payments {result}");
+    if !report.differences.is_empty() {
+        Feature::Broken(text)
+    } else if report.not_compared.is_empty() {
+        Feature::On(text)
+    } else {
+        Feature::NotKnown(Off::NotCompared(report.not_compared.clone()).reason())
+    }
 }
 
 fn has_step(mapping: &Mapping, step: DirectWriteAction) -> bool {
-    mapping
-        .finish
-        .as_ref()
-        .is_some_and(|finish| finish.steps.contains_key(&step))
+    let finish = mapping.finish.as_ref();
+    finish.is_some_and(|finish| finish.steps.contains_key(&step))
 }
 
-fn turned_on(settings: &Settings, mapping: &Mapping) -> Vec<String> {
-    let relations = [
-        Relation::Payments,
-        Relation::Orders,
-        Relation::IdempotencyKeys,
-        Relation::Refunds,
-        Relation::Outbox,
-    ];
-    let mapped = relations
-        .into_iter()
-        .filter(|relation| mapping.tables.contains_key(relation));
-    let mut on: Vec<String> = mapped
-        .map(|relation| relation.as_str().replace('_', " "))
-        .collect();
-    on.extend(
-        settings
-            .providers
-            .iter()
-            .map(|provider| format!("lookups at {}", provider.name)),
-    );
-    for (step, name) in [
-        (DirectWriteAction::Adopt, "marking as paid"),
-        (DirectWriteAction::Fail, "marking as failed"),
-    ] {
-        if has_step(mapping, step) {
-            on.push(name.to_owned());
+/// Adds the steps that are off although a resume writes rows, and the guesses.
+fn add_limits(page: &mut Document, mapping: &Mapping) {
+    if let Some(finish) = &mapping.finish
+        && has_step(mapping, DirectWriteAction::Adopt)
+    {
+        let has_records = mapping.tables.contains_key(&Relation::IdempotencyKeys);
+        let can_fail = has_step(mapping, DirectWriteAction::Fail);
+        let mut add = |step: &str| page.add_labelled_value("Off", step);
+        if !can_fail {
+            add("mark as failed, because no declined payment has passed the rehearsal");
+        }
+        if has_records && finish.uncharged.retry_command.is_none() {
+            add("let the service retry, which needs retry_command");
+        }
+        if has_records && can_fail && finish.uncharged.send != SendFence::Declared {
+            add("mark as not charged before the provider has forgotten the key");
         }
     }
-    if let Some(endpoint) = mapping.resend_endpoint() {
-        on.push(format!(
-            "resending webhooks to {endpoint} with Stripe's CLI"
-        ));
-    } else if mapping
-        .finish
-        .as_ref()
-        .is_some_and(|finish| finish.application.is_some())
-    {
-        on.push("finishing in your application".to_owned());
+    if !mapping.not_confirmed.is_empty() {
+        page.add_labelled_value("Guess", mapping.not_confirmed.join(", "));
     }
-    on
+}
+
+/// Adds the open payments as the console will count them, and what it will warn about.
+fn add_poll(page: &mut Document, settings: &Settings, snapshot: &Snapshot) {
+    let limit = format_duration(settings.policy.stuck_after);
+    for (signal, what) in [
+        (Signal::Unknown, "payments open"),
+        (Signal::Stuck, "keys in progress"),
+    ] {
+        let Some(counted) = snapshot.signal_count(signal) else {
+            continue;
+        };
+        let Some(oldest) = counted.oldest else {
+            continue;
+        };
+        let (count, oldest) = (counted.count, format_duration(age(oldest, snapshot.db_now)));
+        let mut line = format!("{count} {what} for more than {limit}, the oldest for {oldest}");
+        if !counted.money.is_empty() {
+            line = format!("{line}, {}", counted.money);
+        }
+        page.add_labelled_value("Now", line);
+    }
+    for warning in &snapshot.warnings {
+        page.add_labelled_value("Warning", format!("{} {}", warning.what, warning.next));
+    }
+    for remark in &snapshot.remarks {
+        // The guesses have a line of their own.
+        if !matches!(remark, Remark::GuessedMapping(_)) {
+            page.add_labelled_value("Note", remark.to_string());
+        }
+    }
+    if !snapshot.comparison_gaps.is_empty() {
+        let gaps = snapshot.comparison_gaps.join(", ");
+        page.details(|page| page.add_labelled_value("Not mapped", gaps));
+    }
 }

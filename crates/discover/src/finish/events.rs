@@ -8,30 +8,27 @@ use rehearsal::footprint::{Change, Part};
 use serde_json::Value;
 
 use super::template::{ColumnValueTemplateBuilder, ExampleValue, is_word_from_code};
-use super::{ColumnAssignments, CompletedPaymentExample, FILL_IN_MARKER};
+use super::{ColumnAssignments, Example, ExampleRow, FILL_IN_MARKER};
 use crate::catalogue::CatalogueColumn;
 use crate::lexicon::WordMeaning as S;
 use crate::names::{name_meanings, split_name_into_words};
-use crate::row::Row;
 use crate::states::{MappedPaymentState, state_implied_by_name};
 
 /// The maximum number of events that one finish is taken to write to one table.
 const MAX_EVENTS: usize = 4;
-
-type Example<'a> = (&'a CompletedPaymentExample, &'a Row);
 
 /// Returns the values of each event that the service writes to this table. The list is empty if the table is no outbox:
 /// a ledger, a ticket or an entitlement is never inserted on a guess.
 pub(super) fn propose_events<'a>(
     templater: &ColumnValueTemplateBuilder<'_>,
     part: &'a Part,
-    operations: &'a [CompletedPaymentExample],
+    finished: &'a [Example<'a>],
 ) -> Vec<ColumnAssignments> {
-    let examples: Vec<Example<'a>> = operations
+    let examples: Vec<ExampleRow<'a>> = finished
         .iter()
-        .filter_map(|one| Some((one, part.rows.get(&one.nth?)?)))
+        .filter_map(|example| Some((example, part.rows.get(&example.nth)?)))
         .filter(|(_, rows)| rows.len() == part.usual_row_count())
-        .flat_map(|(one, rows)| rows.iter().map(move |row| (one, row)))
+        .flat_map(|(example, rows)| rows.iter().map(move |row| (example, row)))
         .collect();
     let columns = || part.table.columns.iter();
     let is_plain = part.change == Change::Inserted
@@ -48,7 +45,7 @@ pub(super) fn propose_events<'a>(
     else {
         return Vec::new();
     };
-    let values = |(name, examples): (&str, Vec<Example<'a>>)| {
+    let values = |(name, examples): (&str, Vec<ExampleRow<'a>>)| {
         let value = |column: &Column| {
             let value = if column.name() == topic.name() {
                 Some(name.into())
@@ -63,33 +60,33 @@ pub(super) fn propose_events<'a>(
 }
 
 /// Whether a column holds the payment's amount, or the end of something that was bought.
-fn grants_or_books(column: &Column, examples: &[Example<'_>]) -> bool {
+fn grants_or_books(column: &Column, examples: &[ExampleRow<'_>]) -> bool {
     let cells = || {
         examples
             .iter()
-            .map(|(one, row)| (one, row.get(column.name())))
+            .map(|(example, row)| (example, row.get(column.name())))
     };
     if column.is_time() {
         return is_expiry_or_deadline_column_name(column.name())
             && cells().all(|(_, cell)| cell.is_some_and(|cell| !cell.is_null()));
     }
     matches!(column.kind, Kind::Integer | Kind::Decimal)
-        && cells().all(|(one, cell)| {
+        && cells().all(|(example, cell)| {
             cell.and_then(Value::as_f64)
-                .is_some_and(|number| one.has_amount(number.abs()))
+                .is_some_and(|number| example.has_amount(number.abs()))
         })
 }
 
 /// Groups the rows by a column, if every finish wrote the same `count` words to it.
 fn group_by_topic<'a>(
     column: &Column,
-    examples: &[Example<'a>],
+    examples: &[ExampleRow<'a>],
     count: usize,
-) -> Option<BTreeMap<&'a str, Vec<Example<'a>>>> {
-    let mut events: BTreeMap<&str, Vec<Example<'a>>> = BTreeMap::new();
-    for (operation, row) in examples {
+) -> Option<BTreeMap<&'a str, Vec<ExampleRow<'a>>>> {
+    let mut events: BTreeMap<&str, Vec<ExampleRow<'a>>> = BTreeMap::new();
+    for (example, row) in examples {
         let topic = row.get(column.name())?.as_str()?;
-        events.entry(topic).or_default().push((operation, row));
+        events.entry(topic).or_default().push((example, row));
     }
     let is_fixed = events.len() == count && events.keys().all(|topic| is_word_from_code(topic));
     is_fixed.then_some(events)
@@ -129,12 +126,12 @@ fn announces(topic: &str, part: &Part) -> Option<Announcement> {
 fn event_value<'a>(
     templater: &ColumnValueTemplateBuilder<'_>,
     column: &Column,
-    examples: &[Example<'a>],
+    examples: &[ExampleRow<'a>],
 ) -> Option<Value> {
     let definition = &column.definition;
-    let sample = |(operation, row): &Example<'a>| {
+    let sample = |(example, row): &ExampleRow<'a>| {
         let value = row.get(column.name())?.clone();
-        Some(ExampleValue { operation, value })
+        Some(ExampleValue { example, value })
     };
     let Some(samples) = examples.iter().map(sample).collect::<Option<Vec<_>>>() else {
         let is_required = !definition.is_nullable && definition.default.is_none();
@@ -151,7 +148,10 @@ fn event_value<'a>(
         return None;
     }
     let template = templater.template_for_column(&described(column), &samples);
-    let distinct: BTreeSet<String> = samples.iter().map(|one| one.value.to_string()).collect();
+    let distinct: BTreeSet<String> = samples
+        .iter()
+        .map(|sample| sample.value.to_string())
+        .collect();
     let first = &samples.first()?.value;
     Some(match (column.kind, first) {
         _ if template != FILL_IN_MARKER => template,

@@ -5,30 +5,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use mapping::ColumnRoleSource;
 use rehearsal::changes::is_version_counter_name;
 use rehearsal::history::PaymentOperationRowKind::Order;
-use rehearsal::paid_orders::{OrderSincePayment, SEVERAL_ORDERS, names_fulfilment};
+use rehearsal::paid_orders::{OrderSincePayment, SEVERAL_ORDERS};
 use serde_json::Value;
+use vocabulary::{is_plainly_paid, names_fulfilment};
 
 use super::template::template_for_time_offset;
-use super::{CompletedExampleRows, FILL_IN_MARKER, ResumeStepWrites};
+use super::{CompletedExampleRows, FILL_IN_MARKER, StepWrites, Target};
 use crate::basis::Candidate;
 use crate::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::lexicon::WordMeaning as S;
-use crate::names::{name_meanings, split_name_into_words};
+use crate::names::name_meanings;
 use crate::order::is_unpaid_order_status;
 use crate::row;
 use crate::states::{MappedPaymentState, state_implied_by_name};
 
 impl CompletedExampleRows<'_> {
     /// Adds the order's values to a step, and the candidates for each status that is not proven.
-    pub(super) fn propose_order_writes(mut self, step: &mut ResumeStepWrites) {
+    pub(super) fn propose_order_writes(mut self, step: &mut StepWrites) {
         if self.rows.is_empty() {
             return;
         }
         if self.has_unchanged_orders() {
-            self.rows
-                .retain(|(example, _)| example.order_since == OrderSincePayment::Unchanged);
+            self.rows.retain(|(example, _)| {
+                example.operation.order_since == OrderSincePayment::Unchanged
+            });
         }
-        step.order = self.build_column_assignments(|column, _| self.order_value(column));
+        let values = self.build_column_assignments(|column, _| self.order_value(column));
+        step.add(Target::Own(Order), &self.table.written, values);
         for column in &self.table.columns {
             if self.is_order_status(column) && self.proven_status(column).is_none() {
                 step.order_statuses
@@ -40,19 +43,20 @@ impl CompletedExampleRows<'_> {
     fn has_unchanged_orders(&self) -> bool {
         self.rows
             .iter()
-            .filter(|(example, _)| example.order_since == OrderSincePayment::Unchanged)
+            .filter(|(example, _)| example.operation.order_since == OrderSincePayment::Unchanged)
             .count()
             >= SEVERAL_ORDERS
     }
 
+    fn is_set_by_paying(&self, column: &CatalogueColumn) -> bool {
+        let change = self.templater.changes.for_column(Order, &column.name);
+        change.is_known_to_be_written()
+    }
+
     fn is_order_status(&self, column: &CatalogueColumn) -> bool {
-        let is_changed = self
-            .templater
-            .changes
-            .for_column(Order, &column.name)
-            .is_known_to_be_written();
         self.roles.column("status") == Some(&column.name)
-            || (is_changed && name_meanings(&column.name).last() == Some(&Some(S::Status)))
+            || (self.is_set_by_paying(column)
+                && name_meanings(&column.name).last() == Some(&Some(S::Status)))
     }
 
     fn order_value(&self, column: &CatalogueColumn) -> Option<Value> {
@@ -95,22 +99,22 @@ impl CompletedExampleRows<'_> {
             only(counts.keys().cloned())?
         } else {
             // Nothing dates these orders. The status has to say "paid" itself, or be the only one that the column allows.
-            only(counts.keys().filter(|status| says_paid(status)).cloned())
-                .or_else(|| only(declared_statuses(column)))?
+            only(
+                counts
+                    .keys()
+                    .filter(|status| is_plainly_paid(status))
+                    .cloned(),
+            )
+            .or_else(|| only(declared_statuses(column)))?
         };
         // Unpaid orders may have the status too, and must not come to count as paid.
-        let is_set_by_paying = self
-            .templater
-            .changes
-            .for_column(Order, &column.name)
-            .is_known_to_be_written();
-        if !is_set_by_paying && !self.roles.mapped_values("paid").contains(&status) {
+        if !self.is_set_by_paying(column) && !self.roles.mapped_values("paid").contains(&status) {
             return None;
         }
         let has_moved_on = self
             .rows
             .iter()
-            .any(|(example, _)| example.order_since == OrderSincePayment::MovedOn);
+            .any(|(example, _)| example.operation.order_since == OrderSincePayment::MovedOn);
         let is_about_payment = name_meanings(&column.name).contains(&Some(S::Payment));
         if *counts.get(&status)? < SEVERAL_ORDERS
             || names_fulfilment(&status)
@@ -152,7 +156,7 @@ impl CompletedExampleRows<'_> {
             .into_iter()
             .map(|status| {
                 let moved = self.rows.iter().filter(|(example, order)| {
-                    example.order_since == OrderSincePayment::MovedOn
+                    example.operation.order_since == OrderSincePayment::MovedOn
                         && row::column_text(order, &column.name).as_ref() == Some(&status)
                 });
                 let since = match moved.count() {
@@ -185,10 +189,6 @@ fn may_follow_payment(column: &CatalogueColumn, status: &str) -> bool {
     !has_ended
         && !is_unpaid_order_status(status)
         && column.default_value().as_deref() != Some(status)
-}
-
-fn says_paid(status: &str) -> bool {
-    split_name_into_words(status) == ["paid"]
 }
 
 fn only(mut statuses: impl Iterator<Item = String>) -> Option<String> {

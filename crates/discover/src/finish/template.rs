@@ -9,24 +9,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use rehearsal::changes::{
     ColumnChangeOnCompletion, InferredColumnChanges, is_version_counter_name,
 };
-use rehearsal::history::PaymentOperationRowKind;
+use rehearsal::history::PaymentOperationRowKind::{self, Order, Payment, Record};
+use rehearsal::history::RehearsedRecoveryStep;
 use rehearsal::value::{
     DocumentEncoding, StoredTime, decode_if_json_document, decode_json_document, is_derived_header,
     is_uuid, timestamp_tolerance_seconds,
 };
+use serde_json::value::Index;
 use serde_json::{Map, Value};
 
-use super::{CompletedPaymentExample, ExamplePaymentOutcome, sql};
+use super::{Example, FILL_IN_MARKER, sql};
 use crate::DiscoveredDatabase;
 use crate::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::lexicon::WordMeaning as S;
 use crate::names::{name_meanings, split_name_into_words};
 use crate::row;
 use crate::states::state_implied_by_name;
-
-/// The marker for a value that the user still has to fill in. It is not a valid placeholder, so a configuration that
-/// contains it is refused.
-pub const FILL_IN_MARKER: &str = "{FILL_IN}";
 
 /// Words that occur in a service's fixed messages and URL paths, and that are missing from the lexicon used for table
 /// and column names.
@@ -38,14 +36,13 @@ const MAX_JSON_DEPTH: usize = 8;
 
 /// The value of one column or JSON field in one completed payment that serves as an example.
 pub(super) struct ExampleValue<'a> {
-    pub(super) operation: &'a CompletedPaymentExample,
+    pub(super) example: &'a Example<'a>,
     pub(super) value: Value,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum PlaceholderOrigin {
-    Record,
-    Payment,
+    Row(PaymentOperationRowKind),
     Charge,
 }
 
@@ -65,74 +62,42 @@ struct PlaceholderSource {
     owner: PlaceholderOrigin,
     column: String,
     conversion: PlaceholderConversion,
-    /// The word meanings that are typical of the name of a column or JSON key that holds this placeholder's value.
-    senses: &'static [S],
 }
 
-/// The template placeholders, such as `{order}`. Each entry has the placeholder, the row and the mapped field that hold
-/// its value, and the word meanings in a name that suggest it; the first entry that fits is used.
-const PLACEHOLDER_DEFINITIONS: &[(&str, PlaceholderOrigin, &str, &[S])] = &[
-    (
-        "{ref}",
-        PlaceholderOrigin::Payment,
-        "provider_ref",
-        CHARGE_ID_COLUMN_NAME_HINTS,
-    ),
-    (
-        "{ref}",
-        PlaceholderOrigin::Record,
-        "provider_ref",
-        CHARGE_ID_COLUMN_NAME_HINTS,
-    ),
-    (
-        "{order}",
-        PlaceholderOrigin::Payment,
-        "order_id",
-        &[S::Order, S::Basket],
-    ),
-    (
-        "{order}",
-        PlaceholderOrigin::Record,
-        "order_id",
-        &[S::Order, S::Basket],
-    ),
-    (
-        "{payment}",
-        PlaceholderOrigin::Payment,
-        "id",
-        PAYMENT_WORD_MEANINGS,
-    ),
-    (
-        "{payment}",
-        PlaceholderOrigin::Record,
-        "payment_id",
-        PAYMENT_WORD_MEANINGS,
-    ),
-    (
-        "{amount}",
-        PlaceholderOrigin::Payment,
-        "amount",
-        AMOUNT_MEANINGS,
-    ),
-    (
-        "{currency}",
-        PlaceholderOrigin::Payment,
-        "currency",
-        &[S::Currency],
-    ),
-    (
-        "{key}",
-        PlaceholderOrigin::Record,
-        "key",
-        &[S::Key, S::Idempotency],
-    ),
-    ("{scope}", PlaceholderOrigin::Record, "scope", &[S::Tenant]),
+/// The placeholders that a role of the mapping supplies, each with that role and its row. The first that fits is used.
+const ROLE_PLACEHOLDERS: &[(&str, PaymentOperationRowKind, &str)] = &[
+    ("{ref}", Payment, "provider_ref"),
+    ("{ref}", Record, "provider_ref"),
+    ("{order}", Payment, "order_id"),
+    ("{order}", Record, "order_id"),
+    ("{payment}", Payment, "id"),
+    ("{payment}", Record, "payment_id"),
+    ("{amount}", Payment, "amount"),
+    ("{currency}", Payment, "currency"),
+    ("{key}", Record, "key"),
+    ("{scope}", Record, "scope"),
 ];
 
-const CHARGE_ID_COLUMN_NAME_HINTS: &[S] =
-    &[S::Reference, S::Provider, S::ProviderId, S::ProviderRef];
-const PAYMENT_WORD_MEANINGS: &[S] = &[S::Payment, S::Movement];
-const AMOUNT_MEANINGS: &[S] = &[S::Amount, S::Total, S::Minor];
+/// The placeholders that the provider's charge supplies, for a service whose rows lack those values.
+const CHARGE_PLACEHOLDERS: &str =
+    "ref found_ref charge_id card_brand card_last4 amount_minor currency currency_lower order";
+
+/// Returns the meanings that are typical of the name of a column or JSON key with this placeholder's value.
+fn typical_senses(placeholder: &str) -> &'static [S] {
+    match placeholder {
+        "{ref}" | "{found_ref}" | "{charge_id}" => {
+            &[S::Reference, S::Provider, S::ProviderId, S::ProviderRef]
+        }
+        "{order}" => &[S::Order, S::Basket],
+        "{payment}" => &[S::Payment, S::Movement],
+        "{amount}" | "{amount_minor}" => &[S::Amount, S::Total, S::Minor],
+        "{currency}" | "{currency_lower}" => &[S::Currency],
+        "{card_brand}" | "{card_last4}" => &[S::Card],
+        "{key}" => &[S::Key, S::Idempotency],
+        "{scope}" => &[S::Tenant],
+        _ => &[],
+    }
+}
 
 /// The column roles whose values change when a payment is completed. Their old values are of no use as placeholders in
 /// a proposed `[finish]` value.
@@ -146,31 +111,30 @@ const FIELDS_CHANGED_ON_COMPLETION: &[&str] = &[
 ];
 
 pub(super) struct ColumnValueTemplateBuilder<'a> {
-    pub(super) outcome: ExamplePaymentOutcome,
+    pub(super) step: RehearsedRecoveryStep,
     pub(super) changes: &'a InferredColumnChanges,
-    found: &'a DiscoveredDatabase,
+    pub(super) found: &'a DiscoveredDatabase,
     facts: Vec<PlaceholderSource>,
 }
 
 impl<'a> ColumnValueTemplateBuilder<'a> {
     pub(super) fn new(
         found: &'a DiscoveredDatabase,
-        outcome: ExamplePaymentOutcome,
+        step: RehearsedRecoveryStep,
         changes: &'a InferredColumnChanges,
     ) -> Self {
         let mut facts = mapped_field_placeholders(found);
-        facts.extend(placeholders_from_provider_charge());
+        for name in CHARGE_PLACEHOLDERS.split(' ') {
+            let owner = PlaceholderOrigin::Charge;
+            facts.push(PlaceholderSource::new(&format!("{{{name}}}"), owner, name));
+        }
         facts.extend(column_placeholders(found, changes));
         Self {
-            outcome,
+            step,
             changes,
             found,
             facts,
         }
-    }
-
-    pub(super) fn has_payments_table(&self) -> bool {
-        self.found.proposal.payments.is_some()
     }
 
     pub(super) fn template_for_column(
@@ -178,43 +142,24 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         column: &CatalogueColumn,
         samples: &[ExampleValue<'_>],
     ) -> Value {
-        let is_expiry = name_meanings(&column.name).contains(&Some(S::Until));
-        let path = [column.name.as_str()];
-        match column.kind() {
-            ColumnTypeKind::Instant | ColumnTypeKind::LocalTime if !is_expiry => {
-                template_for_time_offset(samples).unwrap_or("{now}".into())
-            }
-            ColumnTypeKind::Instant | ColumnTypeKind::LocalTime => {
-                template_for_time_offset(samples).unwrap_or(FILL_IN_MARKER.into())
-            }
-            ColumnTypeKind::Text
-            | ColumnTypeKind::Bytes
-            | ColumnTypeKind::Enum
-            | ColumnTypeKind::Whole
-            | ColumnTypeKind::Decimal
-            | ColumnTypeKind::Uuid
-            | ColumnTypeKind::Date
-            | ColumnTypeKind::Bool
-            | ColumnTypeKind::Json
-            | ColumnTypeKind::Other => match (
-                self.template_for_value(&path, samples),
-                common_json_encoding(samples),
-            ) {
-                // `[finish]` converts a document for a text or bytea column by itself.
-                (_, Some(DocumentEncoding::Json | DocumentEncoding::Bytes))
-                    if column.kind() != ColumnTypeKind::Json =>
-                {
-                    self.template_for_value(
-                        &path,
-                        &extract_part_of_each_sample(samples, decode_if_json_document),
-                    )
-                }
-                (unknown, _) if unknown == FILL_IN_MARKER => self
-                    .placeholder_by_column_name(column, samples)
-                    .unwrap_or(unknown),
-                (value, _) => value,
-            },
+        if matches!(
+            column.kind(),
+            ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
+        ) {
+            let is_expiry = name_meanings(&column.name).contains(&Some(S::Until));
+            let fallback = if is_expiry { FILL_IN_MARKER } else { "{now}" };
+            return template_for_time_offset(samples).unwrap_or(fallback.into());
         }
+        let path = [column.name.as_str()];
+        // `[finish]` converts a document for a text or bytea column by itself.
+        if let Some(DocumentEncoding::Json | DocumentEncoding::Bytes) =
+            common_json_encoding(samples)
+            && column.kind() != ColumnTypeKind::Json
+        {
+            let documents = decoded(samples);
+            return self.template_for_value(&path, &documents);
+        }
+        self.template_for_value(&path, samples)
     }
 
     /// Returns a template for the JSON keys that the service changes when it completes a payment.
@@ -228,46 +173,18 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             return FILL_IN_MARKER.into();
         }
         let field = |(key, change): (&String, &ColumnChangeOnCompletion)| {
-            let samples = extract_part_of_each_sample(samples, |value| {
-                decode_if_json_document(value)
-                    .get(key)
-                    .cloned()
-                    .unwrap_or_default()
-            });
+            let samples = members(&decoded(samples), key);
             let path = [path, &[key.as_str()]].concat();
-            let value = match change {
-                ColumnChangeOnCompletion::Keys(keys)
-                    if common_json_encoding(&samples).is_none() =>
-                {
-                    self.template_for_changed_json_keys(&path, keys, &samples)
-                }
-                ColumnChangeOnCompletion::Keys(_)
-                | ColumnChangeOnCompletion::Set { .. }
-                | ColumnChangeOnCompletion::Moved { .. }
-                | ColumnChangeOnCompletion::Kept
-                | ColumnChangeOnCompletion::Unclear => self.template_for_value(&path, &samples),
+            let value = if let ColumnChangeOnCompletion::Keys(keys) = change
+                && common_json_encoding(&samples).is_none()
+            {
+                self.template_for_changed_json_keys(&path, keys, &samples)
+            } else {
+                self.template_for_value(&path, &samples)
             };
             (key.clone(), value)
         };
         Value::Object(keys.iter().map(field).collect())
-    }
-
-    /// Returns the placeholder for the idempotency record's column that has the same name as `column`. This is the best
-    /// guess when none of the sampled payments could be paired with its idempotency record.
-    fn placeholder_by_column_name(
-        &self,
-        column: &CatalogueColumn,
-        samples: &[ExampleValue<'_>],
-    ) -> Option<Value> {
-        let is_unpaired = samples
-            .iter()
-            .all(|sample| sample.operation.record.is_none());
-        self.facts
-            .iter()
-            .find(|fact| {
-                is_unpaired && fact.owner == PlaceholderOrigin::Record && fact.column == column.name
-            })
-            .map(|fact| fact.placeholder.as_str().into())
     }
 
     /// Infers a template with placeholders from the values that the sampled payments have in one column or JSON field.
@@ -289,10 +206,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         if let Some(encoding) = common_json_encoding(samples) {
             return sql::sql_value_for_encoded_json(
                 encoding,
-                &self.template_for_value(
-                    path,
-                    &extract_part_of_each_sample(samples, decode_if_json_document),
-                ),
+                &self.template_for_value(path, &decoded(samples)),
             );
         }
         if samples.iter().all(|sample| sample.value.is_null()) {
@@ -319,14 +233,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         if !samples.iter().all(has_length) {
             return FILL_IN_MARKER.into();
         }
-        let item = |nth| {
-            self.template_for_value(
-                path,
-                &extract_part_of_each_sample(samples, |list| {
-                    list.get(nth).cloned().unwrap_or_default()
-                }),
-            )
-        };
+        let item = |nth| self.template_for_value(path, &members(samples, nth));
         Value::Array((0..length).map(item).collect())
     }
 
@@ -340,9 +247,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             return FILL_IN_MARKER.into();
         }
         let field = |key: &String| {
-            let inner = extract_part_of_each_sample(samples, |value| {
-                value.get(key).cloned().unwrap_or_default()
-            });
+            let inner = members(samples, key);
             let path = [path, &[key.as_str()]].concat();
             (key.clone(), self.template_for_value(&path, &inner))
         };
@@ -360,10 +265,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         // Inside a document a placeholder keeps its column's type, so it needs a cast to stand for "12" where the column has 12.
         let has_type = |fact: &PlaceholderSource, sample: &ExampleValue<'_>| {
             path.len() == 1
-                || fact
-                    .value_in_sample_payment(sample.operation)
-                    .map(Value::is_string)
-                    == Some(sample.value.is_string())
+                || fact.value_in(sample).map(Value::is_string) == Some(sample.value.is_string())
         };
         let mut equal: Vec<(&PlaceholderSource, bool)> = self
             .facts
@@ -411,16 +313,12 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             text.is_some_and(|text| !text.contains(' '))
         };
         let is_providers = |sample: &ExampleValue<'_>| {
-            let reason = sample
-                .operation
-                .charge
-                .as_ref()
-                .and_then(|charge| charge.get("reason"));
+            let reason = sample.example.charge.get("reason");
             reason.map_or(is_named_so && is_code(sample), |reason| {
                 *reason == sample.value && !has(S::Status)
             })
         };
-        (self.outcome == ExamplePaymentOutcome::Failed && samples.iter().all(is_providers))
+        (self.step == RehearsedRecoveryStep::Fail && samples.iter().all(is_providers))
             .then(|| "{reason}".into())
     }
 
@@ -437,7 +335,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             .found
             .separate_idempotency_table()
             .and_then(|(_, roles)| roles.column("response_code"))
-            .and_then(|column| first.operation.record.as_ref()?.get(column));
+            .and_then(|column| first.example.row(Record)?.get(column));
         let may_be_copied = match &first.value {
             Value::Bool(_) => true,
             Value::String(text) => {
@@ -472,11 +370,11 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         let ids = ["{ref}", "{found_ref}", "{payment}", "{order}", "{key}"];
         let mut facts = self.facts.iter().filter(|fact| {
             ids.contains(&fact.placeholder.as_str())
-                || (samples.len() >= 3 && fact.senses.is_empty())
+                || (samples.len() >= 3 && typical_senses(&fact.placeholder).is_empty())
         });
         facts.find_map(|fact| {
             let around = |sample: &ExampleValue<'_>| {
-                let id = row::scalar_text(fact.value_in_sample_payment(sample.operation)?)?;
+                let id = row::scalar_text(fact.value_in(sample)?)?;
                 let (before, after) = sample.value.as_str()?.rsplit_once(&id)?;
                 let is_apart = !before.ends_with(char::is_alphanumeric)
                     && !after.starts_with(char::is_alphanumeric);
@@ -499,28 +397,29 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
 }
 
 fn has_distinct_values(samples: &[ExampleValue<'_>]) -> bool {
-    samples.iter().any(|one| {
-        samples
-            .first()
-            .is_some_and(|first| first.value != one.value)
-    })
+    let mut pairs = samples.iter().zip(samples.iter().skip(1));
+    pairs.any(|(sample, next)| sample.value != next.value)
 }
 
 impl PlaceholderSource {
-    fn value_in_sample_payment<'o>(
-        &self,
-        operation: &'o CompletedPaymentExample,
-    ) -> Option<&'o Value> {
-        let row = match self.owner {
-            PlaceholderOrigin::Record => operation.record.as_ref(),
-            PlaceholderOrigin::Payment => operation.payment.as_ref(),
-            PlaceholderOrigin::Charge => operation.charge.as_ref(),
-        };
-        row?.get(&self.column)
+    fn new(placeholder: &str, owner: PlaceholderOrigin, column: &str) -> Self {
+        Self {
+            placeholder: placeholder.to_owned(),
+            owner,
+            column: column.to_owned(),
+            conversion: PlaceholderConversion::None,
+        }
+    }
+
+    fn value_in<'o>(&self, sample: &ExampleValue<'o>) -> Option<&'o Value> {
+        match self.owner {
+            PlaceholderOrigin::Row(kind) => sample.example.row(kind)?.get(&self.column),
+            PlaceholderOrigin::Charge => sample.example.charge.get(&self.column),
+        }
     }
 
     fn matches_sample(&self, sample: &ExampleValue<'_>) -> bool {
-        let Some(own) = self.value_in_sample_payment(sample.operation) else {
+        let Some(own) = self.value_in(sample) else {
             return false;
         };
         match (self.conversion, own.as_f64(), sample.value.as_f64()) {
@@ -550,13 +449,13 @@ impl PlaceholderSource {
         // A sample may well have one card only, and its brand must not become a constant.
         (self.owner == PlaceholderOrigin::Charge && self.column.starts_with("card_"))
             || split_name_into_words(name) == split_name_into_words(&self.column)
-            || meanings.any(|sense| self.senses.contains(&sense))
+            || meanings.any(|sense| typical_senses(&self.placeholder).contains(&sense))
     }
 }
 
 /// Whether the sampled value is the same time as `original` in another notation, such as with `Z` or in milliseconds.
 fn is_same_time_in_other_format(original: &Value, sample: &ExampleValue<'_>) -> bool {
-    let read = |value| StoredTime::parse_from_json_value(value, sample.operation.finished_at?.0);
+    let read = |value| StoredTime::parse_from_json_value(value, sample.example.finished_at);
     let times = read(&sample.value).zip(read(original));
     times.is_some_and(|(copy, original)| copy.is_copy_of(original))
 }
@@ -567,10 +466,21 @@ fn extract_part_of_each_sample<'a>(
     part: impl Fn(&Value) -> Value,
 ) -> Vec<ExampleValue<'a>> {
     let of_sample = |sample: &ExampleValue<'a>| ExampleValue {
-        operation: sample.operation,
+        example: sample.example,
         value: part(&sample.value),
     };
     samples.iter().map(of_sample).collect()
+}
+
+fn decoded<'a>(samples: &[ExampleValue<'a>]) -> Vec<ExampleValue<'a>> {
+    extract_part_of_each_sample(samples, decode_if_json_document)
+}
+
+/// Returns what each example's document has at a key or position.
+fn members<'a>(samples: &[ExampleValue<'a>], index: impl Index + Copy) -> Vec<ExampleValue<'a>> {
+    extract_part_of_each_sample(samples, |value| {
+        value.get(index).cloned().unwrap_or_default()
+    })
 }
 
 /// Returns the encoding in which every sample holds a JSON document, if all use the same one.
@@ -582,67 +492,35 @@ fn common_json_encoding(samples: &[ExampleValue<'_>]) -> Option<DocumentEncoding
     all.all(|other| other == Some(first)).then_some(first)
 }
 
-/// Returns the placeholders whose values come from the provider's charge, for a service whose rows lack those values.
-fn placeholders_from_provider_charge() -> impl Iterator<Item = PlaceholderSource> {
-    let names: [(&str, &[S]); 9] = [
-        ("ref", CHARGE_ID_COLUMN_NAME_HINTS),
-        ("found_ref", CHARGE_ID_COLUMN_NAME_HINTS),
-        ("charge_id", CHARGE_ID_COLUMN_NAME_HINTS),
-        ("card_brand", &[S::Card]),
-        ("card_last4", &[S::Card]),
-        ("amount_minor", AMOUNT_MEANINGS),
-        ("currency", &[S::Currency]),
-        ("currency_lower", &[S::Currency]),
-        ("order", &[S::Order, S::Basket]),
-    ];
-    names.into_iter().map(|(name, senses)| PlaceholderSource {
-        placeholder: format!("{{{name}}}"),
-        owner: PlaceholderOrigin::Charge,
-        column: name.to_owned(),
-        conversion: PlaceholderConversion::None,
-        senses,
-    })
-}
-
 fn mapped_field_placeholders(found: &DiscoveredDatabase) -> Vec<PlaceholderSource> {
+    let proposal = &found.proposal;
+    let order = found.related.order.as_ref();
+    let has_derived_order_ids = order.is_some_and(|order| order.derived_ids().is_some());
     let mut facts = Vec::new();
-    for (placeholder, owner, role, senses) in PLACEHOLDER_DEFINITIONS {
-        let roles = match owner {
-            PlaceholderOrigin::Record => found.proposal.records.as_ref(),
-            PlaceholderOrigin::Payment | PlaceholderOrigin::Charge => {
-                found.proposal.payments.as_ref()
-            }
+    for (placeholder, row, role) in ROLE_PLACEHOLDERS {
+        let (roles, row) = match row {
+            Record if proposal.is_idempotency_key_on_payment_row() => (&proposal.records, Payment),
+            Record => (&proposal.records, Record),
+            Payment | Order => (&proposal.payments, Payment),
         };
-        let Some((roles, [column])) = roles.map(|roles| (roles, roles.mapped_values(role))) else {
+        let Some((roles, [column])) = roles
+            .as_ref()
+            .map(|roles| (roles, roles.mapped_values(role)))
+        else {
             continue;
-        };
-        if *role == "order_id"
-            && found
-                .related
-                .order
-                .as_ref()
-                .is_some_and(|order| order.derived_ids().is_some())
-        {
-            continue;
-        }
-        let owner = if found.proposal.is_idempotency_key_on_payment_row() {
-            PlaceholderOrigin::Payment
-        } else {
-            *owner
         };
         let fact = |placeholder: &str, conversion| PlaceholderSource {
-            placeholder: placeholder.to_owned(),
-            owner,
-            column: column.clone(),
             conversion,
-            senses,
+            ..PlaceholderSource::new(placeholder, PlaceholderOrigin::Row(row), column)
         };
-        if *role == "currency" {
+        match *role {
+            "order_id" if has_derived_order_ids => {}
             // A resume writes `{currency}` in capitals, however the column has it.
-            facts.push(fact(placeholder, PlaceholderConversion::Uppercase));
-            facts.push(fact("{currency_lower}", PlaceholderConversion::Lowercase));
-        } else {
-            facts.push(fact(placeholder, PlaceholderConversion::None));
+            "currency" => facts.extend([
+                fact(placeholder, PlaceholderConversion::Uppercase),
+                fact("{currency_lower}", PlaceholderConversion::Lowercase),
+            ]),
+            _ => facts.push(fact(placeholder, PlaceholderConversion::None)),
         }
         if *role == "amount" && roles.column("amount_unit") == Some("major") {
             facts.push(fact("{amount_minor}", PlaceholderConversion::Minor));
@@ -657,45 +535,25 @@ fn column_placeholders(
     found: &DiscoveredDatabase,
     changes: &InferredColumnChanges,
 ) -> Vec<PlaceholderSource> {
-    let existing_payments = found
-        .mapped_payments_table()
-        .filter(|_| !found.proposal.inserts_payment_on_completion());
-    let owners = [
-        (
-            PlaceholderOrigin::Record,
-            "record",
-            found.separate_idempotency_table(),
-        ),
-        (PlaceholderOrigin::Payment, "payment", existing_payments),
-    ];
+    let mut owners = vec![(Record, "record", found.separate_idempotency_table())];
+    if !found.proposal.inserts_payment_on_completion() {
+        owners.push((Payment, "payment", found.mapped_payments_table()));
+    }
     let mut facts = Vec::new();
-    for (owner, prefix, mapped) in owners {
+    for (part, prefix, mapped) in owners {
         let Some((table, roles)) = mapped else {
             continue;
         };
-        let part = if owner == PlaceholderOrigin::Record {
-            PaymentOperationRowKind::Record
-        } else {
-            PaymentOperationRowKind::Payment
-        };
-        let is_known_early = |column: &&CatalogueColumn| {
-            let role = roles.field_mapped_to_column(&column.name);
-            *changes.for_column(part, &column.name) == ColumnChangeOnCompletion::Kept
+        for CatalogueColumn { name, .. } in &table.columns {
+            let role = roles.field_mapped_to_column(name);
+            if *changes.for_column(part, name) == ColumnChangeOnCompletion::Kept
                 && role.is_none_or(|role| !FIELDS_CHANGED_ON_COMPLETION.contains(&role))
-        };
-        facts.extend(
-            table
-                .columns
-                .iter()
-                .filter(is_known_early)
-                .map(|column| PlaceholderSource {
-                    placeholder: format!("{{{prefix}.{}}}", column.name),
-                    owner,
-                    column: column.name.clone(),
-                    conversion: PlaceholderConversion::None,
-                    senses: &[],
-                }),
-        );
+            {
+                let (placeholder, owner) =
+                    (format!("{{{prefix}.{name}}}"), PlaceholderOrigin::Row(part));
+                facts.push(PlaceholderSource::new(&placeholder, owner, name));
+            }
+        }
     }
     facts
 }
@@ -716,7 +574,10 @@ fn has_distinctive_values(samples: &[ExampleValue<'_>]) -> bool {
 /// from the time at which the payment completed.
 pub(super) fn template_for_time_offset(samples: &[ExampleValue<'_>]) -> Option<Value> {
     let read = |sample: &ExampleValue<'_>| {
-        let (finished_at, utc_offset) = sample.operation.finished_at?;
+        let (finished_at, utc_offset) = (
+            sample.example.finished_at,
+            sample.example.operation.utc_offset,
+        );
         let time = StoredTime::parse_from_json_value(&sample.value, finished_at)?;
         Some((
             (time.utc_instant(utc_offset) - finished_at).num_seconds(),

@@ -39,6 +39,9 @@ impl Offered {
 
     /// Puts the notes above the schema's first section.
     pub fn insert_into(&self, text: &mut String, schema: &str) {
+        if self.is_empty() {
+            return;
+        }
         let mut tables: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for (name, checksum) in &self.0 {
             let (table, role) = name.split_once('.').unwrap_or_default();

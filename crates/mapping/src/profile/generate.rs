@@ -166,6 +166,7 @@ fn direct_write_capabilities(schema: &Schema) -> WriteCapabilities {
         }),
         orders,
         payment_row: finish::payment_row_insert_timing(schema),
+        paid_state: schema.mapping.paid_state(),
         booked_in: if schema.require_mapped("payments.record").is_ok() {
             BookedIn::PaymentRow
         } else if schema.table(Relation::Payments).is_some() {

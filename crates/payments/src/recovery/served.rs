@@ -20,6 +20,14 @@ impl RecoveryInputs<'_> {
     pub(super) fn refuse_if_database_rows_conflict(&self, decision: Decision) -> Decision {
         let terms = &self.detail.terms;
         let refusal = match &decision.step {
+            RecoveryStep::Refuse(_)
+            | RecoveryStep::NothingToDo
+            | RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::Wait { .. } => None,
+            _ if !terms.paid_state.is_known() => Some(StepRefusal::new(
+                "The mapping does not say which payments are paid, so this one may be paid already.",
+                "Set `succeeded` on the payments, or run unstuck init.",
+            )),
             RecoveryStep::Adopt { charge } => self
                 .refuse_if_final_status_differs(&PaymentStatus::Succeeded)
                 .or_else(|| self.refuse_if_order_cannot_be_paid(charge))
@@ -41,10 +49,6 @@ impl RecoveryInputs<'_> {
             RecoveryStep::Correct { .. } => self
                 .refuse_if_final_status_differs(&PaymentStatus::Failed)
                 .or_else(|| self.refuse_if_resume_writes_incomplete(terms.fail, "fail")),
-            RecoveryStep::Refuse(_)
-            | RecoveryStep::NothingToDo
-            | RecoveryStep::LookUpFirst { .. }
-            | RecoveryStep::Wait { .. } => None,
         };
         let row = decision.row;
         refusal.map_or(decision, |refusal| {

@@ -89,9 +89,7 @@ impl CheckoutRows<'_> {
         }
         let latest = stamps
             .iter()
-            .filter_map(|column| {
-                StoredTime::parse_from_json_value(row.values.get(column.name())?, witness.started)
-            })
+            .filter_map(|column| StoredTime::in_row(&row.values, column.name(), witness.started))
             .max_by_key(|time| time.at);
         latest.is_some_and(|time| {
             self.offsets

@@ -119,9 +119,7 @@ fn is_mark(column: &Column) -> bool {
 }
 
 fn is_time_of_insert(table: &Table, column: &Column, row: &WrittenRow) -> bool {
-    let time = |column: &Column| {
-        StoredTime::parse_from_json_value(row.values.get(column.name())?, row.started)
-    };
+    let time = |column: &Column| StoredTime::in_row(&row.values, column.name(), row.started);
     let Some(own) = time(column) else {
         return false;
     };

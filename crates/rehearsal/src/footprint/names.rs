@@ -75,6 +75,11 @@ impl Name {
         })
     }
 
+    pub fn is_held_in(&self, table: &Table) -> bool {
+        let mut columns = table.columns.iter();
+        columns.any(|column| self.is_held_by(table, column))
+    }
+
     /// Whether the value in this cell means this payment even if nothing else, such as a time, agrees.
     pub fn is_certain_in(&self, column: &Column, cell: &Value) -> bool {
         let is_declared = self

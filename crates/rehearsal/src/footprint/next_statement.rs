@@ -53,13 +53,10 @@ impl NextStatementSearch {
             .enumerate()
             .filter(|(_, witness)| witness.is_finished_by(RehearsedRecoveryStep::Adopt))
             .filter_map(|(nth, witness)| {
+                let names = witness.names.clone();
                 Some((
                     nth,
-                    Write::new(
-                        witness.xmin.as_ref()?,
-                        witness.started,
-                        witness.names.clone(),
-                    )?,
+                    Write::new(witness.xmin.as_ref()?, witness.started, names)?,
                 ))
             })
             .collect();
@@ -126,12 +123,7 @@ impl NextStatementSearch {
             .finishes
             .values()
             .flat_map(|write| &write.related)
-            .filter(|name| {
-                table
-                    .columns
-                    .iter()
-                    .any(|column| name.is_held_by(table, column))
-            })
+            .filter(|name| name.is_held_in(table))
             .map(|name| name.value.as_str())
             .collect();
         let mut tests = vec![Test {
@@ -222,13 +214,10 @@ impl NextStatementSearch {
         let mut controls: Vec<&Write> = self.checkouts.iter().collect();
         if test.tie == Tie::Named {
             controls.retain(|write| {
-                write.related.iter().any(|name| {
-                    trail
-                        .table
-                        .columns
-                        .iter()
-                        .any(|column| name.is_held_by(trail.table, column))
-                })
+                write
+                    .related
+                    .iter()
+                    .any(|name| name.is_held_in(trail.table))
             });
         }
         let alike = controls
@@ -330,9 +319,7 @@ impl<'t> Trail<'t> {
             .columns
             .iter()
             .filter(|column| is_stamp(column))
-            .filter_map(|column| {
-                StoredTime::parse_from_json_value(row.values.get(column.name())?, started)
-            })
+            .filter_map(|column| StoredTime::in_row(&row.values, column.name(), started))
             .any(|time| time.at >= started)
     }
 }

@@ -339,12 +339,8 @@ impl<'s> Traces<'s> {
                     .any(|offset| witness.covers(time.utc_instant(*offset)))
             };
             created.any(|column| {
-                let cell = row
-                    .values
-                    .get(column.name())
-                    .filter(|_| column.is_always_set());
-                cell.and_then(|cell| StoredTime::parse_from_json_value(cell, witness.started))
-                    .is_some_and(is_covered)
+                let time = StoredTime::in_row(&row.values, column.name(), witness.started);
+                column.is_always_set() && time.is_some_and(is_covered)
             })
         };
         let is_inserted = if self.has_clock {

@@ -7,9 +7,7 @@ use super::names::{Name, names_of_finished, names_of_unfinished, scalar_text};
 use super::table::Table;
 use crate::changes::InferredColumnChanges;
 use crate::crash::KeptOrLostInCrash;
-use crate::history::{
-    PaymentHistorySample, PaymentOperationRowKind, RehearsedRecoveryStep, SampledOperationOutcome,
-};
+use crate::history::{PaymentHistorySample, PaymentOperationRowKind, RehearsedRecoveryStep};
 
 /// How far apart the transactions of one finish may be.
 pub(super) const FINISH_SPREAD: TimeDelta = TimeDelta::seconds(10);
@@ -63,17 +61,13 @@ pub(super) fn witnesses(history: &PaymentHistorySample, tables: &[Table]) -> Vec
         let operations = history.operations.iter().enumerate();
         for (nth, operation) in operations.filter(|(_, one)| one.outcome == outcome) {
             let started = operation.detail.record.created_at;
-            let moments = changes.finish_moments(history, operation);
+            let moments = changes.finish_moments(&PaymentOperationRowKind::ALL, history, operation);
             let main = [
                 PaymentOperationRowKind::Payment,
                 PaymentOperationRowKind::Record,
             ];
-            let stored = operation
-                .detail
-                .record
-                .provider_ref
-                .as_ref()
-                .map(ToString::to_string);
+            let stored = operation.detail.record.provider_ref.as_ref();
+            let stored = stored.map(ToString::to_string);
             let before = changes.id_stored_before_completion(history, operation);
             let mut early_ref = before.as_ref().and_then(scalar_text);
             if early_ref.is_none()
@@ -98,8 +92,8 @@ pub(super) fn witnesses(history: &PaymentHistorySample, tables: &[Table]) -> Vec
         }
     }
     let paid = || {
-        let step = SampledOperationOutcome::Paid.expected_recovery_step();
-        all.iter().filter(move |one| one.is_finished_by(step))
+        all.iter()
+            .filter(|witness| witness.is_finished_by(RehearsedRecoveryStep::Adopt))
     };
     let opens = median(paid().map(|one| one.window.0 - one.started));
     let closes = median(paid().map(|one| one.window.1 - one.started));

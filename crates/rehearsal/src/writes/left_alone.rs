@@ -10,7 +10,7 @@ use super::{
 };
 use crate::changes::ColumnChangeOnCompletion;
 use crate::history::{MappedTable, PaymentOperationRowKind, RehearsedRecoveryStep, TableColumn};
-use crate::report::{RehearsalDifference, RehearsalReportBuilder};
+use crate::report::RehearsalReportBuilder;
 use crate::value::{StoredTime, ValueMismatch, is_empty};
 
 impl RecoveryStepRehearsal<'_> {
@@ -25,8 +25,7 @@ impl RecoveryStepRehearsal<'_> {
         if part == PaymentOperationRowKind::Order && self.step == RehearsedRecoveryStep::Fail {
             return;
         }
-        let is_inserted = part == PaymentOperationRowKind::Payment
-            && self.history.inserts_payment_row_on_completion();
+        let is_inserted = self.history.is_inserted(part);
         let row = planned.rows.iter().find(|row| match row.target {
             PlannedWriteTarget::Update(own) => own == part,
             PlannedWriteTarget::InsertPayment => part == PaymentOperationRowKind::Payment,
@@ -54,10 +53,7 @@ impl RecoveryStepRehearsal<'_> {
                 .cases
                 .iter()
                 .filter_map(|case| {
-                    let theirs = case
-                        .operation
-                        .row_as_written_for_outcome(part)?
-                        .get(&column.name)?;
+                    let theirs = case.operation.written(part, &column.name)?;
                     let mismatch = if is_inserted {
                         case.default_value_mismatch(column, theirs)
                     } else {
@@ -98,14 +94,9 @@ impl RecoveryStepRehearsal<'_> {
         theirs: &Value,
     ) -> Option<ValueMismatch> {
         if column.role.as_deref() == Some("updated_at") && !table.has_triggers {
-            let created = table
-                .columns
-                .iter()
-                .find(|other| other.role.as_deref() == Some("created_at"))?;
             let ours = case
                 .operation
-                .row_as_written_for_outcome(part)?
-                .get(&created.name)?;
+                .written(part, self.history.column(part, "created_at")?)?;
             let time = |value| Some(StoredTime::parse_from_json_value(value, case.finished_at)?.at);
             let was_touched = (time(theirs)? - time(ours)?).num_milliseconds() > 100;
             return was_touched.then(|| ValueMismatch {
@@ -143,18 +134,13 @@ impl RecoveryStepRehearsal<'_> {
         } else {
             ""
         };
-        let difference = RehearsalDifference {
-            detail: format!(
-                "For {}, a resume would leave {place} at {ours}, and your service wrote {theirs}.",
-                case.operation.label()
-            ),
-            fix: format!(
-                "{}: set {column} in {} = {{ … }}{unless}.",
-                self.history.config_location(line),
-                part.mapped_table_config_name()
-            ),
-            ..self.new_difference_for_table(&table.name, Some(column))
-        };
+        let detail = format!(
+            "For {}, a resume would leave {place} at {ours}, and your service wrote {theirs}.",
+            case.operation.label()
+        );
+        let name = part.mapped_table_config_name();
+        let fix = format!("set {column} in {name} = {{ … }}{unless}");
+        let difference = self.difference(&table.name, column, line, detail, &fix);
         tally.add_difference(mismatches.iter().map(|(case, _)| case.nth), difference);
     }
 
@@ -164,29 +150,23 @@ impl RecoveryStepRehearsal<'_> {
         table: &str,
         tally: &mut RehearsalReportBuilder<'_>,
     ) {
-        let has_row = |case: &&RehearsedOperation<'_>| {
+        let mut with_row: Vec<&RehearsedOperation<'_>> = self.cases.iter().collect();
+        with_row.retain(|case| {
             case.operation
                 .rows
                 .contains_key(&PaymentOperationRowKind::Payment)
+        });
+        let first = match with_row.first() {
+            Some(first) if with_row.len() * 2 > self.cases.len() => first,
+            Some(_) | None => return,
         };
-        let with_row: Vec<&RehearsedOperation<'_>> = self.cases.iter().filter(has_row).collect();
-        let Some(first) = with_row
-            .first()
-            .filter(|_| with_row.len() * 2 > self.cases.len())
-        else {
-            return;
-        };
-        let difference = RehearsalDifference {
-            detail: format!(
-                "For {}, your service wrote a row of {table}, and a resume would write none.",
-                first.operation.label()
-            ),
-            fix: format!(
-                "{}: add insert.{table} = {{ … }}, unless one of your triggers writes that row.",
-                self.history.config_location(planned.line)
-            ),
-            ..self.new_difference_for_table(table, Some("*"))
-        };
+        let detail = format!(
+            "For {}, your service wrote a row of {table}, and a resume would write none.",
+            first.operation.label()
+        );
+        let fix =
+            format!("add insert.{table} = {{ … }}, unless one of your triggers writes that row");
+        let difference = self.difference(table, "*", planned.line, detail, &fix);
         tally.add_difference(with_row.iter().map(|case| case.nth), difference);
     }
 }

@@ -9,7 +9,7 @@ use super::{
 use crate::footprint::table::{Column, Table};
 use crate::footprint::{Change, Footprint, Part};
 use crate::history::SampledRow;
-use crate::report::{RehearsalDifference, RehearsalReportBuilder};
+use crate::report::RehearsalReportBuilder;
 use crate::value::ValueMismatch;
 
 impl<'h> RecoveryStepRehearsal<'h> {
@@ -100,28 +100,24 @@ impl<'h> RecoveryStepRehearsal<'h> {
         // Ignoring such a table would leave its record unfinished, and the client's retry might charge again.
         let ways_on = if self.history.unmapped_key_stores.contains(table) {
             format!(
-                "it looks like your store of idempotency keys, so map it as `idempotency_keys`; or {let_finish}."
+                "it looks like your store of idempotency keys, so map it as `idempotency_keys`; or {let_finish}"
             )
         } else {
             format!(
-                "add the write with {write}; or {let_finish}; or, if a resumed payment can do without it, add {} to `ignored_tables`.",
+                "add the write with {write}; or {let_finish}; or, if a resumed payment can do without it, add {} to `ignored_tables`",
                 Value::from(part.table.short_name()),
             )
         };
-        let difference = RehearsalDifference {
-            detail: format!(
-                "When it finished {}, your service {verb} {theirs} of {table} ({}), and a resume would write {}.",
-                operation.label(),
-                part.sign,
-                if ours == 0 {
-                    "none".to_owned()
-                } else {
-                    ours.to_string()
-                },
-            ),
-            fix: format!("{}: {ways_on}", self.history.config_location(line)),
-            ..self.new_difference_for_table(table, Some("*"))
+        let ours = match ours {
+            0 => "none".to_owned(),
+            count => count.to_string(),
         };
+        let detail = format!(
+            "When it finished {}, your service {verb} {theirs} of {table} ({}), and a resume would write {ours}.",
+            operation.label(),
+            part.sign,
+        );
+        let difference = self.difference(table, "*", line, detail, &ways_on);
         tally.add_omitted_table(part.rows.keys().copied(), difference);
     }
 

@@ -1,13 +1,14 @@
 //! Checks the states in which a step leaves the payment and its order.
 
 use serde_json::Value;
+use vocabulary::names_fulfilment;
 
 use super::{PlannedRecoveryWrites, PlannedRow, RecoveryStepRehearsal};
 use crate::history::PaymentOperationRowKind::{Order, Payment};
 use crate::history::RehearsedRecoveryStep;
-use crate::paid_orders::{OrderSincePayment, SEVERAL_ORDERS, names_fulfilment};
+use crate::paid_orders::{OrderSincePayment, SEVERAL_ORDERS};
 use crate::paid_statuses::status_text;
-use crate::report::{RehearsalDifference, RehearsalReportBuilder};
+use crate::report::RehearsalReportBuilder;
 
 impl RecoveryStepRehearsal<'_> {
     /// Reports a step that the installed function would undo, because its payment is not in the final state afterwards.
@@ -16,10 +17,7 @@ impl RecoveryStepRehearsal<'_> {
         planned: &PlannedRecoveryWrites,
         tally: &mut RehearsalReportBuilder<'_>,
     ) {
-        let wanted = match self.step {
-            RehearsedRecoveryStep::Adopt => "succeeded",
-            RehearsedRecoveryStep::Fail => "failed",
-        };
+        let wanted = self.step.resulting_state();
         let Some(states) = &planned.payment_states else {
             return self.add_inconclusive_note(
                 "the payment's state after the step, which could not be computed",
@@ -32,17 +30,12 @@ impl RecoveryStepRehearsal<'_> {
         if states.is_empty() || states.iter().any(|state| state == wanted) {
             return;
         }
-        let difference = RehearsalDifference {
-            detail: format!(
-                "After a resume, the payment would not be in the state `{wanted}`, so the change would be undone."
-            ),
-            fix: format!(
-                "{}: set the columns that `{wanted}` reads.",
-                self.history.config_location(planned.line)
-            ),
-            ..self.new_difference_for_table(&table.name, Some("*"))
-        };
-        tally.add_difference(self.cases.iter().map(|case| case.nth), difference);
+        let detail = format!(
+            "After a resume, the payment would not be in the state `{wanted}`, so the change would be undone."
+        );
+        let fix = format!("set the columns that `{wanted}` reads");
+        let difference = self.difference(&table.name, "*", planned.line, detail, &fix);
+        tally.add_difference(self.positions(), difference);
     }
 
     /// Whether `status` may be what paying gives an order. Orders that have not changed since decide that, and without
@@ -106,28 +99,19 @@ impl RecoveryStepRehearsal<'_> {
         status: &Value,
         tally: &mut RehearsalReportBuilder<'_>,
     ) {
-        let difference = RehearsalDifference {
-            detail: format!(
-                "A resume would write {status} to {column}, but no rows show that they get it when they are paid. The goods might never leave."
-            ),
-            fix: format!(
-                "{}: write the status that the row has right after the payment.",
-                self.history.config_location(row.line)
-            ),
-            ..self.new_difference_for_table(&row.table, Some(column))
-        };
-        tally.add_difference(self.cases.iter().map(|case| case.nth), difference);
+        let detail = format!(
+            "A resume would write {status} to {column}, but no rows show that they get it when they are paid. The goods might never leave."
+        );
+        let fix = "write the status that the row has right after the payment";
+        let difference = self.difference(&row.table, column, row.line, detail, fix);
+        tally.add_difference(self.positions(), difference);
     }
 
     fn statuses_of_unchanged_orders(&self, column: &str) -> Vec<&Value> {
         self.cases
             .iter()
             .filter(|case| case.operation.order_since == OrderSincePayment::Unchanged)
-            .filter_map(|case| {
-                case.operation
-                    .row_as_written_for_outcome(Order)?
-                    .get(column)
-            })
+            .filter_map(|case| case.operation.written(Order, column))
             .collect()
     }
 }

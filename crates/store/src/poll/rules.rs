@@ -81,6 +81,7 @@ pub(crate) enum RuleRound {
     /// Those that do.
     AfterScan,
     Untried,
+    None,
 }
 
 const FIND_UNIQUE_INDEX_SQL: &str = include_str!("rules/proof.sql");
@@ -266,6 +267,7 @@ impl RuleCheckTracker {
                 .entries
                 .get(&file.rule.id)
                 .is_none_or(|entry| entry.tried.is_none()),
+            RuleRound::None => false,
         }
     }
 

@@ -1,31 +1,27 @@
-//! The questions about recovery: the link, unknown outcomes, recovery points, the lease and the provider key.
+//! The questions about idempotency records: the link, unknown outcomes, recovery points, the lease and the provider's key.
 
 use std::collections::BTreeMap;
 
 use discover::{ASSUMED_LEASE_DURATION, Basis, ProposedDatabaseMapping, ProposedTableMapping};
 use mapping::ColumnRoleSource;
 
-use super::{PromptInputReader, USER_INPUT_FOR_NONE};
-use crate::cli::init::show::format_mapped_field_source;
+use super::{PromptInputReader, USER_INPUT_FOR_NONE, parse_duration};
+use crate::cli::init::show::{describe_record_payment_join, format_mapped_field_source};
 use crate::cli::out::Out;
 
 const CHARGE_STAGE_CHOICES: &[&str] = &["not_sent", "maybe_sent", "charged"];
 
-pub fn ask_recovery_questions(
+pub(super) fn ask_before_resuming(
     proposal: &mut ProposedDatabaseMapping,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
     confirm_payment_record_link(proposal, answers, out);
-    let needs_lease = proposal.needs_lease_duration();
-    let is_separate = proposal.idempotency_table_if_separate().is_some();
-    let Some(records) = proposal.records.as_mut().filter(|_| is_separate) else {
-        return;
-    };
-    confirm_unknown_outcome_status(records, answers, out);
-    ask_about_recovery_points(records, answers, out);
-    if needs_lease {
-        ask_for_lease_duration(records, answers, out);
+    if proposal.idempotency_table_if_separate().is_some()
+        && let Some(records) = &mut proposal.records
+    {
+        confirm_unknown_outcome_status(records, answers, out);
+        ask_about_recovery_points(records, answers, out);
     }
 }
 
@@ -42,7 +38,7 @@ fn confirm_payment_record_link(
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
-    let description = crate::cli::init::show::describe_record_payment_join(proposal);
+    let description = describe_record_payment_join(proposal);
     let Some((payments, description)) = proposal.payments.as_mut().zip(description) else {
         return;
     };
@@ -104,7 +100,13 @@ fn ask_about_recovery_points(
                  charge: {}?",
                 CHARGE_STAGE_CHOICES.join(", ")
             );
-            match answers.ask_choice(&question, &stage, CHARGE_STAGE_CHOICES, out) {
+            let answer = answers.ask_until_valid(&question, &stage, out, |reply| {
+                if reply == USER_INPUT_FOR_NONE || CHARGE_STAGE_CHOICES.contains(&reply) {
+                    return Ok(reply.to_owned());
+                }
+                Err(format!("{reply} is not one of the choices."))
+            });
+            match answer {
                 Some(none) if none == USER_INPUT_FOR_NONE => {}
                 Some(stage) => points.entry(stage).or_default().push(point),
                 None => return,
@@ -118,65 +120,37 @@ fn ask_about_recovery_points(
     }
 }
 
-fn ask_for_lease_duration(
+pub(super) fn ask_for_lease_duration(
     records: &mut ProposedTableMapping,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
     let question = format!(
-        "How long after {} may a retry take over the record (for example, 60s)?",
+        "How long after {} may a retry take a record over, such as 60s? Without an answer, {ASSUMED_LEASE_DURATION} is assumed.",
         records.column("locked_at").unwrap_or_default()
     );
-    while let Some(answer) = answers
-        .prompt_user(&question, ASSUMED_LEASE_DURATION, out)
-        .filter(|reply| reply != USER_INPUT_FOR_NONE)
-    {
-        if declared::parse_duration(&answer).is_ok_and(|duration| duration.0 > 0) {
-            return records.set_field_mapping(
-                "lease",
-                ColumnRoleSource::One(answer),
-                Basis::Answered,
-            );
-        }
-        out.print_line(
-            "  Write a duration with its unit, such as 60s or 5m, or - if you do not know it.",
-        );
+    if let Some(lease) = answers.ask_optional(&question, USER_INPUT_FOR_NONE, out, parse_duration) {
+        records.set_field_mapping("lease", ColumnRoleSource::One(lease), Basis::Answered);
     }
 }
 
-/// Asks which idempotency key the service sends to the provider, if the service has separate idempotency records and
-/// that key is not known. Returns whether the user gave it.
+/// Returns the template of the idempotency key that the service sends to the provider, if a person knows it.
 pub fn ask_for_provider_key(
-    proposal: &mut ProposedDatabaseMapping,
+    placeholders: &[&str],
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
-) -> bool {
-    if proposal.maps_provider_idempotency_key()
-        || proposal.idempotency_table_if_separate().is_none()
-    {
-        return false;
-    }
-    let placeholders = proposal.provider_key_placeholders();
+) -> Option<String> {
     let question = format!(
-        "Which idempotency key does your service send to the provider? Write it as a \
-         template, using any of {}.",
+        "Which idempotency key does your service send to the provider? Copy its form from your code, using any of {}.",
         placeholders.join(", ")
     );
-    while let Some(answer) = answers
-        .prompt_user(&question, USER_INPUT_FOR_NONE, out)
-        .filter(|reply| reply != USER_INPUT_FOR_NONE)
-    {
-        let without_scope = answer.replace("{scope}", "");
+    answers.ask_optional(&question, USER_INPUT_FOR_NONE, out, |reply| {
         let fixed_text = placeholders
             .iter()
-            .fold(answer.clone(), |text, placeholder| {
-                text.replace(placeholder, "")
-            });
-        if without_scope.contains('{') && !fixed_text.contains(['{', '}']) {
-            proposal.set_provider_key_template(answer, Basis::Answered);
-            return true;
+            .fold(reply.to_owned(), |text, name| text.replace(name, ""));
+        if reply.replace("{scope}", "").contains('{') && !fixed_text.contains(['{', '}']) {
+            return Ok(reply.to_owned());
         }
-        out.print_line("  Write a template such as pay:{key}, or - if you do not know it.");
-    }
-    false
+        Err("Write a template such as pay:{key}, or - if you do not know it.".to_owned())
+    })
 }

@@ -1,7 +1,8 @@
 //! The questions about tables and columns.
 
 use discover::{
-    Basis, Candidate, DatabaseInspector, DiscoveredDatabase, PaidMark, ProposedTableMapping, Table,
+    Basis, Candidate, DatabaseInspector, DiscoveredDatabase, PaidMark, PaidOrderCounts,
+    ProposedDatabaseMapping, ProposedTableMapping, Table,
 };
 use mapping::ColumnRoleSource;
 use rehearsal::footprint::table::names_table;
@@ -10,29 +11,33 @@ use super::{Choice, PromptInputReader, Question, USER_INPUT_FOR_NONE, recovery};
 use crate::cli::init::show::format_mapped_field_source;
 use crate::cli::out::Out;
 
-const COLUMN_QUESTIONS: &[(&str, &str)] = &[
+/// The part of `init` that a question belongs to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Dashboard,
+    Resume,
+}
+
+/// Each role with what its column holds, and the first stage that depends on it.
+const COLUMN_QUESTIONS: &[(&str, &str, Stage)] = &[
     (
         "order_id",
-        "Which column holds the id of the order that the payment is for?",
+        "the id of the payment's order",
+        Stage::Dashboard,
     ),
-    ("amount", "Which column holds the amount?"),
-    ("currency", "Which column holds the currency?"),
-    ("status", "Which column holds the status?"),
-    ("provider", "Which column names the payment provider?"),
-    (
-        "provider_ref",
-        "Which column holds the provider's id of the payment?",
-    ),
+    ("amount", "the amount", Stage::Dashboard),
+    ("currency", "the currency", Stage::Dashboard),
+    ("status", "the status", Stage::Dashboard),
+    ("created_at", "the row's creation time", Stage::Dashboard),
+    ("key", "the idempotency key", Stage::Resume),
+    ("id", "the row's id", Stage::Resume),
+    ("provider", "the name of the provider", Stage::Resume),
+    ("provider_ref", "the provider's id", Stage::Resume),
     (
         "provider_key",
-        "Which column holds the idempotency key that is sent to the provider?",
+        "the key sent to the provider",
+        Stage::Resume,
     ),
-    (
-        "created_at",
-        "Which column holds the time when the row was created?",
-    ),
-    ("key", "Which column holds the idempotency key?"),
-    ("id", "Which column identifies a row?"),
 ];
 
 const PAYMENT_STATES: [(&str, &str); 6] = [
@@ -125,9 +130,11 @@ pub async fn ask_for_order_table(
     out: &mut Out<'_>,
 ) {
     let mut references = inspector.order_candidates(found, None).await;
+    let mut text = "Which table holds the orders, that is, the rows that wait for a payment? Customers and products are \
+        not orders. You can also type another table's name.".to_owned();
     loop {
         let question = Question {
-            text: "Which table holds the orders, that is, the rows that wait for a payment? Customers and products are not orders. You can also type another table's name.",
+            text: &text,
             candidates: &references
                 .iter()
                 .map(|reference| reference.candidate.clone())
@@ -140,26 +147,31 @@ pub async fn ask_for_order_table(
             Some(Choice::None) => return found.answer_order_table(None),
             None => return,
         };
-        if let Some(chosen) = references
-            .iter()
-            .find(|reference| reference.candidate.answer == answer)
-        {
+        let mut offered = references.iter();
+        if let Some(chosen) = offered.find(|reference| reference.candidate.answer == answer) {
             return found.answer_order_table(Some(chosen));
         }
         let of_table = inspector
             .order_candidates(found, table_named(found, &answer))
             .await;
-        if of_table.is_empty() {
-            out.print_line(&format!(
+        match of_table.as_slice() {
+            [] => out.print_line(&format!(
                 "  No column of the payments holds ids of {answer}."
-            ));
-        } else {
-            references = of_table;
+            )),
+            [only] => {
+                let Candidate { answer, evidence } = &only.candidate;
+                out.print_line(&format!("  {answer}  {evidence}"));
+                return found.answer_order_table(Some(only));
+            }
+            _ => {
+                text = format!("Several columns hold ids of {answer}. Which one names the order?");
+                references = of_table;
+            }
         }
     }
 }
 
-/// Asks about the guessed columns and settings, and replaces each with the answer.
+/// Asks about the guesses that the dashboard depends on, and replaces each with the answer.
 pub async fn ask_about_guesses(
     inspector: &DatabaseInspector<'_>,
     found: &mut DiscoveredDatabase,
@@ -169,63 +181,81 @@ pub async fn ask_about_guesses(
     let lacks_currency = found.currency_column_or_expression().is_none()
         && !found.declined.contains("payments.currency");
     let before = found.proposal.clone();
-    if let Some(payments) = &mut found.proposal.payments
-        && let Some(table) = found
-            .tables
-            .iter()
-            .find(|table| table.written == payments.from)
-    {
-        ask_for_columns(inspector, table, payments, answers, out).await;
-    }
+    confirm_records(found, answers, out);
+    ask_for_all_columns(inspector, found, Stage::Dashboard, answers, out).await;
     inspector.remap_payment_states(found, &before).await;
+    if !before.is_idempotency_key_on_payment_row() {
+        inspector.remap_record_states(found, &before).await;
+    }
     if let Some(payments) = &mut found.proposal.payments
-        && let Some(table) = found
-            .tables
-            .iter()
-            .find(|table| table.written == payments.from)
+        && let Some(table) = table_of(&found.tables, payments)
     {
         let units = [
             Candidate::new("minor", "such as cents"),
             Candidate::new("major", "such as euros"),
         ];
-        ask_for_setting(
-            payments,
-            "amount_unit",
-            "In which unit are the amounts?",
-            &units,
-            answers,
-            out,
-        );
-        let question = format!(
-            "{} of {} paid orders have more than one paid payment. How often should an order be paid?",
-            found.orders.several, found.orders.paid
-        );
-        let times = [
-            Candidate::new("once", "these are double payments"),
-            Candidate::new(
-                "several",
-                "as with renewals; it turns the double-payment rule off",
-            ),
-        ];
-        ask_for_setting(payments, "order_paid", &question, &times, answers, out);
-        if lacks_currency || payments.is_guess("currency") {
+        let question = "In which unit are the amounts?";
+        ask_for_setting(payments, "amount_unit", question, &units, answers, out);
+        if lacks_currency {
             ask_for_currency(payments, answers, out);
         }
         ask_for_status_meanings(table, payments, answers, out);
     }
-    confirm_records(found, answers, out);
-    if let Some(records) = &mut found.proposal.records
-        && let Some(table) = found
-            .tables
-            .iter()
-            .find(|table| table.written == records.from)
-        && !before.is_idempotency_key_on_payment_row()
+    ask_how_often_paid(found, Stage::Dashboard, answers, out);
+    if found.proposal.needs_lease_duration()
+        && let Some(records) = &mut found.proposal.records
     {
-        ask_for_columns(inspector, table, records, answers, out).await;
-        inspector.remap_record_states(found, &before).await;
+        recovery::ask_for_lease_duration(records, answers, out);
     }
-    recovery::ask_recovery_questions(&mut found.proposal, answers, out);
+    remember_removed_roles(found, before);
+}
 
+/// Asks about the guesses that the dashboard could do with.
+pub async fn ask_before_resuming(
+    inspector: &DatabaseInspector<'_>,
+    found: &mut DiscoveredDatabase,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let before = found.proposal.clone();
+    ask_for_all_columns(inspector, found, Stage::Resume, answers, out).await;
+    if let Some(payments) = &mut found.proposal.payments
+        && payments.is_guess("currency")
+        && let Some(entry) = payments.field_mapping_for_role("currency")
+        && matches!(entry.source, ColumnRoleSource::Value(_))
+    {
+        ask_for_currency(payments, answers, out);
+    }
+    ask_how_often_paid(found, Stage::Resume, answers, out);
+    recovery::ask_before_resuming(&mut found.proposal, answers, out);
+    remember_removed_roles(found, before);
+}
+
+fn ask_how_often_paid(
+    found: &mut DiscoveredDatabase,
+    stage: Stage,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let PaidOrderCounts { several, paid } = found.orders;
+    // A few such orders deserve their alarm. Many would fill the dashboard with false ones if they are renewals.
+    let is_common = several * 10 > paid;
+    let text = format!(
+        "{several} of {paid} paid orders have more than one paid payment. How often should an order be paid?"
+    );
+    let times = [
+        Candidate::new("once", "these are double payments"),
+        Candidate::new("several", "as with renewals, which raise no alarm"),
+    ];
+    if is_common == (stage == Stage::Dashboard)
+        && let Some(payments) = &mut found.proposal.payments
+    {
+        ask_for_setting(payments, "order_paid", &text, &times, answers, out);
+    }
+}
+
+/// Notes the roles that were answered with "none of these", so that they are not offered again.
+fn remember_removed_roles(found: &mut DiscoveredDatabase, before: ProposedDatabaseMapping) {
     for (name, before, after) in [
         ("payments", before.payments, &found.proposal.payments),
         ("idempotency_keys", before.records, &found.proposal.records),
@@ -242,6 +272,29 @@ pub async fn ask_about_guesses(
         found
             .declined
             .extend(removed.map(|entry| format!("{name}.{}", entry.role)));
+    }
+}
+
+fn table_of<'t>(tables: &'t [Table], relation: &ProposedTableMapping) -> Option<&'t Table> {
+    tables.iter().find(|table| table.written == relation.from)
+}
+
+async fn ask_for_all_columns(
+    inspector: &DatabaseInspector<'_>,
+    found: &mut DiscoveredDatabase,
+    stage: Stage,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    let is_separate = found.proposal.idempotency_table_if_separate().is_some();
+    let mut relations: Vec<_> = found.proposal.payments.iter_mut().collect();
+    if is_separate {
+        relations.extend(&mut found.proposal.records);
+    }
+    for relation in relations {
+        if let Some(table) = table_of(&found.tables, relation) {
+            ask_for_columns(inspector, table, relation, stage, answers, out).await;
+        }
     }
 }
 
@@ -286,10 +339,11 @@ async fn ask_for_columns(
     inspector: &DatabaseInspector<'_>,
     table: &Table,
     relation: &mut ProposedTableMapping,
+    stage: Stage,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
-    for (role, text) in COLUMN_QUESTIONS {
+    for (role, content, needed_by) in COLUMN_QUESTIONS {
         let Some(guess) = relation.field_mapping_for_role(role) else {
             continue;
         };
@@ -297,8 +351,19 @@ async fn ask_for_columns(
             continue;
         }
         let candidates = inspector.column_candidates(table, relation, role).await;
+        // A guess without a rival is good enough to read by. The states follow from the status, so that is settled first.
+        let has_choice = candidates.len() > 1 || *role == "status";
+        if stage
+            != if has_choice {
+                *needed_by
+            } else {
+                Stage::Resume
+            }
+        {
+            continue;
+        }
         let question = Question {
-            text,
+            text: &format!("Which column of {} holds {content}?", table.name),
             candidates: &candidates,
             default: Some(&format_mapped_field_source(&guess.source)),
         };
@@ -308,23 +373,15 @@ async fn ask_for_columns(
             answers.choose(&question, |name| table.column(name).is_some(), out),
         );
     }
-    if relation.is_guess("time_zone") {
+    if stage == Stage::Dashboard {
         let guess = relation.column("time_zone").unwrap_or_default();
         let mut zones = vec![Candidate::new(guess, ""), Candidate::new("UTC", "")];
         zones.dedup();
-        let question = Question {
-            text: &format!(
-                "In which time zone are the times of {}? You can also type a name such as Europe/Berlin.",
-                table.written
-            ),
-            candidates: &zones,
-            default: Some(guess),
-        };
-        if let choice @ Some(Choice::Answer(_)) =
-            answers.choose(&question, |name| name.contains('/'), out)
-        {
-            apply(relation, "time_zone", choice);
-        }
+        let text = format!(
+            "In which time zone are the times of {}? You can also type a name such as Europe/Berlin.",
+            table.written
+        );
+        ask_for_setting(relation, "time_zone", &text, &zones, answers, out);
     }
 }
 
@@ -342,8 +399,9 @@ fn ask_for_setting(
         candidates,
         default: relation.column(role),
     };
+    let is_zone = |name: &str| role == "time_zone" && name.contains('/');
     if relation.is_guess(role)
-        && let choice @ Some(Choice::Answer(_)) = answers.choose(&question, |_| false, out)
+        && let choice @ Some(Choice::Answer(_)) = answers.choose(&question, is_zone, out)
     {
         apply(relation, role, choice);
     }
@@ -378,25 +436,19 @@ fn ask_for_currency(
     let guess = payments
         .field_mapping_for_role("currency")
         .map(|entry| format_mapped_field_source(&entry.source));
-    let question = Question {
-        text: "No column holds the currency. Which one are all amounts in? You can type a code such as EUR.",
-        candidates: &guess
-            .iter()
-            .map(|code| Candidate::new(code, "all sampled charges"))
-            .collect::<Vec<_>>(),
-        default: guess.as_deref(),
-    };
-    match answers.choose(
-        &question,
-        |code| code.len() == 3 && code.chars().all(|c| c.is_ascii_alphabetic()),
-        out,
-    ) {
-        Some(Choice::Answer(code)) => payments.set_field_mapping(
-            "currency",
-            ColumnRoleSource::Value(code.to_uppercase()),
-            Basis::Answered,
-        ),
-        choice @ (Some(Choice::None) | None) => apply(payments, "currency", choice),
+    let question = "No column holds the currency. Which one are all amounts in, such as EUR?";
+    let proposed = guess.as_deref().unwrap_or(USER_INPUT_FOR_NONE);
+    let answer = answers.ask_until_valid(question, proposed, out, |code| match code {
+        USER_INPUT_FOR_NONE => Ok(None),
+        _ if code.len() == 3 && code.chars().all(|c| c.is_ascii_alphabetic()) && code != "yes" => {
+            Ok(Some(ColumnRoleSource::Value(code.to_uppercase())))
+        }
+        _ => Err("Write a code of three letters, or - for none.".to_owned()),
+    });
+    match answer {
+        Some(Some(code)) => payments.set_field_mapping("currency", code, Basis::Answered),
+        Some(None) => drop(payments.remove_field_mapping("currency")),
+        None => {}
     }
 }
 

@@ -1,62 +1,68 @@
-//! The commands that remain after `init`, with their values filled in.
+//! The commands that install a configuration, with their values filled in.
 
-use crate::cli::connect;
-use crate::cli::install::INSTALL_URL_VARIABLE;
-use crate::cli::out::Out;
 use config::settings::Settings;
+use document::{Document, Text};
 use payments::environment::EnvironmentKind;
 use payments::money::Money;
 use rehearsal::history::PaymentHistorySample;
+use store::postgres::PgStore;
 
-/// Prints the commands that install the configuration, and returns the main one. It prints nothing if schema `unstuck`
-/// is installed for this configuration.
-pub async fn print_next_steps(
+use crate::cli::install::INSTALL_URL_VARIABLE;
+
+/// Adds the commands as details, and returns the main one. It adds nothing if this configuration is installed.
+pub async fn add_commands(
+    page: &mut Document,
+    store: &PgStore,
     settings: &Settings,
-    history: Option<&PaymentHistorySample>,
-    out: &mut Out<'_>,
+    approval_limit: Option<&Money>,
 ) -> Option<String> {
     let environment = settings.environment.as_ref()?;
-    let store = connect::build_store_for_command(settings).ok()?;
     let facts = store.connect().await.ok()?;
     if facts.environment.is_some() && facts.read_only.is_none() {
         return None;
     }
     let suffix = store.database_role_name_suffix().await.unwrap_or_default();
     let (name, kind) = (&environment.name, environment.kind.as_str());
-    let owner = store
-        .database_owner()
-        .await
-        .unwrap_or_else(|_| "OWNER".to_owned());
-    let address = settings
-        .database
-        .as_ref()
-        .map(|address| address.connection_string_for_user(&owner))
-        .unwrap_or_default();
+    let owner = store.database_owner().await.unwrap_or("OWNER".to_owned());
+    let address = settings.database.as_ref().ok()?;
+    let address = quote_for_shell(&address.connection_string_for_user(&owner));
     let install = format!("unstuck install --apply --environment {name} --kind {kind}");
     let grant = |role: &str, login: &str| psql(&format!("GRANT unstuck_{role}{suffix} TO {login}"));
-    out.print_line("");
-    out.print_line("To resume payments, the database's owner runs:");
-    for command in [
-        format!(
-            "export {INSTALL_URL_VARIABLE}={}",
-            quote_for_shell(&address)
-        ),
+    let mut commands = vec![
+        format!("export {INSTALL_URL_VARIABLE}={address}"),
         install.clone(),
         grant("operator", &quote_sql_identifier(&facts.role)),
-    ] {
-        out.print_line(&format!("  {command}"));
-    }
-    out.print_line("For a second person who approves, and for people who only read, put in their database users:");
-    out.print_line(&format!("  {}", grant("approver", "APPROVER")));
-    out.print_line(&format!("  {}", grant("reader", "SUPPORT")));
+        grant("approver", "APPROVER"),
+        grant("reader", "SUPPORT"),
+    ];
+    let mut notes = vec![
+        "APPROVER is a second person who approves, and SUPPORT one who only reads.".to_owned(),
+    ];
     if !suffix.is_empty() {
-        out.print_line(&format!(
+        notes.push(format!(
             "The roles end in {suffix} while another database on this server has the plain names. install prints the final name."
         ));
     }
     if environment.kind == EnvironmentKind::Production {
-        print_approval_limit(history, out);
+        notes.push("Every resume needs approval until you set a limit.".to_owned());
+        if let Some(limit) = approval_limit {
+            let (currency, minor) = (limit.currency.code(), limit.minor);
+            commands.push(psql(&format!(
+                "SELECT unstuck.set_approval_limit('{currency}', {minor})"
+            )));
+            notes.push(format!(
+                "Nine in ten of the sampled payments are below {limit}. Also add {currency} = {minor} under [policy.approval]."
+            ));
+        }
     }
+    page.details(|page| {
+        page.add_section("To resume payments, the database's owner runs:");
+        for command in commands {
+            page.add_item("  ", Text::command(command));
+        }
+        page.add_paragraph(notes.join(" "));
+        page.add_blank_line();
+    });
     Some(install)
 }
 
@@ -67,40 +73,17 @@ fn psql(sql: &str) -> String {
     )
 }
 
-fn print_approval_limit(history: Option<&PaymentHistorySample>, out: &mut Out<'_>) {
-    let Some(limit) = history.and_then(suggest_approval_limit) else {
-        return out.print_line(
-            "Every resume needs approval until you set a limit, as docs/reference/guard.md describes.",
-        );
-    };
-    let currency = limit.currency.code();
-    out.print_line(&format!(
-        "Every resume needs approval until you set a limit. Nine in ten of the sampled payments are below {limit}:"
-    ));
-    out.print_line(&format!(
-        "  {}",
-        psql(&format!(
-            "SELECT unstuck.set_approval_limit('{currency}', {})",
-            limit.minor
-        ))
-    ));
-    out.print_line(&format!(
-        "  and add {currency} = {} under [policy.approval] in the configuration.",
-        limit.minor
-    ));
-}
-
 /// Suggests an approval limit: a round amount that is above nine in ten of the payments in the newest payment's
 /// currency.
-fn suggest_approval_limit(history: &PaymentHistorySample) -> Option<Money> {
+pub fn suggest_approval_limit(history: &PaymentHistorySample) -> Option<Money> {
     let amounts = history
         .operations
         .iter()
-        .filter_map(|one| one.detail.record.money.as_ref());
+        .filter_map(|operation| operation.detail.record.money.as_ref());
     let currency = &amounts.clone().next()?.currency;
     let mut minor: Vec<i64> = amounts
-        .filter(|one| one.currency == *currency)
-        .map(|one| one.minor)
+        .filter(|money| money.currency == *currency)
+        .map(|money| money.minor)
         .collect();
     minor.sort_unstable();
     let usual = *minor.get(minor.len() * 9 / 10)?;

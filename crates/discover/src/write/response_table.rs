@@ -1,0 +1,34 @@
+//! Maps a table that a person has named as the log of the service's responses.
+
+use toml_edit::{Key, Value};
+
+use crate::catalogue::ColumnTypeKind::{Instant, LocalTime, Whole};
+use crate::lexicon::WordMeaning as S;
+use crate::names::name_meanings;
+use crate::{CatalogueColumn, Table};
+
+/// Returns the section `api_requests`, or the column that the table lacks for it.
+pub fn response_table_section(schema: &str, table: &Table) -> Result<String, &'static str> {
+    let id = table
+        .primary_key_column()
+        .filter(|id| id.kind() == Whole)
+        .ok_or("primary key that is a number")?;
+    let mut times = table.columns.iter();
+    let at = times
+        .find(|column| matches!(column.kind(), Instant | LocalTime))
+        .ok_or("time")?;
+    let status = [S::ResponseCode, S::Status, S::Code]
+        .into_iter()
+        .find_map(|sense| {
+            table.columns.iter().find(|column| {
+                column.kind() == Whole && name_meanings(&column.name).contains(&Some(sense))
+            })
+        })
+        .ok_or("number that is called status or code")?;
+    let [id, at, status] = [id, at, status].map(|CatalogueColumn { name, .. }| Value::from(name));
+    Ok(format!(
+        "[schemas.{}.tables.api_requests]\nfrom = {}\nid = {id}\nat = {at}\nstatus = {status}\n",
+        Key::new(schema).display_repr(),
+        Value::from(&table.written)
+    ))
+}
