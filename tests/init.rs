@@ -3,6 +3,8 @@
 mod again;
 mod by_values;
 mod dashboard;
+mod from_charges;
+mod meaningless_names;
 pub(crate) mod recovery;
 mod resuming;
 mod shapes;
@@ -46,10 +48,9 @@ async fn made(tables: &str) -> (WatchedDatabase, PgConnectOptions) {
 
 async fn found(tables: &str) -> DiscoveredDatabase {
     let (_database, reader) = made(tables).await;
-    DatabaseInspector::new(&PgStore::new(StoreOptions::new(reader)))
-        .discover()
-        .await
-        .unwrap()
+    let store = PgStore::new(StoreOptions::new(reader));
+    let mut inspector = DatabaseInspector::open(&store).await.unwrap();
+    inspector.discover().await
 }
 
 /// `payments.amount` of a proposal as text; with a question mark when it is not sure.

@@ -428,10 +428,9 @@ async fn doctor_and_init_see_the_shards() {
     citus.run(by_order).await;
     assert!(!lacks_it(citus.store()).await);
 
-    let found = discover::DatabaseInspector::new(&citus.store())
-        .discover()
-        .await
-        .unwrap();
+    let store = citus.store();
+    let mut inspector = discover::DatabaseInspector::open(&store).await.unwrap();
+    let found = inspector.discover().await;
     let charges = found.tables.iter().find(|table| table.name == "charges");
     assert_eq!(charges.unwrap().rows.to_string(), "10005");
 }

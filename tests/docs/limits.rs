@@ -310,6 +310,14 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     "Tables that `unstuck init` examines closely.",
                     count(discover::MAX_DETAILED_TABLES),
                 ),
+                (
+                    "Newest rows that `unstuck init` reads of a table that it maps.",
+                    count(discover::NEWEST_ROWS),
+                ),
+                (
+                    "Timeout for each query with which it samples rows.",
+                    seconds(discover::QUERY_TIMEOUT.as_secs()),
+                ),
             ],
         ),
     ]

@@ -331,14 +331,15 @@ async fn the_states_come_from_the_status_column_that_a_person_chose() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_columns_with_the_words_of_a_payment_are_a_question() {
-    let shop = Shop::start(
-        "ALTER TABLE payments RENAME TO bookings;
+async fn two_columns_with_the_words_of_a_payment_are_a_question_unless_charges_decide() {
+    let bookings = "ALTER TABLE payments RENAME TO bookings;
         ALTER TABLE bookings ADD payment_status text, ALTER status DROP DEFAULT, ALTER status SET NOT NULL;
         UPDATE bookings SET payment_status = CASE WHEN id <= 6 THEN 'paid' ELSE 'pending' END,
-          status = CASE WHEN id <= 3 THEN 'completed' ELSE 'pending' END",
-    )
-    .await;
+          status = CASE WHEN id <= 3 THEN 'completed' ELSE 'pending' END";
+    let with_ids = Shop::start(bookings).await;
+    assert_has_lines(&init(&with_ids.place), "status = \"payment_status\"");
+
+    let shop = Shop::start(&format!("{bookings}; ALTER TABLE bookings DROP stripe_id")).await;
     let ran = init_with_answers(&shop.place, &["payment_status"]);
     assert!(
         ran.output
@@ -355,7 +356,7 @@ async fn two_columns_with_the_words_of_a_payment_are_a_question() {
 async fn only_the_id_of_a_stored_client_secret_is_used() {
     let shop = Shop::start("UPDATE payments SET stripe_id = stripe_id || '_secret_Yx1'").await;
     let ran = shop.place.run(&["init", "--yes"]);
-    assert!(ran.output.contains("stripe found 5 of 5"), "{ran:?}");
+    assert!(ran.output.contains("Found 7 of 7"), "{ran:?}");
     assert!(!ran.output.contains("Yx1"), "{ran:?}");
 }
 
@@ -378,7 +379,7 @@ async fn a_table_of_credits_may_hold_the_checkout_ids() {
 async fn a_person_is_asked_for_the_table_if_none_looks_like_payments() {
     let shop = Shop::start(
         "ALTER TABLE payments RENAME TO card_log;
-        ALTER TABLE card_log DROP currency",
+        ALTER TABLE card_log DROP currency, DROP stripe_id",
     )
     .await;
     let ran = shop.place.run(&["init", "--yes"]);

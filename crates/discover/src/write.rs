@@ -1,7 +1,13 @@
-//! Adds the mapping to the text of the configuration. Existing text is kept as the user wrote it.
+//! The last stage. Adds the mapping to the text of the configuration. Existing text is kept as the user wrote it.
 
+mod assemble;
+pub mod commented;
+pub mod environment;
 pub mod finish;
 pub(crate) mod offered;
+mod order_lock;
+pub mod presets;
+pub mod provider_section;
 mod response_table;
 mod revision;
 
@@ -16,7 +22,6 @@ use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
-use super::provider_section;
 use offered::Offered;
 pub use response_table::response_table_section;
 use revision::{Origin, Revision};

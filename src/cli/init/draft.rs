@@ -8,7 +8,7 @@ use discover::{Basis, DiscoveredDatabase, ProposedDatabaseMapping, STRIPE, provi
 use engine::session::OperatorSession;
 use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;
-use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
+use payments::links::ChargeLinkColumn;
 use provider::Adapter;
 
 #[derive(Clone)]
@@ -21,7 +21,6 @@ pub struct ConfigDraft<'a> {
     pub providers: Vec<Adapter>,
     /// The name of the configured provider that the payments go to.
     pub provider: Option<String>,
-    pub links: ChargeFieldLinks,
     pub reference: Option<ChargeLinkColumn>,
     /// The tables that, as the user has said, a resume need not write.
     pub ignored_tables: Vec<String>,
@@ -62,12 +61,12 @@ impl ConfigDraft<'_> {
             schema: &self.schema,
             mapping: &self.proposed_mapping(),
             declined: &self.found.declined,
-            is_checked_with_provider: self.found.is_checked_with_provider,
+            is_checked_with_provider: self.found.comparison.has_charges(),
             ignored_tables: &self.ignored_tables,
             links: self
                 .provider
                 .as_deref()
-                .map(|provider| (provider, &self.links)),
+                .map(|provider| (provider, &self.found.links)),
             reference: self.reference,
             provider_comment: provider_comment.as_deref(),
         };

@@ -72,6 +72,7 @@ impl DraftConfigTestLookups {
             learned.get(&adapter.name)?,
         )?;
         draft
+            .found
             .links
             .link_for_id_kind(column.linked_id_kind())
             .is_none()
@@ -98,28 +99,33 @@ pub async fn infer_provider_lookup_settings(
     draft: &mut ConfigDraft<'_>,
     out: &mut Out<'_>,
 ) -> Result<DraftConfigTestLookups, Failure> {
-    let first = DraftConfigTestLookups::start_for_draft_config(draft).await?;
-    draft
-        .found
-        .map_expiry_column_as_lease_end(&first.rehearsal.history);
-    draft
-        .found
-        .drop_unused_open_states(&first.rehearsal.history);
+    let before = draft.merged_config_text()?.text;
+    let mut first = DraftConfigTestLookups::start_for_draft_config(draft).await?;
+    let whole = first.rehearsal.clone();
+    draft.found.map_expiry_column_as_lease_end(&whole.history);
+    draft.found.drop_unused_open_states(&whole.history);
     if !draft.providers.is_empty() {
-        let mut by_id = first.shrink_sample_to_few_paid_payments();
-        let crash = &mut by_id.rehearsal.history.crash;
+        first = first.shrink_sample_to_few_paid_payments();
+        let crash = &mut first.rehearsal.history.crash;
         *crash = crash.with_charge_id_stored_before_crash();
-        let by_id = by_id.look_up_payments(out).await?;
+        first = first.look_up_payments(out).await?;
+        let by_id = &first.rehearsal;
         if let Some(key) = draft
             .found
-            .infer_provider_idempotency_key(&by_id.rehearsal.history, &by_id.rehearsal.charges())
+            .infer_provider_idempotency_key(&by_id.history, &by_id.charges())
         {
             out.print_line(&format!(
                 "  Your service sends the provider this idempotency key: {key}"
             ));
         }
     }
-    let mut look_ups = DraftConfigTestLookups::look_up(draft, out).await?;
+    // Sampling the history scans the tables, so it is done again only for another mapping.
+    let mut look_ups = if draft.merged_config_text()?.text == before {
+        first.rehearsal = whole;
+        first.look_up_payments(out).await?
+    } else {
+        DraftConfigTestLookups::look_up(draft, out).await?
+    };
     if !draft.providers.is_empty()
         && !look_ups.rehearsal.results.is_empty()
         && !look_ups.found_charges_without_differences()

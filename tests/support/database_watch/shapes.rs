@@ -65,13 +65,13 @@ const OWN_FILES: &[&str] = &[
     include_str!("../../../crates/store/src/version.sql"),
     include_str!("../../../crates/mapping/src/catalog.sql"),
     include_str!("../../../crates/mapping/src/citus.sql"),
-    include_str!("../../../crates/discover/src/shards.sql"),
+    include_str!("../../../crates/discover/src/sample/shards.sql"),
     include_str!("../../../crates/store/src/poll/rules/proof.sql"),
     include_str!("../../../crates/store/src/locker.sql"),
     include_str!("../../../crates/store/src/key_stores.sql"),
     include_str!("../../../crates/mapping/src/hidden_tables.sql"),
-    include_str!("../../../crates/discover/src/names.sql"),
-    include_str!("../../../crates/discover/src/tables.sql"),
+    include_str!("../../../crates/discover/src/sample/names.sql"),
+    include_str!("../../../crates/discover/src/sample/tables.sql"),
 ];
 
 /// Outside a transaction: is anybody there; who are you; stop my own statement.
@@ -177,6 +177,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "jsonb_array_elements_text",
     "jsonb_build_array",
     "jsonb_build_object",
+    "jsonb_to_record",
     "jsonb_object_agg",
     "jsonb_populate_record",
     "jsonb_populate_recordset",

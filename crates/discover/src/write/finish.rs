@@ -14,7 +14,7 @@ use toml_edit::{Array, DocumentMut, InlineTable, Key, Value};
 use super::offered::Offered;
 use super::{append_section, extend_list, schema_section};
 use crate::ProposedResumeWrites;
-use crate::finish::proposal::{FILL_IN_MARKER, RowWrite, StepWrites, Target};
+use crate::infer::finish::proposal::{FILL_IN_MARKER, RowWrite, StepWrites, Target};
 
 /// How long a worker is assumed to keep running after its lease has ended, unless a person says otherwise.
 pub const ASSUMED_WORKER_LIFE: &str = "30m";

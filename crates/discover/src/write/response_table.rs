@@ -2,9 +2,9 @@
 
 use toml_edit::{Key, Value};
 
-use crate::catalogue::ColumnTypeKind::{Instant, LocalTime, Whole};
-use crate::lexicon::WordMeaning as S;
-use crate::names::name_meanings;
+use crate::infer::names::lexicon::WordMeaning as S;
+use crate::infer::names::name_meanings;
+use crate::sample::catalogue::ColumnTypeKind::{Instant, LocalTime, Whole};
 use crate::{CatalogueColumn, Table};
 
 /// Returns the section `api_requests`, or the column that the table lacks for it.

@@ -10,7 +10,8 @@ use super::{
     append_comments, charge_links_fit_existing_mapping, get_or_create_section, is_same_table,
     table_mapping_to_toml, table_mappings_to_write,
 };
-use crate::{Basis, ProposedTableMapping, commented};
+use crate::write::commented;
+use crate::{Basis, ProposedTableMapping};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {

@@ -58,7 +58,7 @@ fn table_named<'t>(found: &'t DiscoveredDatabase, name: &str) -> Option<&'t Tabl
 
 /// Asks which table holds the payments, if that is a guess or nothing was found at all.
 pub async fn ask_for_payments_table(
-    inspector: &DatabaseInspector<'_>,
+    inspector: &mut DatabaseInspector<'_>,
     found: &mut DiscoveredDatabase,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
@@ -73,21 +73,13 @@ pub async fn ask_for_payments_table(
         candidates: &inspector.payment_table_candidates(found).await,
         default: guess,
     };
-    match answers.choose(&question, |name| table_named(found, name).is_some(), out) {
-        Some(Choice::Answer(name)) => {
-            let table = table_named(found, &name).map(|table| table.written.clone());
-            Box::pin(inspector.propose_mapping(found, table.as_deref())).await;
-            if let Some(payments) = &mut found.proposal.payments {
-                payments.basis = Basis::Answered;
-            }
-        }
-        Some(Choice::None) => {
-            found.proposal.remove_idempotency_link();
-            found.proposal.payments = None;
-            found.declined.insert("payments.from".to_owned());
-        }
-        None => {}
-    }
+    let table = match answers.choose(&question, |name| table_named(found, name).is_some(), out) {
+        Some(Choice::Answer(name)) => table_named(found, &name).map(|table| table.written.clone()),
+        Some(Choice::None) => None,
+        None => return,
+    };
+    found.answer_payments_table(table.as_deref());
+    inspector.revise(found).await;
 }
 
 pub fn ask_for_paid_mark(
@@ -98,7 +90,7 @@ pub fn ask_for_paid_mark(
     let Some(payments) = &mut found.proposal.payments else {
         return;
     };
-    let marks = &found.paid_marks.marks;
+    let marks = &found.paid_marks;
     let question = Question {
         text: &format!(
             "{} has no status. What shows that a payment is paid?",
@@ -124,7 +116,7 @@ pub fn ask_for_paid_mark(
 }
 
 pub async fn ask_for_order_table(
-    inspector: &DatabaseInspector<'_>,
+    inspector: &mut DatabaseInspector<'_>,
     found: &mut DiscoveredDatabase,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
@@ -173,20 +165,22 @@ pub async fn ask_for_order_table(
 
 /// Asks about the guesses that the dashboard depends on, and replaces each with the answer.
 pub async fn ask_about_guesses(
-    inspector: &DatabaseInspector<'_>,
+    inspector: &mut DatabaseInspector<'_>,
     found: &mut DiscoveredDatabase,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
-    let lacks_currency = found.currency_column_or_expression().is_none()
-        && !found.declined.contains("payments.currency");
-    let before = found.proposal.clone();
+    let mut before = found.proposal.clone();
     confirm_records(found, answers, out);
     ask_for_all_columns(inspector, found, Stage::Dashboard, answers, out).await;
-    inspector.remap_payment_states(found, &before).await;
-    if !before.is_idempotency_key_on_payment_row() {
-        inspector.remap_record_states(found, &before).await;
+    // The states and the unit follow from the columns.
+    if found.proposal != before {
+        remember_removed_roles(found, before);
+        inspector.revise(found).await;
+        before = found.proposal.clone();
     }
+    let lacks_currency = found.currency_column_or_expression().is_none()
+        && !found.declined.contains("payments.currency");
     if let Some(payments) = &mut found.proposal.payments
         && let Some(table) = table_of(&found.tables, payments)
     {
@@ -212,7 +206,7 @@ pub async fn ask_about_guesses(
 
 /// Asks about the guesses that the dashboard could do with.
 pub async fn ask_before_resuming(
-    inspector: &DatabaseInspector<'_>,
+    inspector: &mut DatabaseInspector<'_>,
     found: &mut DiscoveredDatabase,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
@@ -280,7 +274,7 @@ fn table_of<'t>(tables: &'t [Table], relation: &ProposedTableMapping) -> Option<
 }
 
 async fn ask_for_all_columns(
-    inspector: &DatabaseInspector<'_>,
+    inspector: &mut DatabaseInspector<'_>,
     found: &mut DiscoveredDatabase,
     stage: Stage,
     answers: &mut PromptInputReader<'_>,
@@ -336,7 +330,7 @@ fn confirm_records(
 }
 
 async fn ask_for_columns(
-    inspector: &DatabaseInspector<'_>,
+    inspector: &mut DatabaseInspector<'_>,
     table: &Table,
     relation: &mut ProposedTableMapping,
     stage: Stage,

@@ -1,0 +1,338 @@
+//! Learns the links: the fields of a charge that repeat an id of its row or of the row's order.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use payments::links::{
+    ChargeFieldLinks, ChargeLinkColumn, ChargeMetadataFields, LinkedIdKind,
+    find_charge_field_matching_column,
+};
+
+use super::DiscoveredDatabase;
+use super::basis::Claim;
+use super::names::identity;
+use super::names::lexicon::WordMeaning as S;
+use super::names::means_any;
+use super::orders::{self, DiscoveredOrderTable};
+use super::payments::Payments;
+use crate::sample::catalogue::CatalogueColumn;
+use crate::sample::row::{self, Row};
+use crate::sample::{Sample, Sampled};
+use mapping::ColumnRoleSource;
+
+/// A value for each sampled payment.
+type Values = Vec<Option<String>>;
+
+pub(crate) struct Links {
+    pub fields: ChargeFieldLinks,
+    pub claims: Vec<Claim>,
+    /// The orders, with the code or the key by which the charges name them.
+    pub order: Option<DiscoveredOrderTable>,
+}
+
+/// A value of a payment or its order that the provider may know.
+struct Candidate<'t> {
+    column: Linked<'t>,
+    values: Values,
+}
+
+enum Linked<'t> {
+    Mapped(ChargeLinkColumn),
+    /// A column of the payment that would become its `reference`.
+    OfPayment(&'t CatalogueColumn),
+    /// A column of the order that would become its code or its key.
+    OfOrder(&'t CatalogueColumn),
+}
+
+impl Linked<'_> {
+    fn kind(&self) -> LinkedIdKind {
+        match self {
+            Self::Mapped(column) => column.linked_id_kind(),
+            Self::OfPayment(_) => LinkedIdKind::Payment,
+            Self::OfOrder(_) => LinkedIdKind::Order,
+        }
+    }
+}
+
+pub(crate) fn find(
+    sample: &Sample,
+    payments: &Payments,
+    found: &DiscoveredDatabase,
+) -> Sampled<Links> {
+    let mut links = Links {
+        fields: ChargeFieldLinks::default(),
+        claims: Vec::new(),
+        order: found.related.order.clone(),
+    };
+    if payments.pairs.is_empty() {
+        return Ok(links);
+    }
+    let mut candidates = order_candidates(sample, payments, found)?;
+    // A row that is written after the charge cannot have been named in it.
+    if found.related.unpaid_orders.is_none() {
+        candidates.extend(payment_candidates(sample, payments)?);
+    }
+    for kind in [
+        LinkedIdKind::Order,
+        LinkedIdKind::Payment,
+        LinkedIdKind::Key,
+    ] {
+        let mut best: Option<(&Candidate<'_>, Field)> = None;
+        for candidate in candidates
+            .iter()
+            .filter(|candidate| candidate.column.kind() == kind)
+        {
+            let field = field_holding(payments, &candidate.values, |name| {
+                may_name(kind, name, payments, &candidate.values)
+                    && (kind != LinkedIdKind::Payment
+                        || names_payment(name)
+                        || !names_order_too(payments, &candidates, candidate))
+            });
+            // A second charge that was made in another way is found only by a field that it has too.
+            if let Some(field) = field.filter(|field| {
+                best.as_ref()
+                    .is_none_or(|(_, best)| field.carried > best.carried)
+            }) {
+                best = Some((candidate, field));
+            }
+        }
+        if let Some((candidate, field)) = best {
+            links.add(&candidate.column, field.name, found);
+        }
+    }
+    let order = payments.mapping.field_mapping_for_role("order_id");
+    if let (Some(order), Some(_)) = (order, links.fields.link_for_id_kind(LinkedIdKind::Order)) {
+        links
+            .claims
+            .push(Claim::proven("order_id", order.source.clone()));
+    }
+    Ok(links)
+}
+
+impl Links {
+    fn add(&mut self, column: &Linked<'_>, field: String, found: &DiscoveredDatabase) {
+        let linked = match (column, &mut self.order) {
+            (Linked::Mapped(column), _) => *column,
+            (Linked::OfPayment(column), _) => {
+                let source = ColumnRoleSource::One(column.name.clone());
+                self.claims.push(Claim::proven("reference", source));
+                ChargeLinkColumn::Reference
+            }
+            (Linked::OfOrder(column), Some(order)) if order.code.is_none() => {
+                order.code = Some((*column).clone());
+                ChargeLinkColumn::OrderCode
+            }
+            (Linked::OfOrder(column), Some(order)) if found.proposal.may_join_payments() => {
+                order.key = (*column).clone();
+                ChargeLinkColumn::Order
+            }
+            (Linked::OfOrder(_), _) => return,
+        };
+        self.fields.set(linked, field);
+    }
+}
+
+fn order_candidates<'t>(
+    sample: &Sample,
+    payments: &Payments,
+    found: &'t DiscoveredDatabase,
+) -> Sampled<Vec<Candidate<'t>>> {
+    let mapped = |column, values| Candidate {
+        column: Linked::Mapped(column),
+        values,
+    };
+    let Some(order) = &found.related.order else {
+        return Ok(vec![mapped(
+            ChargeLinkColumn::Order,
+            payments.values(sample, "order_id")?,
+        )]);
+    };
+    let rows: Vec<Option<&Row>> = match orders::parent(sample, payments) {
+        Some(parent) if order.hop.is_some() => parent.parents_of(sample, &payments.rows)?,
+        Some(_) | None => payments.rows.iter().map(Some).collect(),
+    };
+    let of = |column: &CatalogueColumn| -> Values {
+        rows.iter()
+            .map(|row| row::column_text((*row)?, &column.name))
+            .collect()
+    };
+    // A code is rarely equal by chance, while a row number may also be that of another shop on the account.
+    let code = order.code.iter().filter(|code| **code != order.key);
+    let mut candidates: Vec<Candidate<'t>> = code
+        .map(|code| mapped(ChargeLinkColumn::OrderCode, of(code)))
+        .collect();
+    // A number that several tenants use would tie a charge to another tenant's order.
+    let ids = match order.derived_ids() {
+        Some((sql, _)) if order.is_numbered_per_scope() => {
+            sample.evaluate(&payments.table, &payments.rows, &sql)?
+        }
+        Some(_) | None => of(&order.key),
+    };
+    for column in &order.table.columns {
+        let is_free =
+            order.hop.is_some() && *column != order.key && Some(column) != order.code.as_ref();
+        if is_free
+            && identity::may_be_row_identifier(&order.table, column)
+            && identifies(&of(column), &ids)
+        {
+            candidates.push(Candidate {
+                column: Linked::OfOrder(column),
+                values: of(column),
+            });
+        }
+    }
+    let after_code = usize::from(order.code.as_ref().is_some_and(|code| *code != order.key));
+    candidates.insert(after_code, mapped(ChargeLinkColumn::Order, ids));
+    Ok(candidates)
+}
+
+fn payment_candidates<'t>(sample: &Sample, payments: &'t Payments) -> Sampled<Vec<Candidate<'t>>> {
+    let ids = payments.values(sample, "id")?;
+    let keys = payments.values(sample, "provider_key")?;
+    let mut candidates = vec![
+        Candidate {
+            column: Linked::Mapped(ChargeLinkColumn::Payment),
+            values: ids,
+        },
+        Candidate {
+            column: Linked::Mapped(ChargeLinkColumn::Key),
+            values: keys,
+        },
+    ];
+    let charges =
+        (0..payments.rows.len()).map(|row| Some(payments.pairs.of_row(row)?.id().to_owned()));
+    let charges: Values = charges.collect();
+    for column in &payments.table.columns {
+        // Some providers find a charge by our reference, which is then stored as their id too.
+        let role = payments.mapping.field_mapped_to_column(&column.name);
+        let values: Values = row::texts(&payments.rows, &column.name).collect();
+        if matches!(role, None | Some("provider_ref" | "reference"))
+            && identity::may_be_row_identifier(&payments.table, column)
+            && identifies(&values, &charges)
+        {
+            candidates.push(Candidate {
+                column: Linked::OfPayment(column),
+                values,
+            });
+        }
+    }
+    Ok(candidates)
+}
+
+/// Whether nearly every value belongs to one owner only. The exceptions may be double charges.
+fn identifies(values: &Values, owners: &Values) -> bool {
+    let pairs = values.iter().zip(owners);
+    let pairs: BTreeSet<(&String, &String)> = pairs
+        .filter_map(|(value, owner)| value.as_ref().zip(owner.as_ref()))
+        .collect();
+    let distinct: BTreeSet<&String> = pairs.iter().map(|(value, _)| *value).collect();
+    distinct.len() * 20 >= pairs.len() * 19 && !distinct.iter().any(|value| value.contains('@'))
+}
+
+/// Where each order has one payment, their row numbers are often equal, and only the field's name tells which is meant.
+fn names_order_too(
+    payments: &Payments,
+    candidates: &[Candidate<'_>],
+    candidate: &Candidate<'_>,
+) -> bool {
+    let mut orders = candidates
+        .iter()
+        .filter(|other| other.column.kind() == LinkedIdKind::Order);
+    orders.any(|order| {
+        let mut rows = payments.pairs.witnesses().map(|pair| pair.row);
+        rows.any(|row| order.values.get(row) == candidate.values.get(row))
+    })
+}
+
+fn names_payment(field: &str) -> bool {
+    means_any(field, &[S::Payment, S::Movement, S::Attempt]) && !means_any(field, &[S::Order])
+}
+
+/// Whether the name of a field allows that it holds these values as an id of this kind.
+pub(crate) fn may_name(
+    kind: LinkedIdKind,
+    field: &str,
+    payments: &Payments,
+    values: &[Option<String>],
+) -> bool {
+    // `client_reference_id` is a field of its own, but `user_id` may equal a row number in a young shop.
+    let names_something_else = means_any(field, &[S::Customer, S::Account, S::Tenant, S::Plan])
+        && !means_any(field, &[S::Reference, S::Order, S::Basket, S::Payment]);
+    if names_something_else {
+        return false;
+    }
+    let id = payments.mapping.column("id").unwrap_or_default();
+    let is_payment_id = || {
+        payments.pairs.witnesses().all(|pair| {
+            let own = payments
+                .rows
+                .get(pair.row)
+                .and_then(|row| row::column_text(row, id));
+            values.get(pair.row) == Some(&own)
+        })
+    };
+    !(kind == LinkedIdKind::Order && names_payment(field) && is_payment_id())
+}
+
+/// A field of the charges that repeats a value of their rows.
+pub(crate) struct Field {
+    pub name: String,
+    /// The number of the paired charges that have their row's value, and the number of different values.
+    pub matches: usize,
+    pub values: usize,
+    /// The number of all sampled charges that have the field, with a row or not.
+    carried: usize,
+}
+
+/// Returns the field that has each row's value on its charge, and that no sampled charge contradicts.
+pub(crate) fn field_holding(
+    payments: &Payments,
+    values: &[Option<String>],
+    is_allowed: impl Fn(&str) -> bool,
+) -> Option<Field> {
+    let pairs = &payments.pairs;
+    let names = pairs.witnesses().next()?.fields.keys();
+    let on_all = names.filter(|name| {
+        pairs
+            .witnesses()
+            .all(|pair| pair.fields.contains_key(*name))
+    });
+    let fields = on_all.filter_map(|name| compare(payments, values, name));
+    // Metadata can be searched, so it is preferred to a field with the same value.
+    fields
+        .filter(|field| is_allowed(&field.name))
+        .min_by_key(|field| (std::cmp::Reverse(field.carried), !field.name.contains('.')))
+}
+
+fn compare(payments: &Payments, values: &[Option<String>], name: &str) -> Option<Field> {
+    // Several rows may store one charge, and a stuck row may not have its value yet.
+    let mut agrees: BTreeMap<&str, bool> = BTreeMap::new();
+    let mut samples: BTreeMap<&str, ChargeMetadataFields> = BTreeMap::new();
+    for pair in payments.pairs.iter() {
+        let (Some(sent), Some(Some(value))) = (pair.fields.get(name), values.get(pair.row)) else {
+            continue;
+        };
+        *agrees.entry(pair.id()).or_default() |= sent == value;
+        if sent == value {
+            samples.insert(value, [(name.to_owned(), sent.clone())].into());
+        }
+    }
+    let samples: Vec<_> = samples
+        .iter()
+        .map(|(value, fields)| (fields, *value))
+        .collect();
+    let is_constant = samples.len() == 1 && agrees.len() > 2;
+    if is_constant || agrees.values().any(|agrees| !agrees) {
+        return None;
+    }
+    Some(Field {
+        name: find_charge_field_matching_column(&samples)?,
+        matches: agrees.len(),
+        values: samples.len(),
+        carried: payments
+            .pairs
+            .carried
+            .get(name)
+            .copied()
+            .unwrap_or_default(),
+    })
+}

@@ -1,0 +1,477 @@
+//! Finds the provider's ids by their values: in a column, inside a JSON document, or in a child table.
+//!
+//! Stripe's ids are known by their form. Those of any provider are known if it has listed them, or answers to them.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use mapping::ColumnRoleSource;
+
+use super::{Payments, named_table};
+use crate::infer::basis::{Basis, Claim};
+use crate::infer::field::{self, ForeignKeyJoin};
+use crate::infer::names::lexicon::WordMeaning as S;
+use crate::infer::names::scoring::{best_scoring_column, score_candidate_column};
+use crate::infer::names::{means_any, roles};
+use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, StripeIdColumn, Table};
+use crate::sample::charges::{ChargeRequest, Charges, SampledCharge};
+use crate::sample::place::Place;
+use crate::sample::row::Row;
+use crate::sample::{Missing, Sample, Sampled};
+
+/// The prefixes of Stripe's ids that lead to a charge. The most direct one comes first.
+const STRIPE_ID_PREFIXES: &[&str] = &["pi", "ch", "py", CHECKOUT_SESSION_PREFIX, "in", "po"];
+
+/// The id prefix of a Checkout Session, which exists before its payment intent does.
+const CHECKOUT_SESSION_PREFIX: &str = "cs";
+
+/// What follows the id in a client secret.
+const SECRET_MARK: &str = "_secret_";
+
+/// A shorter id may equal a row number by chance.
+const MIN_ID_LENGTH: usize = 6;
+
+/// The maximum number of places that are combined into one expression.
+pub(crate) const MAX_PLACES: usize = 3;
+
+/// The number of tables that their names recommend, and separately of child tables, whose newest rows are searched.
+pub(crate) const MAX_SEARCHED_TABLES: usize = 8;
+
+/// The number of columns about whose values the provider is asked, and the number of values of each.
+const MAX_ASKED_COLUMNS: usize = 4;
+const ASKED_VALUES: usize = 2;
+
+/// A place that holds a provider's ids.
+#[derive(Debug, Clone)]
+pub(crate) struct IdPlace {
+    pub place: Place,
+    form: Form,
+}
+
+/// From the most to the least direct way to the charge.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Form {
+    /// The positions in [`STRIPE_ID_PREFIXES`] of the prefixes that occur.
+    Stripe(BTreeSet<usize>),
+    /// The id is the beginning of a client secret, whose rest must not be shown or sent.
+    ClientSecret,
+    Charge,
+    /// Another id of the charge, such as our merchant reference.
+    Alias,
+    Checkout,
+}
+
+impl Form {
+    fn of(id: &str, found: &SampledCharge) -> Self {
+        let checkouts = &found.charge.details.checkouts;
+        if found.id() == id {
+            Self::Charge
+        } else if checkouts.iter().any(|checkout| checkout.as_str() == id) {
+            Self::Checkout
+        } else {
+            Self::Alias
+        }
+    }
+}
+
+/// Returns the position of a Stripe id's prefix. A word such as `in_progress` and a client secret are no ids.
+fn id_prefix_position(value: &str) -> Option<usize> {
+    let (prefix, rest) = value.split_once('_')?;
+    let is_id = rest.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+        && rest
+            .chars()
+            .any(|c| c.is_ascii_digit() || c.is_ascii_uppercase())
+        && !rest.contains(SECRET_MARK);
+    STRIPE_ID_PREFIXES
+        .iter()
+        .position(|known| is_id && *known == prefix)
+}
+
+pub(crate) fn is_provider_id(value: &str) -> bool {
+    id_prefix_position(value).is_some()
+}
+
+/// The SQL condition that a text has the form of Stripe's ids.
+pub(crate) fn looks_like_provider_id_sql(expression: &str) -> String {
+    format!("{expression} ~ '^({})_'", STRIPE_ID_PREFIXES.join("|"))
+}
+
+impl IdPlace {
+    /// Returns the places that hold ids of Stripe's form or of listed charges, the best first.
+    pub fn all(table: &Table, rows: &[Row], charges: &Charges) -> Vec<Self> {
+        let columns = table.columns.iter().filter(|column| {
+            matches!(
+                column.kind(),
+                ColumnTypeKind::Text
+                    | ColumnTypeKind::Json
+                    | ColumnTypeKind::Uuid
+                    | ColumnTypeKind::Whole
+            )
+        });
+        let places: Vec<Place> = columns
+            .flat_map(|column| Place::in_column(column, rows))
+            .collect();
+        Self::among(&places, charges)
+    }
+
+    fn among(places: &[Place], charges: &Charges) -> Vec<Self> {
+        let mut found: Vec<Self> = places.iter().filter_map(Self::with_stripe_ids).collect();
+        if found.is_empty() {
+            found.extend(places.iter().filter_map(Self::with_client_secrets));
+        }
+        if found.is_empty() {
+            found.extend(
+                places
+                    .iter()
+                    .filter_map(|place| Self::with_listed_ids(place, charges)),
+            );
+        }
+        // An id that many rows share, such as that of the payout which settled them, identifies no payment.
+        found.retain(|ids| ids.place.distinct_texts().len() * 3 > ids.place.values.len());
+        found.sort_by_cached_key(Self::rank);
+        found
+    }
+
+    fn rank(&self) -> impl Ord + use<> {
+        let form = match &self.form {
+            Form::Stripe(prefixes) => Form::Stripe(prefixes.iter().take(1).copied().collect()),
+            form @ (Form::ClientSecret | Form::Charge | Form::Alias | Form::Checkout) => {
+                form.clone()
+            }
+        };
+        let place = &self.place;
+        (
+            !place.is_column(),
+            form,
+            Reverse(place.values.len()),
+            place.path.len(),
+        )
+    }
+
+    fn with_stripe_ids(place: &Place) -> Option<Self> {
+        let texts = place.values.values().filter_map(|value| value.as_str());
+        let prefixes: BTreeSet<usize> = texts.filter_map(id_prefix_position).collect();
+        prefixes.first()?;
+        let mut place = place.clone();
+        place
+            .values
+            .retain(|_, value| value.as_str().is_some_and(is_provider_id));
+        Some(Self {
+            place,
+            form: Form::Stripe(prefixes),
+        })
+    }
+
+    fn with_client_secrets(place: &Place) -> Option<Self> {
+        let ids = place.values.iter().filter_map(|(position, value)| {
+            let (id, _) = value.as_str()?.split_once(SECRET_MARK)?;
+            (place.is_column() && is_provider_id(id)).then(|| (*position, id.into()))
+        });
+        let values: std::collections::BTreeMap<_, _> = ids.collect();
+        values.first_key_value()?;
+        let place = Place {
+            values,
+            ..place.clone()
+        };
+        Some(Self {
+            place,
+            form: Form::ClientSecret,
+        })
+    }
+
+    fn with_listed_ids(place: &Place, charges: &Charges) -> Option<Self> {
+        charges.listed.first()?;
+        let mut ids = place.texts().filter(|id| id.len() >= MIN_ID_LENGTH);
+        let form = ids.find_map(|id| Some(Form::of(&id, charges.listed_charge(&id)?)))?;
+        Some(Self {
+            place: place.clone(),
+            form,
+        })
+    }
+
+    fn is_whole_column(&self) -> bool {
+        self.place.is_column() && self.form != Form::ClientSecret
+    }
+
+    fn is_stripes(&self) -> bool {
+        matches!(self.form, Form::Stripe(_) | Form::ClientSecret)
+    }
+
+    pub fn holds_only_checkouts(&self) -> bool {
+        let Form::Stripe(prefixes) = &self.form else {
+            return self.form == Form::Checkout;
+        };
+        let mut names = prefixes
+            .iter()
+            .filter_map(|position| STRIPE_ID_PREFIXES.get(*position));
+        names.all(|prefix| *prefix == CHECKOUT_SESSION_PREFIX)
+    }
+
+    pub fn sql(&self) -> String {
+        let column = &self.place.column;
+        if self.form == Form::ClientSecret {
+            return format!("split_part({}, '{SECRET_MARK}', 1)", column.written);
+        }
+        if self.place.is_column() || column.kind() == ColumnTypeKind::Json {
+            return self.place.sql();
+        }
+        // A cast to json would fail every query as soon as one row is empty or malformed. A pattern cannot fail.
+        let (name, key) = (&column.written, self.place.name());
+        let Form::Stripe(prefixes) = &self.form else {
+            return format!("substring({name} from '\"{key}\" *: *\"?([^\",}} ]+)')");
+        };
+        let prefixes = prefixes
+            .iter()
+            .filter_map(|position| STRIPE_ID_PREFIXES.get(*position));
+        let prefixes = prefixes.copied().collect::<Vec<_>>().join("|");
+        format!("substring({name} from '\"{key}\" *: *\"((?:{prefixes})_[A-Za-z0-9_]+)\"')")
+    }
+}
+
+pub(crate) fn stripe_id_columns(table: &Table, rows: &[Row]) -> Vec<StripeIdColumn> {
+    let places = IdPlace::all(table, rows, &Charges::default()).into_iter();
+    places
+        .map(|ids| StripeIdColumn {
+            is_whole_value: ids.is_whole_column(),
+            are_checkouts: ids.holds_only_checkouts(),
+            name: ids.place.column.name,
+        })
+        .collect()
+}
+
+/// Returns the catalogue in which the tables that their names recommend say where they hold Stripe's ids.
+pub(crate) fn note_in_likely_tables(sample: &Sample) -> Sampled<Vec<Table>> {
+    let likely = named_table::likely_payment_table_names(&sample.tables, MAX_SEARCHED_TABLES);
+    Missing::gather(sample.tables.iter().map(|table| {
+        let mut table = table.clone();
+        if likely.contains(&table.written) {
+            table.stripe_ids = stripe_id_columns(&table, sample.newest_rows(&table)?);
+        }
+        Ok(table)
+    }))
+}
+
+/// Where the payments store the provider's ids.
+#[derive(Default)]
+pub(crate) struct StoredIds {
+    pub claim: Option<Claim>,
+    pub are_stripes: bool,
+}
+
+pub(crate) fn find(sample: &Sample, payments: &Payments) -> Sampled<StoredIds> {
+    let (table, mapping) = (&payments.table, &payments.mapping);
+    let mut places = IdPlace::among(&payments.places, &sample.charges);
+    let named = mapping.column("provider_ref");
+    if places.first().is_some_and(IdPlace::is_stripes) {
+        // Ids that only look like Stripe's may have lost to a column that is named like the provider's.
+        if named.is_some_and(|name| table.stripe_ids.iter().all(|ids| ids.name != name)) {
+            return Ok(StoredIds::default());
+        }
+        let basis = mapping.basis_of("provider_ref").unwrap_or(Basis::Proven);
+        let source = with_fallbacks(&places);
+        return Ok(StoredIds {
+            claim: source
+                .map(|source| Claim::new("provider_ref", source, basis.min(Basis::Proven))),
+            are_stripes: true,
+        });
+    }
+
+    let answering = columns_known_to_provider(sample, payments)?;
+    if !answering.is_empty() {
+        places = answering;
+    }
+    if let Some(source) = first_two(&places) {
+        let names: Vec<&str> = places.iter().take(2).map(|ids| ids.place.name()).collect();
+        let evidence = format!("The provider knows the ids in {}.", names.join(" and "));
+        return Ok(StoredIds {
+            claim: Some(Claim::proven("provider_ref", source).because(evidence)),
+            are_stripes: false,
+        });
+    }
+    let has_values = payments
+        .values(sample, "provider_ref")?
+        .iter()
+        .any(Option::is_some);
+    if has_values && !mapping.is_guess("provider_ref") {
+        return Ok(StoredIds::default());
+    }
+    find_in_children(sample, table)
+}
+
+/// Reads the id from the best place, and from others that have one in rows where the best has none.
+fn with_fallbacks(places: &[IdPlace]) -> Option<ColumnRoleSource> {
+    let mut covered = BTreeSet::new();
+    let mut chosen = Vec::new();
+    for ids in places {
+        // Even if every sampled row is paid, a stuck one would have only its session.
+        let is_stored_first = ids.is_whole_column() && ids.holds_only_checkouts();
+        let rows = ids.place.values.keys();
+        if is_stored_first || !rows.clone().all(|row| covered.contains(row)) {
+            covered.extend(rows.copied());
+            chosen.push(ids);
+        }
+    }
+    chosen.truncate(MAX_PLACES);
+    combine(&chosen, "")
+}
+
+/// A payment that is not finished often has only the id of its checkout, in a column of its own.
+fn first_two(places: &[IdPlace]) -> Option<ColumnRoleSource> {
+    let count = if places.first()?.place.column.required {
+        1
+    } else {
+        2
+    };
+    combine(&places.iter().take(count).collect::<Vec<_>>(), "::text")
+}
+
+fn combine(places: &[&IdPlace], cast: &str) -> Option<ColumnRoleSource> {
+    let parts = places.iter().map(|ids| {
+        let cast = if ids.place.is_column() { cast } else { "" };
+        format!("nullif({}{cast}, '')", ids.sql())
+    });
+    Some(match places {
+        [] => return None,
+        [only] if only.is_whole_column() => only.place.source(),
+        [only] => ColumnRoleSource::Sql(only.sql()),
+        _ => ColumnRoleSource::Sql(format!(
+            "coalesce({})",
+            parts.collect::<Vec<_>>().join(", ")
+        )),
+    })
+}
+
+/// Asks the provider about the columns whose names suggest its ids. Names cannot decide between them, because an
+/// `external_id` may be ours or the provider's.
+fn columns_known_to_provider(sample: &Sample, payments: &Payments) -> Sampled<Vec<IdPlace>> {
+    let weight = |column: &CatalogueColumn| {
+        score_candidate_column(&roles::PROVIDER_REF_COLUMN_RULES, &payments.table, column)
+    };
+    let mut places: Vec<&Place> = payments.places.iter().collect();
+    places.retain(|place| {
+        place.is_column()
+            && weight(&place.column).is_some()
+            && may_hold_ids(payments, &place.column)
+    });
+    places.sort_by_key(|place| Reverse(weight(&place.column)));
+    let is_paid = payments.are_in(sample, &["succeeded"])?;
+    let mut known = Vec::new();
+    for place in places.into_iter().take(MAX_ASKED_COLUMNS) {
+        let mut rows: Vec<usize> = place.values.keys().copied().collect();
+        rows.sort_by_key(|row| is_paid.get(*row) != Some(&true));
+        let ids = rows.into_iter().filter_map(|row| place.text(row));
+        for id in ids.take(ASKED_VALUES) {
+            let request = ChargeRequest {
+                id: id.clone(),
+                accounts: Vec::new(),
+            };
+            if let Some(found) = sample
+                .charges
+                .read(vec![request])?
+                .into_iter()
+                .flatten()
+                .next()
+            {
+                known.push(IdPlace {
+                    place: place.clone(),
+                    form: Form::of(&id, found),
+                });
+                break;
+            }
+        }
+    }
+    known.sort_by_key(|ids| ids.form.clone());
+    Ok(known)
+}
+
+fn may_hold_ids(payments: &Payments, column: &CatalogueColumn) -> bool {
+    let has = |any: &[S]| means_any(&column.name, any);
+    let is_ours = column.kind() == ColumnTypeKind::Whole && !has(&[S::Provider, S::Movement]);
+    match payments.mapping.field_mapped_to_column(&column.name) {
+        // A service may store the provider's id as its own.
+        Some("id") => column.kind() == ColumnTypeKind::Text,
+        Some(role) => role == "provider_ref",
+        None => {
+            has(&[S::Id, S::Reference, S::ProviderRef, S::ProviderId])
+                && !has(&[S::Customer, S::Account, S::Method, S::Card, S::Refund])
+                && !has(&[S::Event, S::Idempotency, S::Tenant, S::Subscription])
+                && !is_ours
+                && !payments.table.is_foreign_key_column(column)
+        }
+    }
+}
+
+/// Looks in the tables that refer to the payments, such as one of gateway responses.
+fn find_in_children(sample: &Sample, table: &Table) -> Sampled<StoredIds> {
+    let children = sample.tables.iter().filter_map(|child| {
+        let mut parents = field::parent_tables(child, &sample.tables).into_iter();
+        let parent = parents.find(|parent| parent.table.written == table.written)?;
+        let has_other_job = means_any(&child.name, &[S::Outbox, S::Idempotency]);
+        (!has_other_job).then(|| (child, parent.foreign_key_join()))
+    });
+    for (child, hop) in children.take(MAX_SEARCHED_TABLES) {
+        let mut places = IdPlace::all(child, sample.newest_rows(child)?, &sample.charges);
+        // A table of refunds names the charges of a few payments, but never a checkout. One of credits may do that.
+        if means_any(&child.name, &[S::Refund]) {
+            places.retain(IdPlace::holds_only_checkouts);
+        }
+        if let Some(sql) = newest_id_sql(child, &hop, &places) {
+            return Ok(StoredIds {
+                claim: Some(Claim::new(
+                    "provider_ref",
+                    ColumnRoleSource::Sql(sql),
+                    Basis::Guess,
+                )),
+                are_stripes: places.iter().any(IdPlace::is_stripes),
+            });
+        }
+    }
+    Ok(StoredIds::default())
+}
+
+/// Returns the subquery for the id in a payment's newest child row that has one.
+fn newest_id_sql(child: &Table, hop: &ForeignKeyJoin, places: &[IdPlace]) -> Option<String> {
+    let best = places.first()?;
+    let id = if let ColumnRoleSource::Sql(sql) = with_fallbacks(places)? {
+        sql
+    } else {
+        format!("c.{}", best.place.column.written)
+    };
+    let has_id = if best.is_stripes() {
+        looks_like_provider_id_sql(&format!("({id})"))
+    } else {
+        format!("({id})::text <> ''")
+    };
+    let newest = best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, child, &[])
+        .map(|(column, _)| column)
+        .or(child.primary_key_column())
+        .map(|column| format!(" ORDER BY c.{} DESC", column.written))
+        .unwrap_or_default();
+    Some(format!(
+        "(SELECT {id} FROM {} c WHERE {} AND {has_id}{newest} LIMIT 1)",
+        child.written,
+        hop.condition_sql("t", "c"),
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn statuses_secrets_and_non_payment_ids_are_not_provider_ids() {
+        for id in ["pi_3NqA8kLx02", "cs_test_a1B2", "py_1", "in_1PqR"] {
+            assert!(is_provider_id(id), "{id}");
+        }
+        for other in [
+            "in_progress",
+            "pi_3Nq_secret_Yx1",
+            "cus_9Ab",
+            "re_3Nq",
+            "pi_",
+            "pi_1 failed",
+        ] {
+            assert!(!is_provider_id(other), "{other}");
+        }
+    }
+}

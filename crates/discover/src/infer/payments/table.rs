@@ -1,0 +1,324 @@
+//! Chooses the table of payments: the one that has a row for each of the provider's charges.
+//!
+//! A log of events has several rows for a charge, and a table of refunds has rows for few. Names only rank the tables
+//! that fit, and choose by themselves where no table holds a charge.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use payments::money::Money;
+
+use super::columns::AmountFit;
+use super::ids::{IdPlace, MAX_PLACES, MAX_SEARCHED_TABLES};
+use super::marks::is_log;
+use super::named_table::{self, MIN_CANDIDATE_SCORE, score_payments_table};
+use super::pairs::Pair;
+use crate::ask::Answers;
+use crate::infer::basis::{Basis, Candidate};
+use crate::infer::field;
+use crate::infer::names::lexicon::WordMeaning as S;
+use crate::infer::names::means_any;
+use crate::infer::records::values::response_columns;
+use crate::sample::catalogue::Table;
+use crate::sample::charges::ChargeRequest;
+use crate::sample::place::Place;
+use crate::sample::row::{self, Row};
+use crate::sample::{Missing, Sample, Sampled};
+
+/// The maximum number of tables with ids that are searched for the listed charges.
+const MAX_HOLDERS: usize = 12;
+
+/// The number of a table's ids that the provider is asked about, if none of them was listed.
+const ASKED_IDS: usize = 3;
+
+/// A table that holds less than this share of what the best one holds is about some of the payments only.
+const LEAST_SHARE: usize = 4;
+
+/// From this many paid charges on, a guessed table has to show some of their amounts.
+const CHARGES_CONTRADICTING_A_GUESS: usize = 5;
+
+/// A table in which some rows hold ids of the provider.
+pub(crate) struct Holder {
+    table: Table,
+    places: Vec<IdPlace>,
+    /// The rows in which they were noticed.
+    rows: Vec<Row>,
+}
+
+pub(crate) fn find_holders(sample: &Sample) -> Sampled<Vec<Holder>> {
+    if sample.charges.provider.is_none() {
+        return Ok(Vec::new());
+    }
+    let likely = named_table::likely_payment_table_names(&sample.tables, MAX_SEARCHED_TABLES);
+    let glances = Missing::gather(sample.tables.iter().map(|table| {
+        if likely.contains(&table.written) {
+            return sample.newest_rows(table);
+        }
+        sample.glance(table)
+    }))?;
+    let mut holders = Vec::new();
+    for (table, rows) in sample.tables.iter().zip(glances) {
+        let mut places = IdPlace::all(table, rows, &sample.charges);
+        places.truncate(MAX_PLACES);
+        if !places.is_empty() && !means_any(&table.name, &[S::Idempotency, S::Outbox]) {
+            holders.push(Holder {
+                table: table.clone(),
+                places,
+                rows: rows.to_vec(),
+            });
+        }
+    }
+    holders.sort_by_cached_key(|holder| Reverse(score_payments_table(&holder.table)));
+    holders.truncate(MAX_HOLDERS);
+    Ok(holders)
+}
+
+/// A table that may be the payments.
+pub(crate) struct Choice {
+    pub table: Table,
+    pub basis: Basis,
+    /// Its rows that hold sampled charges, also through a child table.
+    pub charged_rows: Vec<Row>,
+    fit: Fit,
+    /// The number of the listed paid charges that it holds.
+    listed: usize,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fit {
+    /// The id or the amount is in another table or inside a document, or only the names speak for it.
+    Nearby,
+    /// One row has both the charge's id and its amount.
+    Whole,
+}
+
+impl Choice {
+    fn by_name(table: &Table, basis: Basis) -> Self {
+        Self {
+            table: table.clone(),
+            basis,
+            charged_rows: Vec::new(),
+            fit: Fit::Nearby,
+            listed: 0,
+        }
+    }
+
+    pub fn candidate(&self) -> Option<Candidate> {
+        let evidence = format!("holds {} of the listed charges", self.listed);
+        (self.listed > 0).then(|| Candidate::new(&self.table.written, evidence))
+    }
+}
+
+/// Returns the tables that may be the payments, the best first.
+pub(crate) fn rank(sample: &Sample, holders: &[Holder], answers: &Answers) -> Sampled<Vec<Choice>> {
+    if answers.declines("payments.from") {
+        return Ok(Vec::new());
+    }
+    let mut held = Missing::gather(holders.iter().map(|holder| Held::find(sample, holder)))?;
+    let most = held
+        .iter()
+        .map(|held| held.listed)
+        .max()
+        .unwrap_or_default();
+    // A list of charges does not show the ids of their checkouts.
+    held.retain(|held| {
+        let is_unlisted =
+            held.listed == 0 && held.holder.places.iter().all(IdPlace::holds_only_checkouts);
+        !held.pairs.is_empty() && (is_unlisted || held.listed * LEAST_SHARE >= most)
+    });
+    let choices = Missing::gather(held.iter().map(|held| held.choices(sample)))?;
+    let mut choices: Vec<Choice> = choices.into_iter().flatten().collect();
+
+    if let Some(table) = answers.payments_table().and_then(|name| sample.table(name)) {
+        choices.retain(|choice| choice.table.written == table.written);
+        let chosen = choices
+            .pop()
+            .unwrap_or_else(|| Choice::by_name(table, Basis::Answered));
+        return Ok(vec![Choice {
+            basis: Basis::Answered,
+            ..chosen
+        }]);
+    }
+    let named = named_table::choose_payments_table(&sample.tables);
+    let is_named =
+        |choice: &Choice| named.is_some_and(|(table, _)| table.written == choice.table.written);
+    let is_sure = named.is_some_and(|(_, basis)| basis == Basis::Proven);
+    for choice in choices
+        .iter_mut()
+        .filter(|choice| is_sure && is_named(choice))
+    {
+        choice.fit = Fit::Whole;
+    }
+    if let Some((table, basis)) = named
+        && !choices.iter().any(is_named)
+        && !is_contradicted(sample, table, basis, !choices.is_empty())?
+    {
+        choices.push(Choice::by_name(table, basis));
+    }
+    choices.sort_by_cached_key(|choice| {
+        let is_confirmed = is_named(choice) && !choice.charged_rows.is_empty();
+        let refers_to_rival = held
+            .iter()
+            .any(|rival| choice.table.refers_to(&rival.holder.table));
+        Reverse((
+            choice.fit,
+            is_confirmed,
+            score_payments_table(&choice.table),
+            choice.listed,
+            refers_to_rival,
+        ))
+    });
+    let mut names = BTreeSet::new();
+    choices.retain(|choice| names.insert(choice.table.written.clone()));
+
+    // Where two tables fit equally well and their names do not decide, a person does.
+    if let [best, second, ..] = choices.as_mut_slice()
+        && best.fit == second.fit
+        && !(is_sure && is_named(best))
+    {
+        best.basis = Basis::Guess;
+    }
+    Ok(choices)
+}
+
+/// Whether the provider's charges speak against a table that only its names recommend.
+fn is_contradicted(sample: &Sample, table: &Table, basis: Basis, has_rival: bool) -> Sampled<bool> {
+    let paid = sample
+        .charges
+        .listed
+        .iter()
+        .filter(|listed| listed.is_paid());
+    let amounts: Vec<_> = paid.map(|listed| listed.charge.money()).collect();
+    if !has_rival && (basis == Basis::Proven || amounts.len() < CHARGES_CONTRADICTING_A_GUESS) {
+        return Ok(false);
+    }
+    let rows = sample.newest_rows(table)?;
+    if rows.is_empty() {
+        return Ok(has_rival);
+    }
+    let numbers = table.columns.iter().filter(|column| {
+        column.is_number()
+            && !table.is_foreign_key_column(column)
+            && table.primary_key_column() != Some(column)
+    });
+    let stored = numbers.flat_map(|column| row::distinct_texts(rows, &column.name));
+    let stored: Vec<String> = stored.collect();
+    let is_stored = |money: &&Money| {
+        stored.iter().any(|number| {
+            *number == money.minor.to_string()
+                || Money::parse_major_units(number, money.currency.code()).as_ref() == Some(money)
+        })
+    };
+    let has_amounts =
+        amounts.iter().filter(is_stored).count() * LEAST_SHARE >= amounts.len().max(1);
+    Ok(!has_amounts && table.stripe_ids.is_empty() && !sample.is_unread(table))
+}
+
+/// The sampled charges that one table holds.
+struct Held<'h> {
+    holder: &'h Holder,
+    rows: Vec<Row>,
+    pairs: Vec<Pair>,
+    listed: usize,
+}
+
+impl<'h> Held<'h> {
+    fn find(sample: &Sample, holder: &'h Holder) -> Sampled<Self> {
+        let (table, charges) = (&holder.table, &sample.charges);
+        let expressions: Vec<String> = holder.places.iter().map(IdPlace::sql).collect();
+        let mut rows = sample
+            .search(table, &expressions, charges.listed_ids())?
+            .to_vec();
+        let places = IdPlace::all(table, &rows, charges);
+        let mut pairs: Vec<Pair> = (0..rows.len())
+            .filter_map(|row| {
+                let mut ids = places.iter().filter_map(|ids| ids.place.text(row));
+                Some(Pair::new(
+                    row,
+                    ids.find_map(|id| charges.listed_charge(&id))?,
+                ))
+            })
+            .collect();
+        let paid: BTreeSet<&str> = pairs
+            .iter()
+            .filter(|pair| pair.is_paid())
+            .map(|pair| pair.id())
+            .collect();
+        let listed = paid.len();
+        if let (0, Some(ids)) = (pairs.len(), holder.places.first()) {
+            let asked = ids.place.values.keys().copied().take(ASKED_IDS);
+            let requests = ids.place.texts().take(ASKED_IDS).map(|id| ChargeRequest {
+                id,
+                accounts: Vec::new(),
+            });
+            let found = asked.zip(charges.read(requests.collect())?);
+            pairs.extend(found.filter_map(|(row, charge)| Some(Pair::new(row, charge?))));
+            rows.clone_from(&holder.rows);
+        }
+        Ok(Self {
+            holder,
+            rows,
+            pairs,
+            listed,
+        })
+    }
+
+    /// Returns the table itself if it has one row for each charge, and its parents that have the charges' amounts.
+    fn choices(&self, sample: &Sample) -> Sampled<Vec<Choice>> {
+        let table = &self.holder.table;
+        let pairs: Vec<&Pair> = self.pairs.iter().collect();
+        let places = Place::all(table, &self.rows);
+        let amounts = AmountFit::best(table, &places, &pairs);
+        let has_amount = amounts.iter().any(|fit| fit.place.is_column());
+        let mut choices = Vec::new();
+        if !has_amount {
+            choices = self.parents_with_amounts(sample, &pairs)?;
+        }
+
+        let charges: BTreeSet<&str> = pairs.iter().map(|pair| pair.id()).collect();
+        let has_one_row_each = pairs.len() * 2 <= charges.len() * 3;
+        let is_other_kind = is_log(table) || response_columns(table, &self.rows).is_some();
+        let is_plausible = !amounts.is_empty()
+            || !choices.is_empty()
+            || score_payments_table(table) >= MIN_CANDIDATE_SCORE;
+        if has_one_row_each && (has_amount || (is_plausible && !is_other_kind)) {
+            let fit = if has_amount && !is_log(table) {
+                Fit::Whole
+            } else {
+                Fit::Nearby
+            };
+            choices.insert(0, self.choice(table, self.rows.clone(), fit));
+        }
+        Ok(choices)
+    }
+
+    fn parents_with_amounts(&self, sample: &Sample, pairs: &[&Pair]) -> Sampled<Vec<Choice>> {
+        let mut choices = Vec::new();
+        for parent in field::parent_tables(&self.holder.table, &sample.tables) {
+            let rows = parent.parents_of(sample, &self.rows)?.into_iter();
+            let mut rows: Vec<Row> = rows.map(|row| row.cloned().unwrap_or_default()).collect();
+            let places = Place::all(parent.table, &rows);
+            let amounts = AmountFit::best(parent.table, &places, pairs);
+            // A product or a plan has the amount too, but for many charges.
+            let keys: BTreeSet<_> = rows.iter().filter_map(|row| parent.key_of(row)).collect();
+            let charges: BTreeSet<&str> = pairs.iter().map(|pair| pair.id()).collect();
+            if amounts.iter().any(|fit| fit.place.is_column())
+                && keys.len() * 3 >= charges.len() * 2
+            {
+                rows.retain(|row| !row.is_empty());
+                choices.push(self.choice(parent.table, rows, Fit::Nearby));
+            }
+        }
+        Ok(choices)
+    }
+
+    fn choice(&self, table: &Table, charged_rows: Vec<Row>, fit: Fit) -> Choice {
+        Choice {
+            table: table.clone(),
+            basis: Basis::Proven,
+            charged_rows,
+            fit,
+            listed: self.listed,
+        }
+    }
+}

@@ -1,0 +1,313 @@
+//! The first half of `init`: finds the tables from the provider's charges, and asks what they leave open.
+
+use config::settings::Settings;
+use discover::{
+    ChargeComparison, DatabaseInspector, DiscoveredDatabase, EarlierRun, provider_section, write,
+};
+use document::{Document, Text, Tone};
+use monitor::store_error::StoreError;
+use payments::ids::ProviderRef;
+use provider::{Adapter, HttpProvider, ProviderRequestLimits};
+
+use super::ask::{self, PromptInputReader};
+use super::draft::ConfigDraft;
+use super::row_security;
+use super::setup::InitCommandContext;
+use crate::cli::out::{Failure, Out};
+
+/// From this many paid charges on, their absence from every table says something about the database.
+const CHARGES_THAT_NEED_ROWS: usize = 5;
+
+pub struct TableSearch<'a> {
+    inspector: DatabaseInspector<'a>,
+    earlier: EarlierRun<'a>,
+}
+
+impl<'a> TableSearch<'a> {
+    pub fn new(inspector: DatabaseInspector<'a>, earlier: EarlierRun<'a>) -> Self {
+        Self { inspector, earlier }
+    }
+
+    /// Returns the draft of a configuration with the tables that the dashboard needs.
+    pub async fn find<'s>(
+        &mut self,
+        setup: &'s InitCommandContext<'s>,
+        settings: &Settings,
+        mut answers: Option<&mut PromptInputReader<'_>>,
+        out: &mut Out<'_>,
+    ) -> Result<ConfigDraft<'s>, Failure> {
+        out.show_activity("Looking for the payments");
+        let mut base = setup.base_config_text();
+        let mut providers = settings.providers.clone();
+        // Unless there is exactly one provider, the tables have to say which one to ask.
+        let mut found = DiscoveredDatabase::default();
+        if providers.len() != 1 {
+            found = Box::pin(self.discover()).await;
+        }
+        if let Some(answers) = &mut answers
+            && setup.parse_config(&base)?.providers.is_empty()
+            && provider_section::uses_stripe(&found)
+            && let Some(section) = ask::offer_to_add_stripe(answers, out)
+        {
+            write::append_section(&mut base, &section);
+            providers = setup.parse_config(&base)?.providers;
+        }
+        let adapter = provider_section::choose_configured_provider(&providers, &found).cloned();
+        let mut failure = None;
+        if let Some(adapter) = &adapter {
+            out.show_activity(&format!(
+                "Looking for charges of {} in your tables",
+                adapter.name
+            ));
+            match HttpProvider::open(
+                adapter.clone(),
+                setup.variable,
+                ProviderRequestLimits::default(),
+            ) {
+                Ok(provider) => Box::pin(self.inspector.add_provider(provider)).await,
+                Err(why) => failure = Some(format!("{why}. Correct that and run init again")),
+            }
+            found = Box::pin(self.discover()).await;
+        }
+
+        if let Some(answers) = &mut answers {
+            Box::pin(ask::ask_for_payments_table(
+                &mut self.inspector,
+                &mut found,
+                answers,
+                out,
+            ))
+            .await;
+            self.earlier.apply_to(&mut found);
+        }
+        if found.proposal.payments.is_none() && found.proposal.records.is_none() {
+            return Err(no_table_failure(&found, adapter.as_ref()));
+        }
+        row_security::require_visible_rows(&self.inspector, &found, settings, out).await?;
+        if let Some(why) = failure {
+            found.comparison = ChargeComparison::Failed(why);
+        }
+        out.print(&describe(&found, adapter.as_ref()));
+        if let Some(answers) = answers {
+            Box::pin(self.ask_for_dashboard(&mut found, answers, out)).await;
+        }
+        found.settle();
+        Ok(ConfigDraft {
+            setup,
+            schema: settings.mapping.as_ref().map_or_else(
+                || write::schema_name_for_database(&found.database),
+                |mapping| mapping.name.clone(),
+            ),
+            provider: adapter.map(|adapter| adapter.name.to_string()),
+            found,
+            base,
+            providers,
+            reference: None,
+            ignored_tables: Vec::new(),
+        })
+    }
+
+    /// Proposes a mapping, with what the file says as answers.
+    async fn discover(&mut self) -> DiscoveredDatabase {
+        let mut found = self.inspector.discover().await;
+        if self.earlier.answer_payments_table(&mut found) {
+            self.inspector.revise(&mut found).await;
+        }
+        if self.earlier.has_mapping() {
+            self.earlier.apply_to(&mut found);
+            self.revise(&mut found).await;
+        }
+        found
+    }
+
+    async fn revise(&mut self, found: &mut DiscoveredDatabase) {
+        self.inspector.revise(found).await;
+        self.earlier.apply_to(found);
+    }
+
+    pub fn lacks_orders(&self, found: &DiscoveredDatabase) -> bool {
+        found.lacks_order_table() && !self.earlier.has_orders()
+    }
+
+    async fn ask_for_dashboard(
+        &mut self,
+        found: &mut DiscoveredDatabase,
+        answers: &mut PromptInputReader<'_>,
+        out: &mut Out<'_>,
+    ) {
+        let before = found.proposal.clone();
+        if found.lacks_paid_mark() {
+            ask::ask_for_paid_mark(found, answers, out);
+        }
+        if found.related.order.is_some() && self.lacks_orders(found) {
+            Box::pin(ask::ask_for_order_table(
+                &mut self.inspector,
+                found,
+                answers,
+                out,
+            ))
+            .await;
+        }
+        Box::pin(ask::ask_about_guesses(
+            &mut self.inspector,
+            found,
+            answers,
+            out,
+        ))
+        .await;
+        if found.proposal != before || !found.declined.is_empty() {
+            Box::pin(self.revise(found)).await;
+        }
+    }
+
+    /// Asks about the parts of the mapping that only a resume depends on.
+    pub async fn ask_for_resuming(
+        &mut self,
+        found: &mut DiscoveredDatabase,
+        answers: &mut PromptInputReader<'_>,
+        out: &mut Out<'_>,
+    ) {
+        let before = found.proposal.clone();
+        if found.related.order.is_none() && self.lacks_orders(found) {
+            Box::pin(ask::ask_for_order_table(
+                &mut self.inspector,
+                found,
+                answers,
+                out,
+            ))
+            .await;
+        }
+        Box::pin(ask::ask_before_resuming(
+            &mut self.inspector,
+            found,
+            answers,
+            out,
+        ))
+        .await;
+        if found.proposal != before {
+            Box::pin(self.revise(found)).await;
+            found.settle();
+        }
+    }
+}
+
+/// Says where the charges were found, what they showed, and what could not be read.
+fn describe(found: &DiscoveredDatabase, adapter: Option<&Adapter>) -> Document {
+    let mut page = Document::default();
+    if let Some(adapter) = adapter {
+        page.add_paragraph(describe_comparison(found, adapter));
+    }
+    for sentence in &found.evidence {
+        page.add_item("  ", sentence.as_str());
+    }
+    if found.comparison.has_charges() && found.links.is_empty() {
+        page.add_item(
+            "  ",
+            "The charges name neither an order nor a payment, so one whose id was never stored cannot be matched to its order.",
+        );
+    } else if found.comparison.has_charges() {
+        page.details(|page| {
+            page.add_item(
+                "  ",
+                format!("The charges are linked to your rows by {}.", found.links),
+            )
+        });
+    }
+    if let Some(unread) = describe_unread(found) {
+        page.add_paragraph(Text::toned(Tone::Unknown, format!("{unread} The mapping may be incomplete, so run init again when the database is less busy.")));
+    }
+    page
+}
+
+fn describe_comparison(found: &DiscoveredDatabase, adapter: &Adapter) -> Text {
+    let name = &adapter.name;
+    let payments = found.proposal.payments.as_ref();
+    let table = Text::strong(Tone::Plain, payments.map_or("", |payments| &payments.from));
+    let why = match &found.comparison {
+        ChargeComparison::Listed {
+            found: found @ 1..,
+            listed,
+        } => {
+            return Text::from(format!(
+                "Found {found} of {listed} recent {name} charges in "
+            )) + table
+                + ".";
+        }
+        ChargeComparison::Asked {
+            found: found @ 1..,
+            asked,
+        } => {
+            return Text::from(format!(
+                "{name} found {found} of {} recent paid payments of ",
+                asked.len()
+            )) + table
+                + ".";
+        }
+        ChargeComparison::Asked { asked, .. } => {
+            let reasons = asked
+                .iter()
+                .map(|id| adapter.explain_unsupported_id(&ProviderRef::new(id)));
+            let unsupported = reasons
+                .collect::<Option<Vec<String>>>()
+                .and_then(|mut all| all.pop());
+            unsupported.unwrap_or_else(|| {
+                format!(
+                    "the provider found none of {} recent paid payments. Check that the API key is for the right account and mode",
+                    asked.len()
+                )
+            })
+        }
+        ChargeComparison::Failed(why) => why.clone(),
+        ChargeComparison::Listed { .. } | ChargeComparison::NoProvider => {
+            "no payment has a provider id yet".to_owned()
+        }
+    };
+    Text::from(format!(
+        "The mapping was not checked against {name}: {}.",
+        why.trim_end_matches('.')
+    ))
+}
+
+fn describe_unread(found: &DiscoveredDatabase) -> Option<String> {
+    let (first, error) = found.unread.first_key_value()?;
+    let tables = match found.unread.len() - 1 {
+        0 => first.clone(),
+        more => format!("{first} and {more} more tables"),
+    };
+    Some(if let StoreError::TimedOut { .. } = error {
+        format!("The database timed out while {tables} was read.")
+    } else {
+        format!("Could not read {tables}: {error}.")
+    })
+}
+
+fn no_table_failure(found: &DiscoveredDatabase, adapter: Option<&Adapter>) -> Failure {
+    let DiscoveredDatabase { database, all, .. } = found;
+    if let Some(unread) = describe_unread(found) {
+        return Failure::for_undetermined_result(format!(
+            "{unread} It is not known whether {database} has a table of payments. Run init again when the database is less busy."
+        ));
+    }
+    let check = "Check that this is the right database and that the user has SELECT on its tables (GRANT SELECT ON … TO …), \
+        or run unstuck init without --yes and name the table.";
+    Failure::problem_or_refusal(match (adapter, &found.comparison) {
+        (
+            Some(adapter),
+            ChargeComparison::Listed {
+                listed: listed @ CHARGES_THAT_NEED_ROWS..,
+                ..
+            },
+        ) => format!(
+            "No payment table was found in {database}: none has a row for each of {listed} recent {} charges. unstuck compares \
+             charges with such rows, and cannot serve a database without them. {check}",
+            adapter.name
+        ),
+        (Some(_), _) => format!(
+            "No payment table was found in {database} among the {all} tables and views that this database user can read. {check}"
+        ),
+        (None, _) => format!(
+            "No payment table was found in {database} among the {all} tables and views that this database user can read. With a \
+             section such as [providers.stripe] in the configuration, init looks for your charges in them. {check}"
+        ),
+    })
+}
