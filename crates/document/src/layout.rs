@@ -119,7 +119,10 @@ impl Layout {
                 self.add_row("       ", text.clone());
             }
             Block::Paragraph(text) | Block::Remark(text) => self.add_row("", text.clone()),
-            Block::Quote(text) => self.add_row("  ", text.clone()),
+            Block::Bullet(text) if self.medium == Medium::Terminal => {
+                self.add_row(Text::faint("  - "), text.clone());
+            }
+            Block::Quote(text) | Block::Bullet(text) => self.add_row("  ", text.clone()),
             Block::Item { lead, text } => self.add_row(lead.clone(), text.clone()),
             Block::Fact { name, value } => {
                 let name = match self.medium {

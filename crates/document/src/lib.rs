@@ -46,6 +46,7 @@ enum Block {
     Blank,
     Paragraph(Text),
     Quote(Text),
+    Bullet(Text),
     Item { lead: Text, text: Text },
     Fact { name: String, value: Text },
     Count(Count),
@@ -139,7 +140,7 @@ impl Document {
             self.add_section(title);
         }
         for item in items {
-            self.add_item("  ", item);
+            self.push(Block::Bullet(item.into()));
         }
     }
 

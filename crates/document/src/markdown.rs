@@ -12,7 +12,11 @@ impl Document {
             let is_section = matches!(block, Block::Section(_));
             let is_item = matches!(
                 block,
-                Block::Fact { .. } | Block::Item { .. } | Block::Count(_) | Block::Note { .. }
+                Block::Bullet(_)
+                    | Block::Fact { .. }
+                    | Block::Item { .. }
+                    | Block::Count(_)
+                    | Block::Note { .. }
             );
             if is_item != in_list || is_section {
                 lines.push(String::new());
@@ -32,6 +36,7 @@ fn markdown_lines(block: &Block) -> Vec<String> {
         Block::Blank => String::new(),
         Block::Paragraph(text) | Block::Remark(text) => escaped(text),
         Block::Quote(text) => format!("> {}", escaped(text)),
+        Block::Bullet(text) => format!("- {}", escaped(text)),
         Block::Item { lead, text } => format!("- {}{}", escaped(lead).trim_start(), escaped(text)),
         Block::Fact { name, value } => format!("- {name}: {}", escaped(value)),
         Block::Count(count) => {

@@ -9,7 +9,7 @@ use guard::payment_state::PaymentState;
 use monitor::cause;
 use monitor::incident::{Incident, Subject};
 use payments::ids::{OrderId, RecordId};
-use payments::time::{age, format_duration_for_prose, format_hh_mm_dated_unless_today};
+use payments::time::{age, format_duration, format_hh_mm_dated_unless_today};
 
 /// The examples of a state end once they take this many columns.
 const EXAMPLES_WIDTH: usize = 12;
@@ -102,9 +102,9 @@ fn verdict(database: &ReconciledDatabase, incident: &Incident) -> Text {
     };
     Text::verdict(tone, &headline)
         + Text::faint(format!(
-            "  since {}, the latest {} ago",
+            "  since {}, none new for {}",
             format_hh_mm_dated_unless_today(first, snapshot.db_now),
-            format_duration_for_prose(age(last, snapshot.db_now))
+            format_duration(age(last, snapshot.db_now))
         ))
 }
 

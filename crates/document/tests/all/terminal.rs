@@ -57,6 +57,27 @@ fn text_wraps_beside_its_name_and_a_pipe_gets_one_line() {
 }
 
 #[test]
+fn only_a_terminal_marks_where_the_items_of_a_list_begin() {
+    let mut page = Document::new("Verdict");
+    page.add_list(
+        "Not judged",
+        &["deleted rows, and calls to other services".to_owned()],
+    );
+    assert_eq!(
+        lines(&page, 30, Extent::Summary)[2..],
+        [
+            "Not judged",
+            "  - deleted rows, and calls to",
+            "    other services"
+        ]
+    );
+    assert!(
+        page.to_plain_text()
+            .contains("\n  deleted rows, and calls to other services\n")
+    );
+}
+
+#[test]
 fn ids_and_commands_stay_on_one_line_at_any_width() {
     let id = "pi_3wvWraO1FvVTqH4a-QRUXhi4-0000-1111";
     let marked = "unstuck resume --apply 8974beff1288f83d --act --reason TEXT";
