@@ -129,6 +129,13 @@ pub async fn run(
             .unwrap_or_else(|| TriageSearchError::Nothing(what.to_owned()))),
         DatabaseSearchResult::NotKnown(why) => Err(TriageSearchError::NotKnown(why)),
     };
+    if let Err(TriageSearchError::Several(choices)) = &found
+        && out.is_terminal()
+        && !args.form.json
+    {
+        out.print(&choices.to_document());
+        return Ok(ExitCode::Finding);
+    }
     let (gathered, settings, at_best, unreachable) = found.map_err(|refused| {
         if args.form.json {
             out.print_json(&failed_search_json(what, &refused, language));

@@ -1,6 +1,7 @@
 //! `unstuck triage WHAT` where several purchases may be meant, or none: it never chooses for the person.
 
 use crate::support::command::{Place, Ran};
+use crate::support::pty::Ended;
 use crate::support::store::{Ground, Tables};
 
 const CONFIG: &str = "[environments.demo]\nkind = \"demo\"\n[policy.rules]\nretention = \"24h\"\n";
@@ -60,6 +61,26 @@ async fn an_order_of_two_tenants_and_an_amount_are_for_a_person_to_choose() {
     );
     let none = place.run(&["triage", "EUR 77.77 today"]);
     says(&none, 1, &["Nothing was found", "an amount with its date"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_terminal_shows_each_command_whole_below_its_order() {
+    let (_ground, place) = shop().await;
+    let command = place.in_terminal(&["triage", "X-newkey"]);
+    let mut pty = command.size(80, 24).start();
+    let ended = tokio::task::block_in_place(|| pty.wait_exit());
+    let screen = pty.screen();
+    assert_eq!(ended, Ended::Code(1), "{screen}");
+    assert!(screen.starts_with(" ? 2 candidates found."), "{screen}");
+    assert_eq!(screen.matches("order X-newkey, ").count(), 2, "{screen}");
+    let rows = screen.lines().map(str::trim);
+    let commands: Vec<&str> = rows.filter(|row| row.starts_with("unstuck ")).collect();
+    assert_eq!(commands.len(), 2, "{screen}");
+    for command in commands {
+        let words: Vec<&str> = command.split(' ').skip(1).collect();
+        let answered = place.run(&words);
+        assert!(answered.output.contains("X-newkey"), "{answered:?}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

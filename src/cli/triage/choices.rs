@@ -1,6 +1,7 @@
 //! Lists the orders that a search may mean, each with the command that answers it.
 
 use super::find::Lookup;
+use document::{Document, Text, Tone};
 use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
 use triage::command::TriageCommand;
 use triage::matched_order::MatchedOrder;
@@ -32,9 +33,32 @@ impl Choices {
         format!("{rows} candidate{s} found. Choose one with its command:")
     }
 
+    /// Returns the list for a terminal, where each command has a row of its own so that it can be copied whole.
+    pub(super) fn to_document(&self) -> Document {
+        let mut page = Document::default();
+        let heading = self.heading(self.orders.len());
+        page.add_paragraph(Text::verdict(Tone::Unknown, &heading));
+        page.add_blank_line();
+        for order in &self.orders {
+            let name = Text::strong(Tone::Plain, name_of(order));
+            page.add_item("   ", name + format!(", {}", facts_of(order)));
+            page.add_item("     ", Text::command(self.command_for(order).to_string()));
+        }
+        for warning in self.warnings() {
+            page.add_blank_line();
+            page.add_item(Text::strong(Tone::Caution, " ! "), warning);
+        }
+        page
+    }
+
+    /// Returns the list for a script, with one line for each order.
     pub(super) fn to_lines(&self) -> Vec<String> {
         let mut lines = vec![self.heading(self.orders.len())];
-        lines.extend(self.orders.iter().map(|order| self.line_of(order)));
+        for order in &self.orders {
+            let command = self.command_for(order);
+            let (name, facts) = (name_of(order), facts_of(order));
+            lines.push(format!("  {command}   {name}, {facts}"));
+        }
         lines.extend(self.warnings());
         lines
     }
@@ -50,21 +74,6 @@ impl Choices {
             );
         }
         warnings
-    }
-
-    fn line_of(&self, order: &MatchedOrder) -> String {
-        let best = &order.best;
-        let number = best.order_number().map_or("-", |number| number.as_str());
-        let money = best.money.as_ref();
-        let facts = [
-            Some(format!("order {number}")),
-            Some(money.map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string)),
-            best.at.map(|at| at.format("%Y-%m-%d %H:%MZ").to_string()),
-            order.status(),
-            Some(format!("matched by {}", best.field)),
-        ];
-        let facts: Vec<String> = facts.into_iter().flatten().collect();
-        format!("  {}   {}", self.command_for(order), facts.join(", "))
     }
 
     /// Returns the command that answers this order and no other. An order number does so only if no other row has it.
@@ -89,4 +98,22 @@ impl Choices {
             Lookup::Off => command,
         }
     }
+}
+
+fn name_of(order: &MatchedOrder) -> String {
+    let number = order.best.order_number();
+    format!("order {}", number.map_or("-", |number| number.as_str()))
+}
+
+fn facts_of(order: &MatchedOrder) -> String {
+    let best = &order.best;
+    let money = best.money.as_ref();
+    let facts = [
+        Some(money.map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string)),
+        best.at.map(|at| at.format("%Y-%m-%d %H:%MZ").to_string()),
+        order.status(),
+        Some(format!("matched by {}", best.field)),
+    ];
+    let facts: Vec<String> = facts.into_iter().flatten().collect();
+    facts.join(", ")
 }
