@@ -149,9 +149,12 @@ fn summary_lines(
         lines.push(Line::empty());
         lines.extend(timeline_lines(data, answered, width));
     }
-    lines.extend(crate::dashboard::dashboard_link_lines(
-        &case.dashboard_links(),
-    ));
+    let links = crate::dashboard::dashboard_link_lines(&case.dashboard_links());
+    // The links are for staff, so they must not look like the end of the reply.
+    if seat != ConsoleUserRole::OnCall && !links.is_empty() {
+        lines.push(Line::empty());
+    }
+    lines.extend(links);
     lines
 }
 
