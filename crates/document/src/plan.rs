@@ -160,8 +160,13 @@ pub fn add_unwanted_events(page: &mut Document, webhooks: &WebhookNotes) {
 /// Adds indented items, of which a summary names the first and counts the rest.
 pub fn add_long_list(page: &mut Document, items: &[String]) {
     let (first, rest) = items.split_at(items.len().min(MAX_ITEMS_IN_SUMMARY));
-    first.iter().for_each(|item| page.add_item("    ", item));
-    page.details(|page| rest.iter().for_each(|item| page.add_item("    ", item)));
+    let add_all = |page: &mut Document, items: &[String]| {
+        for item in items {
+            page.add_item("    ", item);
+        }
+    };
+    add_all(page, first);
+    page.details(|page| add_all(page, rest));
     if !rest.is_empty() {
         let more = Text::faint(format!("and {} more, with --verbose", rest.len()));
         page.summary(|page| page.add_item("    ", more));

@@ -62,9 +62,9 @@ impl PlanPage<'_> {
                     .unwrap_or_else(|| only.record.id.to_string())
                     .into(),
             });
-            explain(only)
-                .into_iter()
-                .for_each(|text| page.add_remark(text));
+            for text in explain(only) {
+                page.add_remark(text);
+            }
         } else {
             let (planned, _) = summary.planned_count_and_amount();
             let approval = match summary.needing_approval {

@@ -175,7 +175,7 @@ impl ResumeDialog {
             )));
         }
         lines.extend(document_lines(|page| {
-            plan::add_reasons_left_out(page, summary)
+            plan::add_reasons_left_out(page, summary);
         }));
         lines.extend(truncated_list_lines(&draft.gaps, StyleRole::Unknown));
         lines.extend(setup_notes::configuration_caveat_lines(data));
@@ -405,7 +405,7 @@ fn one_step_lines(
         let own = decision::application_instruction_lines(data, &step.id, now);
         if own.is_empty() {
             lines.extend(document_lines(|page| {
-                page.add_note("Your step", &summary.application_step)
+                page.add_note("Your step", &summary.application_step);
             }));
         }
         lines.extend(own);

@@ -192,7 +192,7 @@ fn many_request_lines(review: &ApprovalReview) -> Vec<Line> {
     ];
     lines.extend(subtotal_lines(&review.subtotals()));
     lines.extend(document_lines(|page| {
-        plan::add_requested_effects(page, review)
+        plan::add_requested_effects(page, review);
     }));
     if review.subtotals().len() == 1 {
         return lines;
