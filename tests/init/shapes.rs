@@ -384,7 +384,7 @@ async fn a_person_is_asked_for_the_table_if_none_looks_like_payments() {
     .await;
     let ran = shop.place.run(&["init", "--yes"]);
     assert!(ran.complained.contains("without --yes"), "{ran:?}");
-    init_with_answers(&shop.place, &["1"]);
+    init_with_answers(&shop.place, &["card_log", "EUR"]);
     assert_has_lines(&configuration(&shop.place), "from = \"public.card_log\"");
 }
 

@@ -6,8 +6,7 @@ use mapping::ColumnRoleSource;
 
 use crate::infer::basis::Basis::{Guess, Proven};
 use crate::infer::names::lexicon::WordMeaning;
-use crate::infer::names::scoring::best_scoring_column;
-use crate::infer::names::{means_any, roles};
+use crate::infer::names::means_any;
 use crate::infer::orders::DiscoveredOrderTable;
 use crate::infer::proposal::ProposedTableMapping;
 use crate::sample::catalogue::CatalogueColumn;
@@ -17,11 +16,9 @@ pub(super) fn map_as_records(
     order: &DiscoveredOrderTable,
     orders: &ProposedTableMapping,
 ) -> Option<ProposedTableMapping> {
-    let (lock, _) = best_scoring_column(&roles::LOCKED_AT_COLUMN_RULES, &order.table, &[])?;
-    // Other locks, such as that of an invoice against changes, are held for good.
-    if !means_any(&lock.name, &[WordMeaning::Payment]) || order.hop.is_none() {
-        return None;
-    }
+    order.hop.as_ref()?;
+    let mut columns = order.table.columns.iter();
+    let lock = columns.find(|column| is_payment_lock(column))?;
     let paid = orders.sql_condition_for_states(&order.table, &["paid"])?;
     let id = &orders.field_mapping_for_role("id")?.source;
     let column = |column: &CatalogueColumn| ColumnRoleSource::One(column.name.clone());
@@ -37,4 +34,13 @@ pub(super) fn map_as_records(
     records.set_field_mapping("locked_at", column(lock), Proven);
     records.set_field_mapping("created_at", column(lock), Proven);
     Some(records)
+}
+
+/// Other locks, such as that of an invoice against changes, are held for good.
+fn is_payment_lock(column: &CatalogueColumn) -> bool {
+    let means = |meaning| means_any(&column.name, &[meaning]);
+    column.is_time()
+        && means(WordMeaning::Payment)
+        && means(WordMeaning::Lock)
+        && !means(WordMeaning::Until)
 }
