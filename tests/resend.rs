@@ -72,7 +72,7 @@ async fn a_plan_counts_each_purchase_without_a_row_that_it_leaves_out_once() {
     let line = shop.place.run(&["check"]).output;
     assert!(line.contains(" 1 charged twice"), "{line}");
     let plan = shop.place.run(&["resume", "--all"]).output;
-    let words = Vec::from_iter(plan.split_whitespace()).join(" ");
+    let words = plan.split_whitespace().collect::<Vec<_>>().join(" ");
     for state in ["charged but not recorded", "charged twice"] {
         assert!(words.contains(&format!(" 1 {state} EUR 25.00")), "{plan}");
     }

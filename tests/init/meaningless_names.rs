@@ -136,11 +136,12 @@ impl Scrambled {
             .is_some_and(|records| records["from"] != payments["from"])
         {
             let [records, own_key, code, body, stored, begun] = [(); 6].map(|()| names.next());
-            sql += &format!(
+            let statements = format!(
                 "CREATE TABLE {records} ({own_key} text PRIMARY KEY, {code} int, {body} jsonb, {stored} text, {begun} timestamptz NOT NULL);
                  INSERT INTO {records} SELECT {key}, CASE {status} WHEN '{paid}' THEN 201 WHEN '{failed}' THEN 402 END,
                    CASE WHEN {charge} IS NOT NULL THEN jsonb_build_object('id', {charge}) END, {charge}, {made} FROM {table}"
             );
+            sql += &statements;
         }
         Self {
             table,

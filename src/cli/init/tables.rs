@@ -210,7 +210,7 @@ fn describe(found: &DiscoveredDatabase, adapter: Option<&Adapter>) -> Document {
             page.add_item(
                 "  ",
                 format!("The charges are linked to your rows by {}.", found.links),
-            )
+            );
         });
     }
     if let Some(unread) = describe_unread(found) {

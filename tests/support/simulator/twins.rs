@@ -190,7 +190,7 @@ fn assert_commands_count(
 /// A plan resends every missed event, apart from those of the double charges.
 fn assert_plan_leaves_out(shop: &WebhookShop, doubles: usize, label: &str) {
     let plan = shop.place.run(&["resume", "--all"]).output;
-    let words = Vec::from_iter(plan.split_whitespace()).join(" ");
+    let words = plan.split_whitespace().collect::<Vec<_>>().join(" ");
     let line = regex::Regex::new(&format!(r"\d+ ({TWICE}|{UNRECORDED}) EUR [\d.]+")).unwrap();
     let counted: Vec<&str> = line.find_iter(&words).map(|found| found.as_str()).collect();
     let expected =
