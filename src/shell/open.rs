@@ -15,6 +15,7 @@ use super::terminal::{self, Screen};
 use console::data::team::ConsoleUserRole;
 use console::effect::Simulation;
 use console::multi_database::MultiDatabaseConsole;
+use console::ui::theme::ThemeOrigin;
 use console::ui::{Mouse, Theme};
 use console::{ConsoleSettings, Model, Msg};
 use engine::account::ProviderAccountContext;
@@ -119,12 +120,14 @@ pub(crate) async fn run_consoles(
     .await
 }
 
-/// Replaces the default theme with the one for the terminal's background, if the terminal tells it.
+/// Replaces the default theme with the one for the terminal's background.
 fn match_theme_to_terminal(consoles: &mut [ConsoleSetupAndConnections]) {
-    let is_default = (consoles.iter()).all(|console| console.setup.look.theme.follows_background());
-    if is_default && let Some(background) = terminal::ask_for_background() {
-        for console in consoles {
-            console.setup.look.theme = Theme::for_background(background);
-        }
+    let mut looks = consoles.iter().map(|console| &console.setup.look);
+    if looks.any(|look| look.theme_origin == ThemeOrigin::Chosen) {
+        return;
+    }
+    let theme = Theme::for_background(terminal::ask_for_background());
+    for console in consoles {
+        console.setup.look.theme = theme.clone();
     }
 }

@@ -133,16 +133,15 @@ pub(crate) fn is_dumb_terminal() -> bool {
 
 /// Asks the terminal for its background (OSC 11). One that cannot tell says so at once, and a silent one costs a
 /// second. Call this before anything reads keys.
-pub(crate) fn ask_for_background() -> Option<Background> {
+pub(crate) fn ask_for_background() -> Background {
     if !io::stdout().is_terminal() {
-        return None;
+        return Background::NotKnown;
     }
-    let colour = terminal_colorsaurus::background_color(QueryOptions::default()).ok()?;
-    Some(if colour.perceived_lightness() > 0.5 {
-        Background::Light
-    } else {
-        Background::Dark
-    })
+    match terminal_colorsaurus::background_color(QueryOptions::default()) {
+        Ok(colour) if colour.perceived_lightness() > 0.5 => Background::Light,
+        Ok(_) => Background::Dark,
+        Err(_) => Background::NotKnown,
+    }
 }
 
 fn enter_fullscreen_raw_mode(mouse: Mouse) -> io::Result<()> {

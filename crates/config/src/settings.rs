@@ -13,8 +13,7 @@ use crate::{Config, EnvironmentConfig, Pooling};
 use console::data::WriteMode;
 use console::data::team::TeamSettings;
 use console::ui::Mouse;
-use console::ui::theme::DEFAULT_THEME;
-use console::ui::theme::ThemeError;
+use console::ui::theme::{DEFAULT_THEME, ThemeError, ThemeOrigin};
 use console::ui::{Appearance, Theme};
 use engine::responses::ResponseCountsConfig;
 use mapping::own_rules::RuleSettings;
@@ -401,21 +400,23 @@ pub fn resolve_theme_and_charset(
     variable: EnvVarReader<'_>,
 ) -> Result<Appearance, SettingsError> {
     let no_color = variable("NO_COLOR").is_some_and(|value| !value.is_empty());
-    let default = if no_color {
-        "mono"
+    let configured = if no_color {
+        Some("mono")
     } else {
-        config
-            .and_then(|config| config.theme.as_deref())
-            .unwrap_or(DEFAULT_THEME)
+        config.and_then(|config| config.theme.as_deref())
     };
-    let name = overrides.theme.as_deref().unwrap_or(default);
-    let theme = Theme::load_with_custom_files(name, config.map_or(&[], |config| &config.themes))?;
+    let chosen = overrides.theme.as_deref().or(configured);
+    let own_themes: &[_] = config.map_or(&[], |config| &config.themes);
+    let theme = Theme::load_with_custom_files(chosen.unwrap_or(DEFAULT_THEME), own_themes)?;
     let charset = if overrides.ascii || !locale_is_utf8(variable) {
         Charset::Ascii
     } else {
         Charset::Unicode
     };
     let mut look = Appearance::new(theme, charset);
+    if chosen.is_none() && own_themes.iter().all(|(name, _)| name != DEFAULT_THEME) {
+        look.theme_origin = ThemeOrigin::Default;
+    }
     if overrides.no_mouse {
         look.mouse = Mouse::Terminal;
     }

@@ -23,6 +23,7 @@ pub use theme::{StyleRole, Theme};
 pub struct Appearance {
     /// The theme, which gives a style to each kind of text, such as headings and warnings.
     pub theme: Theme,
+    pub theme_origin: theme::ThemeOrigin,
     /// The characters with which boxes, bars and marks are drawn.
     pub glyphs: &'static Glyphs,
     pub mouse: Mouse,
@@ -40,6 +41,7 @@ impl Appearance {
     pub fn new(theme: Theme, charset: Charset) -> Self {
         Self {
             theme,
+            theme_origin: theme::ThemeOrigin::Chosen,
             glyphs: Glyphs::for_charset(charset),
             mouse: Mouse::Console,
         }

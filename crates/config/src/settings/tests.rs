@@ -192,3 +192,24 @@ fn secrets_are_not_shown() {
     );
     assert!(!shown.contains("hunter2"), "{shown}");
 }
+
+#[test]
+fn only_a_theme_that_nobody_chose_or_wrote_gives_way_to_the_background() {
+    let origin = |config: Config| {
+        let overrides = CommandLineOverrides::default();
+        let look = resolve_theme_and_charset(&overrides, Some(&config), &|_| None).unwrap();
+        assert_eq!(look.theme.name(), "dark");
+        look.theme_origin
+    };
+    assert_eq!(origin(Config::default()), ThemeOrigin::Default);
+    let chosen = Config {
+        theme: Some("dark".into()),
+        ..Config::default()
+    };
+    assert_eq!(origin(chosen), ThemeOrigin::Chosen);
+    let written = Config {
+        themes: vec![("dark".into(), "inherits = \"mono\"".into())],
+        ..Config::default()
+    };
+    assert_eq!(origin(written), ThemeOrigin::Chosen);
+}

@@ -12,22 +12,29 @@ use ratatui::style::{Color, Modifier, Style};
 use serde::Deserialize;
 use thiserror::Error;
 
-/// The theme that can be read on any background, and gives way to a better one once the background is known.
-pub const DEFAULT_THEME: &str = "auto";
+pub const DEFAULT_THEME: &str = "dark";
+
+/// Whether somebody has chosen the theme. Only the default gives way to one that suits the terminal better.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ThemeOrigin {
+    Default,
+    Chosen,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Background {
     Dark,
     Light,
+    NotKnown,
 }
 
 /// The name and text of every built-in theme.
 pub const BUILT_IN_THEMES: &[(&str, &str)] = &[
     ("ansi", include_str!("../../../../themes/ansi.toml")),
-    (DEFAULT_THEME, include_str!("../../../../themes/auto.toml")),
-    ("dark", include_str!("../../../../themes/dark.toml")),
+    (DEFAULT_THEME, include_str!("../../../../themes/dark.toml")),
     ("light", include_str!("../../../../themes/light.toml")),
     ("mono", include_str!("../../../../themes/mono.toml")),
+    ("neutral", include_str!("../../../../themes/neutral.toml")),
 ];
 
 /// The purpose of a piece of text on the screen, such as a heading or a warning. The theme gives each role a style.
@@ -240,15 +247,11 @@ impl Theme {
         })
     }
 
-    /// Whether this is the built-in default, and not a theme that somebody chose or wrote.
-    pub fn follows_background(&self) -> bool {
-        Self::load_built_in(DEFAULT_THEME).is_ok_and(|default| default == *self)
-    }
-
     pub fn for_background(background: Background) -> Self {
         let name = match background {
             Background::Dark => "dark",
             Background::Light => "light",
+            Background::NotKnown => "neutral",
         };
         Self::load_built_in(name).unwrap_or_else(|_| Self::monochrome())
     }

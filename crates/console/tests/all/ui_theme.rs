@@ -105,8 +105,9 @@ fn text_that_cannot_be_read_on_the_ground_of_its_theme_is_refused() {
 }
 
 #[test]
-fn the_default_theme_can_be_read_on_black_and_on_white() {
-    let theme = Theme::load_built_in(DEFAULT_THEME).unwrap();
+fn the_theme_for_an_unknown_background_can_be_read_on_black_and_on_white() {
+    let theme = Theme::for_background(Background::NotKnown);
+    assert_eq!(theme.name(), "neutral");
     for role in StyleRole::ALL {
         let style = theme.style(*role);
         assert!(
@@ -123,21 +124,4 @@ fn the_default_theme_can_be_read_on_black_and_on_white() {
             );
         }
     }
-}
-
-#[test]
-fn only_the_built_in_default_gives_way_to_the_theme_of_the_background() {
-    assert!(
-        Theme::load_built_in(DEFAULT_THEME)
-            .unwrap()
-            .follows_background()
-    );
-    let own = [(DEFAULT_THEME.to_owned(), "inherits = \"light\"".to_owned())];
-    assert!(
-        !Theme::load_with_custom_files(DEFAULT_THEME, &own)
-            .unwrap()
-            .follows_background()
-    );
-    let light = Theme::for_background(Background::Light);
-    assert_eq!((light.name(), light.follows_background()), ("light", false));
 }
