@@ -90,7 +90,7 @@ async fn a_command_runs_only_after_a_yes() {
 async fn a_table_of_responses_is_mapped() {
     let shop = Shop::start(
         "CREATE TABLE hits (id bigserial PRIMARY KEY, millis int, status_code int, seen timestamptz);
-        INSERT INTO hits (millis, status_code, seen) VALUES (409, 422, now()), (409, 201, now())",
+        INSERT INTO hits (millis, status_code, seen) VALUES (409, 422, now() - interval '1 minute'), (409, 201, now() - interval '1 minute')",
     )
     .await;
     let ran = init_with_answers(&shop.place, &["hits"]);
