@@ -38,7 +38,9 @@ impl Shop {
             charge["metadata"] = json!({});
             for (name, value) in fields(number).as_object().unwrap() {
                 charge[name] = value.clone();
-                charge["latest_charge"][name] = value.clone();
+                if charge["latest_charge"].is_object() {
+                    charge["latest_charge"][name] = value.clone();
+                }
             }
             stripe.add(charge);
         }
@@ -266,6 +268,59 @@ async fn of_two_fields_that_name_the_order_the_link_is_the_one_that_more_charges
         &init(&shop.place),
         "links = { order = \"metadata.app_invoice_id\" }",
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn another_payers_charge_that_has_the_order_outside_its_link_leaves_the_ticket_open() {
+    let fields = |number: i64| {
+        if number == 12 {
+            let metadata = json!({ "payable": "711" });
+            return json!({ "metadata": metadata, "customer": "cus_B", "amount": 1077, "amount_received": 1077, "amount_captured": 1077 });
+        }
+        json!({ "metadata": { "order_id": (700 + number).to_string() }, "customer": "cus_A" })
+    };
+    let tables = format!(
+        "{PAYMENTS}; {ORDERS}; DELETE FROM payments WHERE id = 12; DELETE FROM orders WHERE id = 712"
+    );
+    let shop = Shop::start(&tables, fields).await;
+    init(&shop.place);
+    assert_eq!(shop.verdict("pi_C10"), "charged_once");
+    assert_eq!(shop.verdict("pi_C11"), "not_known");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_empty_column_and_an_empty_table_of_keys_give_way_to_what_the_rows_hold() {
+    let tables = format!(
+        "{PAYMENTS}; CREATE TABLE invoices (id int PRIMARY KEY);
+        CREATE TABLE idempotency_keys (key uuid PRIMARY KEY, action text, created timestamptz);
+        ALTER TABLE payments ADD invoice_id int REFERENCES invoices, ADD metadata jsonb;
+        UPDATE payments SET metadata = jsonb_build_object('order_id', 'SO-' || 700 + id)"
+    );
+    let order = |number: i64| json!({ "metadata": { "order_id": format!("SO-{}", 700 + number) } });
+    let shop = Shop::start(&tables, order).await;
+    let text = init(&shop.place);
+    assert_has_lines(&text, "order_id = { sql = \"metadata ->> 'order_id'\" }");
+    assert!(!text.contains("tables.idempotency_keys]"), "{text}");
+    assert_eq!(shop.verdict("SO-704"), "charged_once");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_second_open_checkout_does_not_hide_a_charge_that_is_not_recorded() {
+    let fields = |number: i64| {
+        if number == 12 {
+            let metadata = json!({ "order_id": "711" });
+            return json!({ "metadata": metadata, "status": "requires_payment_method", "amount_received": 0, "created": seconds_ago(60), "latest_charge": null });
+        }
+        json!({ "metadata": { "order_id": (700 + number).to_string() } })
+    };
+    let tables = format!(
+        "{PAYMENTS}; {ORDERS}; UPDATE payments SET status = 'pending', order_id = 711 WHERE id > 10;
+        UPDATE payments SET created_at = now() - interval '1 minute' WHERE id = 12;
+        UPDATE orders SET status = 'pending' WHERE id = 711; DELETE FROM orders WHERE id = 712"
+    );
+    let shop = Shop::start(&tables, fields).await;
+    init(&shop.place);
+    assert_eq!(shop.verdict("pi_C11"), "paid_not_recorded");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

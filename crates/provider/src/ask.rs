@@ -488,6 +488,7 @@ impl<'a> LookUpRunner<'a> {
             if !charge.may_belong_to_payment(query, None) {
                 return Ok(None);
             }
+            charge.note_mention_of_order(query);
         }
         let charge = self.add_dispute_outcome(charge, &mut trace.steps).await;
         let charge = Box::pin(self.mark_final_decline_failed(charge, &mut trace.steps)).await;

@@ -174,6 +174,7 @@ fn merge_charge_ids(hit: &mut ObservedCharge, other: &ObservedCharge) {
         .details
         .subtotal
         .filter(|_| other.money() == hit.money()));
+    hit.details.mentions_order |= other.details.mentions_order;
     hit.reference = hit.reference.take().or_else(|| other.reference.clone());
     hit.order = hit.order.take().or_else(|| other.order.clone());
     hit.provider_key = hit

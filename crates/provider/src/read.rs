@@ -612,6 +612,14 @@ impl ParsedProviderCharge {
         self.class = whole.class;
     }
 
+    /// Notes that a charge without a linked order has the order that is looked up in another of its fields.
+    pub fn note_mention_of_order(&mut self, query: &ProviderLookUpQuery) {
+        if let (Ok(whole), None, Some(order)) = (&mut self.whole, &self.order, &query.order) {
+            let mut values = self.link_fields.values();
+            whole.details.mentions_order = values.any(|value| value == order.as_str());
+        }
+    }
+
     /// Whether this charge carries any id of the payment that is looked up.
     pub fn has_any_id_of_payment(&self, query: &ProviderLookUpQuery) -> bool {
         LookUpIdKind::ALL

@@ -246,8 +246,11 @@ impl SearchTermQueue {
         if !found.is_empty() {
             let (is_whole, searched) = (self.tried == 0, self.searched.as_deref());
             let used = || searched.into_iter().flat_map(|text| text.split(' '));
+            // The order's own address needs no warning, although another term has found the order.
+            let addresses = || found.iter().filter_map(|row| row.names.email.as_deref());
             self.unused.retain(|term| {
-                !is_whole && used().all(|part| part.to_lowercase() != term.to_lowercase())
+                let mut known = used().chain(addresses());
+                !is_whole && known.all(|part| part.to_lowercase() != term.to_lowercase())
             });
         }
         found

@@ -133,8 +133,9 @@ pub(super) fn possible_charges(purchase: &Purchase, entries: &[Entry]) -> HashSe
             .peekable();
         let has_price = (charge.requested())
             .is_none_or(|amount| prices.peek().is_none() || prices.any(|price| price == amount));
-        let has_payer =
-            own().next().is_none() || own().any(|own| own.may_have_same_payer_as(charge));
+        let has_payer = charge.details.mentions_order
+            || own().next().is_none()
+            || own().any(|own| own.may_have_same_payer_as(charge));
         !charge.is_unpaid()
             && (has_price || (charge.details.has_reused_id && own().next().is_none()))
             && has_payer

@@ -47,6 +47,10 @@ pub struct ChargeDetails {
     /// Whether the charge named the purchase only by serial ids of rows that are younger than it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_reused_id: bool,
+    /// Whether a field that is no link has the id of the order that was looked up. That proves nothing, but the charge
+    /// may then be the order's although another payer made it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub mentions_order: bool,
     /// The provider's webhook event that announces this charge. The event is searched for only while the service has
     /// not recorded the charge.
     #[serde(skip_serializing_if = "Option::is_none")]

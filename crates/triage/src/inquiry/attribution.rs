@@ -35,7 +35,8 @@ pub(super) fn sort_charges(case: &mut SupportCase) {
     }
     for charge in &mut unattributed {
         let differs = |own: &Charge| !own.observed.may_have_same_payer_as(&charge.observed);
-        charge.other_payer = !kept.is_empty() && kept.iter().all(differs);
+        charge.other_payer =
+            !charge.observed.details.mentions_order && !kept.is_empty() && kept.iter().all(differs);
         charge.warning = None;
     }
     case.charges = Some(kept);

@@ -157,20 +157,17 @@ fn verdict_on_what_was_found(
             OpenEnd::Processing(_) | OpenEnd::Checkout(_) | OpenEnd::Attempt(_)
         )
     });
-    let is_unrecorded = if matches!(balance.charged, Charged::InParts(_)) {
-        balance.has(FindingKind::NotRecorded)
-    } else {
-        balance
-            .with_role(Role::Pays)
-            .any(|one| one.booked_by.is_none())
-    };
+    let is_unrecorded = evidence.case.payments.is_some() && has_unrecorded_charge(balance);
     let was_refunded = evidence.case.charges.is_some()
         && (balance.counted()).any(|one| one.charge.status() == ChargeStatusClass::Reversed);
     let has_open_row = has_end(|end| matches!(end, OpenEnd::Attempt(_) | OpenEnd::Unclosed(_)));
     match balance.charged {
         Charged::Twice | Charged::ProbablyTwice => DoubleChargeVerdict::ChargedTwice,
         Charged::Unclear(_) => DoubleChargeVerdict::NotKnown,
-        Charged::Once if may_charge_again => DoubleChargeVerdict::LatentDouble,
+        // Nobody has tried to pay in an open checkout, so a charge that is not recorded matters more.
+        Charged::Once if may_charge_again && !(is_unrecorded && only_checkouts_are_open(balance)) => {
+            DoubleChargeVerdict::LatentDouble
+        }
         Charged::Never if has_end(exits::ends_with_time) || (has_open_row && !was_refunded) => {
             DoubleChargeVerdict::InDoubt
         }
@@ -178,14 +175,31 @@ fn verdict_on_what_was_found(
         Charged::Never if balance.has(FindingKind::HoldLeftBehind) => DoubleChargeVerdict::InDoubt,
         _ if balance.basis.is_none() => DoubleChargeVerdict::NotKnown,
         Charged::Never => DoubleChargeVerdict::NotCharged,
-        _ if (is_unrecorded && evidence.case.payments.is_some())
-            || balance.has(FindingKind::NoOrder) =>
-        {
+        _ if is_unrecorded || balance.has(FindingKind::NoOrder) => {
             DoubleChargeVerdict::PaidNotRecorded
         }
         Charged::Once | Charged::InParts(_) => DoubleChargeVerdict::ChargedOnce,
         Charged::Separately(_) => DoubleChargeVerdict::TwoOrders,
     }
+}
+
+fn has_unrecorded_charge(balance: &Balance) -> bool {
+    if matches!(balance.charged, Charged::InParts(_)) {
+        return balance.has(FindingKind::NotRecorded);
+    }
+    let mut paying = balance.with_role(Role::Pays);
+    paying.any(|entry| entry.booked_by.is_none())
+}
+
+/// Whether the provider shows every attempt without an outcome as a checkout that waits for the customer.
+fn only_checkouts_are_open(balance: &Balance) -> bool {
+    balance.open_ends.iter().all(|end| {
+        let OpenEnd::Attempt(row) = end else {
+            return !matches!(end, OpenEnd::Processing(_));
+        };
+        let mut charges = balance.counted().filter(|entry| entry.row == Some(*row));
+        charges.any(|entry| entry.charge.status() == ChargeStatusClass::Open)
+    })
 }
 
 /// Returns the verdict that the coverage allows. One that rules out a further charge needs a proof, and one that rests

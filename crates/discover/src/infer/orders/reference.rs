@@ -102,7 +102,7 @@ pub(crate) fn choose(
         .as_ref()
         .map(|chosen| chosen.claim.basis)
         .or(mapping.basis_of("order_id"));
-    if basis.is_some_and(|basis| basis != Guess) {
+    if basis == Some(Answered) || (basis == Some(Proven) && (chosen.is_some() || !is_never_set(payments))) {
         return Ok(chosen);
     }
     let in_document =
@@ -116,6 +116,12 @@ pub(crate) fn choose(
         }
         Some(_) | None => chosen,
     })
+}
+
+/// Whether the column that is named like the order's is empty in every sampled row.
+fn is_never_set(payments: &Payments) -> bool {
+    let column = payments.mapping.column("order_id");
+    column.is_some_and(|column| row::distinct_texts(&payments.rows, column).is_empty())
 }
 
 fn choose_table(

@@ -76,8 +76,12 @@ pub(super) fn is_about_something_else(
     payments: &Payments,
 ) -> Sampled<bool> {
     let (rows, mapping) = (sample.newest_rows(&records.table)?, &records.mapping);
-    if payments.pairs.is_empty() || rows.is_empty() || mapping.basis == Basis::Answered {
+    if payments.pairs.is_empty() || mapping.basis == Basis::Answered {
         return Ok(false);
+    }
+    if rows.is_empty() {
+        let mut roles = REQUEST_ROLES.iter().chain(&["status", "done"]);
+        return Ok(!roles.any(|role| mapping.has(role)) && !sample.is_unread(&records.table));
     }
     if !mapping.has("done") && !mapping.has("in_progress") && mapping.unnamed.is_empty() {
         return Ok(true);
