@@ -4,6 +4,8 @@ mod footprint;
 mod gateways;
 mod setup;
 
+use std::ops::RangeInclusive;
+
 use serde_json::Value;
 
 use crate::init::recovery::service;
@@ -107,11 +109,16 @@ struct Shop {
 
 impl Shop {
     async fn start(more_sql: &str) -> Self {
-        let (database, place) = service(&format!("{SHOP}; {more_sql}")).await;
+        Self::with_charges(&format!("{SHOP}; {more_sql}"), 1..=9, 7).await
+    }
+
+    /// The provider has a charge for each of `payments`, and has declined one of them.
+    async fn with_charges(tables: &str, payments: RangeInclusive<i64>, declined: i64) -> Self {
+        let (database, place) = service(tables).await;
         let provider = Provider::start().await;
-        for id in 1..=9 {
+        for id in payments {
             let (charge, key) = (format!("gw-{id}"), format!("request-{id}"));
-            if id == 7 {
+            if id == declined {
                 provider.decline(&charge, &key, 1000 + id);
             } else {
                 provider.charge(&charge, &key, 1000 + id);

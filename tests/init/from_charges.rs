@@ -3,10 +3,9 @@
 use serde_json::{Value, json};
 use sqlx::ConnectOptions as _;
 
-use super::recovery::{assert_has_lines, configuration, init, init_with_answers, service};
-use crate::support::cluster::WatchedDatabase;
-use crate::support::command::Place;
-use crate::support::stripe::{Stripe, intent, seconds_ago};
+use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
+use super::shapes::Shop;
+use crate::support::stripe::{intent, seconds_ago};
 
 /// Twelve purchases of twelve hours, each with its number, its charge's id, its amount in cents and its time.
 const MADE: &str =
@@ -21,55 +20,32 @@ const PAYMENTS: &str =
 const LEDGER: &str = "CREATE TABLE account_entries (id int PRIMARY KEY, delta int NOT NULL, note text NOT NULL, booked timestamptz NOT NULL);
     INSERT INTO account_entries SELECT n, cents, charge, at FROM made";
 
-struct Shop {
-    database: WatchedDatabase,
-    _stripe: Stripe,
-    place: Place,
+/// `fields` gives what each purchase's charge has besides its amount and time.
+async fn shop_with(tables: &str, fields: impl Fn(i64) -> Value) -> Shop {
+    let shop = Shop::without_charges(&format!("{MADE}; {tables}")).await;
+    for number in 1..=12 {
+        let mut charge = intent(&format!("C{number}"), 1000 + 7 * number, "succeeded");
+        charge["created"] = json!(seconds_ago((13 - number) * 3_600));
+        charge["metadata"] = json!({});
+        for (name, value) in fields(number).as_object().unwrap() {
+            charge[name] = value.clone();
+            if charge["latest_charge"].is_object() {
+                charge["latest_charge"][name] = value.clone();
+            }
+        }
+        shop.stripe.add(charge);
+    }
+    shop
 }
 
-impl Shop {
-    /// `fields` gives what each purchase's charge has besides its amount and time.
-    async fn start(tables: &str, fields: impl Fn(i64) -> Value) -> Self {
-        let (database, place) = service(&format!("{MADE}; {tables}")).await;
-        let stripe = Stripe::start().await;
-        for number in 1..=12 {
-            let mut charge = intent(&format!("C{number}"), 1000 + 7 * number, "succeeded");
-            charge["created"] = json!(seconds_ago((13 - number) * 3_600));
-            charge["metadata"] = json!({});
-            for (name, value) in fields(number).as_object().unwrap() {
-                charge[name] = value.clone();
-                if charge["latest_charge"].is_object() {
-                    charge["latest_charge"][name] = value.clone();
-                }
-            }
-            stripe.add(charge);
-        }
-        let provider = format!("[providers.stripe]\nbase_url = '{}'\n", stripe.url());
-        let place = place
-            .with("UNSTUCK_STRIPE_KEY", "rk_test_1")
-            .file("unstuck.toml", &provider);
-        Self {
-            database,
-            _stripe: stripe,
-            place,
-        }
-    }
-
-    async fn plain(tables: &str) -> Self {
-        Self::start(tables, |_| json!({})).await
-    }
-
-    fn verdict(&self, term: &str) -> Value {
-        let ran = self.place.run(&["triage", term, "--lookup", "--json"]);
-        let answer: Value = ran.output.parse().unwrap_or_else(|_| panic!("{ran:?}"));
-        answer["verdict"].clone()
-    }
+async fn plain_shop(tables: &str) -> Shop {
+    shop_with(tables, |_| json!({})).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_ledger_that_holds_the_charges_beats_an_empty_table_with_better_names() {
     let invoices = "CREATE TABLE invoice_payments (id int PRIMARY KEY, status text, amount numeric, currency text, stripe_id text, created_at timestamptz)";
-    let shop = Shop::plain(&format!("{invoices}; {LEDGER}")).await;
+    let shop = plain_shop(&format!("{invoices}; {LEDGER}")).await;
     let ran = shop.place.run(&["init", "--yes"]);
     assert!(
         ran.output
@@ -85,7 +61,7 @@ async fn the_ledger_that_holds_the_charges_beats_an_empty_table_with_better_name
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_table_that_calls_its_settled_history_unpaid_gives_way_to_the_next() {
-    let shop = Shop::plain(&format!(
+    let shop = plain_shop(&format!(
         "{PAYMENTS}; UPDATE payments SET status = 'created'; {LEDGER}"
     ))
     .await;
@@ -104,7 +80,7 @@ async fn a_table_that_calls_its_settled_history_unpaid_gives_way_to_the_next() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_incident_that_has_most_of_the_charges_does_not_change_what_paid_is() {
     let incident = "UPDATE payments SET status = CASE WHEN id <= 3 THEN 'k2' ELSE 'k1' END";
-    let shop = Shop::plain(&format!("{PAYMENTS}; {incident}")).await;
+    let shop = plain_shop(&format!("{PAYMENTS}; {incident}")).await;
     assert_has_lines(
         &init(&shop.place),
         "succeeded = [\"k2\"]\nnot_named = [\"k1\"]",
@@ -116,13 +92,13 @@ async fn a_log_with_several_rows_for_a_charge_is_not_the_payments() {
     let log = "CREATE TABLE payments (id serial PRIMARY KEY, status text, amount_cents int, currency text, stripe_id text, created_at timestamptz);
         INSERT INTO payments (status, amount_cents, currency, stripe_id, created_at)
         SELECT word, cents, 'EUR', charge, at FROM made, unnest(ARRAY['created', 'succeeded']) word";
-    let shop = Shop::plain(&format!("{log}; {LEDGER}")).await;
+    let shop = plain_shop(&format!("{log}; {LEDGER}")).await;
     assert_has_lines(&init(&shop.place), "from = \"public.account_entries\"");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_tables_that_fit_are_a_question() {
-    let shop = Shop::plain(&format!(
+    let shop = plain_shop(&format!(
         "{LEDGER}; CREATE TABLE card_book AS SELECT * FROM account_entries"
     ))
     .await;
@@ -146,7 +122,7 @@ async fn two_tables_that_fit_are_a_question() {
 async fn a_database_without_a_row_for_each_charge_cannot_be_served() {
     let members = "CREATE TABLE billing_members (id int PRIMARY KEY, status text, amount int, created_at timestamptz);
         INSERT INTO billing_members SELECT n, 'active', 20, at FROM made";
-    let shop = Shop::plain(members).await;
+    let shop = plain_shop(members).await;
     let before = configuration(&shop.place);
     let ran = shop.place.run(&["init", "--yes"]);
     assert!(
@@ -161,7 +137,7 @@ async fn a_mirror_of_the_provider_has_its_amount_and_status_in_a_document() {
     let mirror = "CREATE TABLE mirror_paymentintent (id text PRIMARY KEY, created timestamptz NOT NULL, data jsonb NOT NULL);
         INSERT INTO mirror_paymentintent SELECT charge, at, jsonb_build_object('amount', cents, 'currency', 'eur',
           'status', CASE WHEN n < 12 THEN 'succeeded' ELSE 'requires_payment_method' END) FROM made";
-    let shop = Shop::plain(mirror).await;
+    let shop = plain_shop(mirror).await;
     assert_has_lines(
         &init(&shop.place),
         "amount = { sql = \"(data ->> 'amount')::numeric\" }\nstatus = { sql = \"data ->> 'status'\" }",
@@ -174,7 +150,7 @@ async fn a_mirror_of_the_provider_has_its_amount_and_status_in_a_document() {
 async fn the_description_is_a_link_and_a_customer_or_a_contradicted_field_is_none() {
     let tables = format!("{PAYMENTS}; ALTER TABLE payments ADD slip text, ADD batch text, ADD holder text;
         UPDATE payments SET slip = 'S/' || 400 + id, batch = 'B/' || 400 + id, holder = 'H/' || 400 + id");
-    let shop = Shop::start(&tables, |number| {
+    let shop = shop_with(&tables, |number| {
         let batch = if number == 1 { 999 } else { 400 + number };
         json!({
             "description": format!("S/{}", 400 + number),
@@ -192,13 +168,13 @@ async fn the_description_is_a_link_and_a_customer_or_a_contradicted_field_is_non
 async fn the_buyer_varies_as_the_providers_customer_does() {
     let tables = format!("{PAYMENTS}; ALTER TABLE payments ADD email text DEFAULT 'studio@example.org', ADD contact text;
         UPDATE payments SET contact = 'c' || id || '@example.org'");
-    let shop = Shop::start(
+    let shop = shop_with(
         &tables,
         |number| json!({"customer": format!("cus_C{number}")}),
     )
     .await;
     assert!(!init(&shop.place).contains("\nemail = "));
-    let shop = Shop::start(
+    let shop = shop_with(
         &tables,
         |number| json!({"receipt_email": format!("C{number}@example.org")}),
     )
@@ -210,7 +186,7 @@ async fn the_buyer_varies_as_the_providers_customer_does() {
 async fn idempotency_records_of_something_else_are_left_out() {
     let records = "CREATE TABLE idempotency_keys (key text PRIMARY KEY, response_code int, response_body jsonb, created_at timestamptz NOT NULL);
         INSERT INTO idempotency_keys SELECT md5(n::text), 200, jsonb_build_object('upload', 'file-' || md5('f' || n)), at FROM made";
-    let shop = Shop::plain(&format!("{PAYMENTS}; {records}")).await;
+    let shop = plain_shop(&format!("{PAYMENTS}; {records}")).await;
     let ran = shop.place.run(&["init", "--yes"]);
     assert!(
         ran.output.contains("public.idempotency_keys is left out"),
@@ -221,7 +197,7 @@ async fn idempotency_records_of_something_else_are_left_out() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_timeout_is_reported_as_one_and_not_as_a_missing_table() {
-    let shop = Shop::plain(LEDGER).await;
+    let shop = plain_shop(LEDGER).await;
     let mut migration = shop.database.admin_options().connect().await.unwrap();
     demo::sql::execute_script(&mut migration, "BEGIN; LOCK account_entries")
         .await
@@ -240,7 +216,7 @@ async fn a_saved_payment_method_gives_both_the_provider_and_the_payer() {
         ALTER TABLE payments ADD payment_method_id int REFERENCES payment_methods;
         UPDATE payments SET payment_method_id = id";
     let customer = |number| json!({ "customer": format!("cus_M{number}") });
-    let shop = Shop::start(&format!("{PAYMENTS}; {methods}"), customer).await;
+    let shop = shop_with(&format!("{PAYMENTS}; {methods}"), customer).await;
     assert_has_lines(&init(&shop.place), "customer_id = \"payment_method_id\"");
 }
 
@@ -263,7 +239,7 @@ async fn of_two_fields_that_name_the_order_the_link_is_the_one_that_more_charges
     let tables = format!(
         "{PAYMENTS}; {ORDERS}; DELETE FROM payments WHERE id = 12; DELETE FROM orders WHERE id = 712"
     );
-    let shop = Shop::start(&tables, fields).await;
+    let shop = shop_with(&tables, fields).await;
     assert_has_lines(
         &init(&shop.place),
         "links = { order = \"metadata.app_invoice_id\" }",
@@ -282,7 +258,7 @@ async fn another_payers_charge_that_has_the_order_outside_its_link_leaves_the_ti
     let tables = format!(
         "{PAYMENTS}; {ORDERS}; DELETE FROM payments WHERE id = 12; DELETE FROM orders WHERE id = 712"
     );
-    let shop = Shop::start(&tables, fields).await;
+    let shop = shop_with(&tables, fields).await;
     init(&shop.place);
     assert_eq!(shop.verdict("pi_C10"), "charged_once");
     assert_eq!(shop.verdict("pi_C11"), "not_known");
@@ -297,7 +273,7 @@ async fn an_empty_column_and_an_empty_table_of_keys_give_way_to_what_the_rows_ho
         UPDATE payments SET metadata = jsonb_build_object('order_id', 'SO-' || 700 + id)"
     );
     let order = |number: i64| json!({ "metadata": { "order_id": format!("SO-{}", 700 + number) } });
-    let shop = Shop::start(&tables, order).await;
+    let shop = shop_with(&tables, order).await;
     let text = init(&shop.place);
     assert_has_lines(&text, "order_id = { sql = \"metadata ->> 'order_id'\" }");
     assert!(!text.contains("tables.idempotency_keys]"), "{text}");
@@ -318,7 +294,7 @@ async fn a_second_open_checkout_does_not_hide_a_charge_that_is_not_recorded() {
         UPDATE payments SET created_at = now() - interval '1 minute' WHERE id = 12;
         UPDATE orders SET status = 'pending' WHERE id = 711; DELETE FROM orders WHERE id = 712"
     );
-    let shop = Shop::start(&tables, fields).await;
+    let shop = shop_with(&tables, fields).await;
     init(&shop.place);
     assert_eq!(shop.verdict("pi_C11"), "paid_not_recorded");
 }
@@ -328,7 +304,7 @@ async fn an_orders_payment_lock_that_is_never_released_is_a_stuck_record() {
     let lock = "ALTER TABLE orders ADD payment_lock_acquired_at timestamptz;
         INSERT INTO orders VALUES (800, 'KITE-100', 'pending', now() - interval '2 days', now() - interval '2 days')";
     let order = |number: i64| json!({ "metadata": { "order_id": (700 + number).to_string() } });
-    let shop = Shop::start(&format!("{PAYMENTS}; {ORDERS}; {lock}"), order).await;
+    let shop = shop_with(&format!("{PAYMENTS}; {ORDERS}; {lock}"), order).await;
     assert_has_lines(
         &init(&shop.place),
         "code = \"invoice_number\"\nlocked_at = \"payment_lock_acquired_at\"",

@@ -28,7 +28,7 @@ pub(super) const ORDERS: &str = "
     UPDATE payments SET order_id = 500 + id";
 
 pub(super) struct Shop {
-    database: WatchedDatabase,
+    pub database: WatchedDatabase,
     pub stripe: Stripe,
     pub place: Place,
 }
@@ -46,9 +46,15 @@ fn charge(number: i64) -> Value {
 
 impl Shop {
     pub async fn start(more_sql: &str) -> Self {
-        let (database, place) = service(&format!("{PAYMENTS}; {more_sql}")).await;
+        let shop = Self::without_charges(&format!("{PAYMENTS}; {more_sql}")).await;
+        shop.stripe.set_objects((1..=8).map(charge).collect());
+        shop
+    }
+
+    /// Returns a shop whose configuration has only its provider.
+    pub async fn without_charges(tables: &str) -> Self {
+        let (database, place) = service(tables).await;
         let stripe = Stripe::start().await;
-        stripe.set_objects((1..=8).map(charge).collect());
         let provider = format!("[providers.stripe]\nbase_url = '{}'\n", stripe.url());
         let place = place
             .with("UNSTUCK_STRIPE_KEY", "rk_test_1")
@@ -90,12 +96,15 @@ impl Shop {
         ran.output
     }
 
-    fn triage(&self, charge: &str) -> Value {
-        self.place
-            .run(&["triage", charge, "--lookup", "--json"])
-            .output
-            .parse()
-            .unwrap()
+    #[track_caller]
+    fn triage(&self, term: &str) -> Value {
+        let ran = self.place.run(&["triage", term, "--lookup", "--json"]);
+        ran.output.parse().unwrap_or_else(|_| panic!("{ran:?}"))
+    }
+
+    #[track_caller]
+    pub fn verdict(&self, term: &str) -> Value {
+        self.triage(term)["verdict"].clone()
     }
 }
 

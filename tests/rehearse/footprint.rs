@@ -3,11 +3,9 @@
 use serde_json::{Value, json};
 use sqlx::ConnectOptions as _;
 
-use super::{columns, rehearse};
-use crate::init::recovery::{assert_has_lines, configuration, service};
-use crate::support::cluster::WatchedDatabase;
-use crate::support::command::{Place, Ran};
-use crate::support::generic_provider::Provider;
+use super::{Shop, columns, rehearse};
+use crate::init::recovery::{assert_has_lines, configuration};
+use crate::support::command::Ran;
 
 /// Payments 1 to 8 are paid, 9 was declined, and 10 and 11 are stuck. Each began 100 minutes after the one before, and
 /// was finished after two seconds. One transaction loads all rows, as in a restored copy. Every sale has lines from its
@@ -98,41 +96,12 @@ payment_id = { sql = "(reply ->> 'payment_id')::int" }
 created_at = "created_at"
 "#;
 
-struct Shop {
-    database: WatchedDatabase,
-    provider: Provider,
-    place: Place,
+async fn start_shop(more_sql: &str) -> Shop {
+    let tables = format!("{SHOP}; {more_sql}; DROP VIEW IF EXISTS paid");
+    Shop::with_charges(&tables, 1..=11, 9).await
 }
 
 impl Shop {
-    async fn start(more_sql: &str) -> Self {
-        let (database, place) =
-            service(&format!("{SHOP}; {more_sql}; DROP VIEW IF EXISTS paid")).await;
-        let provider = Provider::start().await;
-        for id in 1..=11 {
-            let (charge, key) = (format!("gw-{id}"), format!("request-{id}"));
-            if id == 9 {
-                provider.decline(&charge, &key, 1000 + id);
-            } else {
-                provider.charge(&charge, &key, 1000 + id);
-            }
-        }
-        Self {
-            database,
-            provider,
-            place: place.with("UNSTUCK_PROVIDER_KEY", "read_only"),
-        }
-    }
-
-    fn configure(&self, text: &str) {
-        let provider = format!(
-            "[providers.acquirer]\nadapter = 'generic'\nbase_url = '{}'\nrequests_per_second = 1000\n\
-             lookup_by_key = 'strong'\nkey_retention = '24h'\n",
-            self.provider.address()
-        );
-        std::fs::write(self.place.path().join("unstuck.toml"), provider + text).unwrap();
-    }
-
     fn rehearse(&self, text: &str) -> (i32, Value) {
         self.configure(text);
         rehearse(&self.place)
@@ -157,7 +126,7 @@ impl Shop {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rows_of_the_checkout_and_of_later_shipments_are_no_difference() {
-    let shop = Shop::start("").await;
+    let shop = start_shop("").await;
     let (code, report) = shop.rehearse(MAPPING);
     assert_eq!((code, &report["agreed"]), (0, &8.into()), "{report}");
     let ran = shop.init();
@@ -172,7 +141,7 @@ async fn rows_of_the_checkout_and_of_later_shipments_are_no_difference() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_ledger_is_named_until_it_is_written_or_dismissed() {
-    let shop = Shop::start(LEDGER).await;
+    let shop = start_shop(LEDGER).await;
     let (code, report) = shop.rehearse(MAPPING);
     assert_eq!(
         (code, &report["left_out"]),
@@ -205,7 +174,7 @@ async fn a_table_that_a_trigger_writes_is_not_left_out() {
         CREATE FUNCTION book() RETURNS trigger LANGUAGE plpgsql AS $$
         BEGIN INSERT INTO public.zorbs (source, kind, value, at) VALUES ('payment:' || NEW.id, 'payment_received', NEW.amount_cents, now()); RETURN NEW; END $$;
         CREATE TRIGGER book AFTER UPDATE ON payments FOR EACH ROW EXECUTE FUNCTION book()";
-    let shop = Shop::start(&format!("{LEDGER}; {trigger}")).await;
+    let shop = start_shop(&format!("{LEDGER}; {trigger}")).await;
     let (code, report) = shop.rehearse(MAPPING);
     assert_eq!(code, 0, "{report}");
 }
@@ -213,13 +182,13 @@ async fn a_table_that_a_trigger_writes_is_not_left_out() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_counter_is_found_by_its_time_or_by_its_transaction() {
     let by_time = "UPDATE members m SET stamps = 1, updated_at = p.updated_at FROM paid p WHERE m.id = 20 + p.id";
-    let shop = Shop::start(by_time).await;
+    let shop = start_shop(by_time).await;
     assert_eq!(
         shop.rehearse(MAPPING).1["left_out"],
         json!(["public.members"])
     );
 
-    let shop = Shop::start("").await;
+    let shop = start_shop("").await;
     for id in 1..=4 {
         shop.execute(&format!(
             "UPDATE payments SET currency = currency WHERE id = {id}; UPDATE members SET stamps = 1 WHERE id = 20 + {id}"
@@ -237,7 +206,7 @@ async fn tickets_without_a_time_are_told_from_the_lines_of_the_checkout() {
     let tickets =
         "CREATE TABLE stubs (pledge_id int NOT NULL REFERENCES pledges, code text NOT NULL);
         INSERT INTO stubs SELECT pledge_id, md5(id::text) FROM paid";
-    let shop = Shop::start(tickets).await;
+    let shop = start_shop(tickets).await;
     assert_eq!(
         shop.rehearse(MAPPING).1["left_out"],
         json!(["public.stubs"])
@@ -246,7 +215,7 @@ async fn tickets_without_a_time_are_told_from_the_lines_of_the_checkout() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_outbox_is_learned_from_its_rows_and_its_event_is_inserted_unsent() {
-    let shop = Shop::start(EVENTS).await;
+    let shop = start_shop(EVENTS).await;
     let ran = shop.init();
     assert_eq!(ran.code, 0, "{ran:?}");
     let text = configuration(&shop.place);
@@ -262,7 +231,7 @@ async fn an_outbox_is_learned_from_its_rows_and_its_event_is_inserted_unsent() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_table_that_cannot_be_read_proves_nothing() {
     let hidden = "CREATE TABLE vault (id int); ALTER TABLE vault ENABLE ROW LEVEL SECURITY";
-    let shop = Shop::start(hidden).await;
+    let shop = start_shop(hidden).await;
     let (code, report) = shop.rehearse(MAPPING);
     assert_eq!(
         (code, &report["not_compared"]),
@@ -286,7 +255,7 @@ async fn a_large_table_is_searched_at_its_end() {
         CREATE TABLE busy (id serial PRIMARY KEY, line text NOT NULL, at timestamptz NOT NULL);
         INSERT INTO busy (line, at) SELECT repeat('new', 30), now() FROM generate_series(1, 40000);
         ANALYZE zorbs, busy";
-    let (_, report) = Shop::start(large).await.rehearse(MAPPING);
+    let (_, report) = start_shop(large).await.rehearse(MAPPING);
     assert_eq!(
         (&report["left_out"], &report["not_compared"]),
         (&json!(["public.zorbs"]), &json!(["public.busy"])),
@@ -296,7 +265,7 @@ async fn a_large_table_is_searched_at_its_end() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_payment_is_marked_as_paid_without_the_order_that_comes_last() {
-    let shop = Shop::start(ORDER_LAST).await;
+    let shop = start_shop(ORDER_LAST).await;
     assert_eq!(shop.init().code, 1);
     let (code, report) = shop.rehearse(MAPPING);
     assert_eq!(
@@ -319,7 +288,7 @@ async fn no_payment_is_marked_as_paid_without_the_order_that_comes_last() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_payment_is_not_finished_alone_while_an_open_record_may_be_its_own() {
-    let shop = Shop::start(RECORDS).await;
+    let shop = start_shop(RECORDS).await;
     let ran = shop.init();
     assert!(
         ran.code == 1 && ran.output.contains("public.wibs"),
@@ -346,7 +315,7 @@ async fn a_payment_is_not_finished_alone_while_an_open_record_may_be_its_own() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_plan_without_a_record_does_not_know_what_a_retry_gets() {
-    let shop = Shop::start("").await;
+    let shop = start_shop("").await;
     shop.configure(MAPPING);
     let step = shop.step("10");
     assert_eq!(
@@ -359,7 +328,7 @@ async fn a_plan_without_a_record_does_not_know_what_a_retry_gets() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_accepted_difference_is_listed_and_agrees() {
     let receipts = "ALTER TABLE payments ADD receipt text; UPDATE payments SET receipt = md5(id::text) WHERE id <= 8";
-    let shop = Shop::start(receipts).await;
+    let shop = start_shop(receipts).await;
     assert_eq!(shop.rehearse(MAPPING).0, 1);
     let accepting =
         format!("[schemas.shop]\naccepted_differences = ['payments.receipt']\n{MAPPING}");
@@ -375,7 +344,7 @@ async fn an_accepted_difference_is_listed_and_agrees() {
 async fn cash_on_delivery_is_reported_and_is_no_difference() {
     let cash = "INSERT INTO pledges VALUES (30, 21, 'paid', 500, NULL, now() - interval '3 hours', now() - interval '3 hours');
         INSERT INTO payments VALUES (30, 30, 'cash', 500, 'EUR', 'succeeded', NULL, now() - interval '3 hours', now() - interval '3 hours')";
-    let (code, report) = Shop::start(cash).await.rehearse(MAPPING);
+    let (code, report) = start_shop(cash).await.rehearse(MAPPING);
     assert!(
         code == 0
             && report["not_judged"]
@@ -390,7 +359,7 @@ async fn numbered_statuses_are_read_from_the_charges() {
     let numbers = "DROP VIEW paid;
         ALTER TABLE payments ALTER status TYPE int USING CASE status WHEN 'pending' THEN 0 WHEN 'succeeded' THEN 5 ELSE 9 END;
         ALTER TABLE payments ALTER status SET DEFAULT 0";
-    let shop = Shop::start(numbers).await;
+    let shop = start_shop(numbers).await;
     let ran = shop.init();
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_has_lines(
@@ -404,7 +373,7 @@ async fn numbered_statuses_are_read_from_the_charges() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ref_is_the_id_that_the_row_had_while_it_was_open() {
-    let shop = Shop::start(
+    let shop = start_shop(
         "ALTER TABLE payments ADD session_id text; UPDATE payments SET session_id = 'cs_' || id",
     )
     .await;
@@ -433,7 +402,7 @@ const SEATS: &str = "
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_row_of_the_checkout_that_holds_the_charge_is_suspect() {
-    let shop = Shop::start(SEATS).await;
+    let shop = start_shop(SEATS).await;
     assert_eq!(shop.rehearse(MAPPING).0, 0);
     shop.execute(
         "UPDATE seats s SET proof = p.charge_id FROM payments p WHERE p.pledge_id = s.pledge_id",
@@ -456,7 +425,7 @@ fn in_turn(first: &str, second: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_row_of_the_checkout_that_changes_after_the_payment_is_suspect() {
-    let shop = Shop::start(SEATS).await;
+    let shop = start_shop(SEATS).await;
     for id in 1..=8 {
         let confirm = format!("UPDATE seats SET proof = 'paid' WHERE pledge_id = 4 + {id}");
         shop.execute(&in_turn(&touch_payment(id), &confirm)).await;
@@ -472,7 +441,7 @@ async fn stock_that_changes_just_before_is_suspect_unless_the_checkout_reserves_
     let goods = "CREATE TABLE goods (id int PRIMARY KEY, stock int NOT NULL);
         INSERT INTO goods SELECT g, 10 FROM generate_series(1, 30) g;
         ALTER TABLE lines ADD good_id int REFERENCES goods; UPDATE lines SET good_id = pledge_id - 4";
-    let shop = Shop::start(goods).await;
+    let shop = start_shop(goods).await;
     for (payments, left_out) in [(1..=8, json!(["public.goods"])), (9..=11, json!([]))] {
         for id in payments {
             // Other work keeps the stock apart from the previous payment.
@@ -492,7 +461,7 @@ async fn stock_that_changes_just_before_is_suspect_unless_the_checkout_reserves_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_time_that_the_service_never_touches_is_not_proposed() {
-    let shop = Shop::start("UPDATE payments SET updated_at = created_at").await;
+    let shop = start_shop("UPDATE payments SET updated_at = created_at").await;
     shop.init();
     let text = configuration(&shop.place);
     assert!(
