@@ -3,7 +3,7 @@
 use crate::gate::{UserSqlKind, validate_sql};
 
 /// SQL texts that validation must refuse as a mapping's SELECT, grouped by how they try to get past it. Unsafe function
-/// calls are tested in `tests/mapped.rs`, because only the database catalogue knows what a function does.
+/// calls are tested in `tests/main/mapped.rs`, because only the database catalogue knows what a function does.
 const FORBIDDEN_SQL_SAMPLES: &[&str] = &[
     // writing, also inside a common table expression or a subquery
     "DELETE FROM payments",

@@ -19,7 +19,7 @@ const BESIDE: &str = "
 
 #[tokio::test]
 async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
-    let example = include_str!("../../unstuck.example.toml")
+    let example = include_str!("../../../unstuck.example.toml")
         .split("\n\n")
         .filter(|section| {
             ["api_requests]", "provider_calls]", "webhook_events]"]

@@ -85,7 +85,7 @@ async fn a_poll_shows_the_clean_payment_rows_and_everything_is_known() {
 async fn a_fresh_breach_is_seen_by_the_window_of_a_poll_and_an_old_one_by_the_audit() {
     let mut ground = Ground::new(Tables::Plain).await;
     ground
-        .run(include_str!("../fixtures/violations/i01.sql"))
+        .run(include_str!("../../fixtures/violations/i01.sql"))
         .await;
     let store = ground.store();
     let fresh = store.poll().await.unwrap();
@@ -460,7 +460,7 @@ async fn more_stuck_records_than_are_counted_never_look_like_fewer() {
 async fn a_distant_database_reads_its_past_on_the_connection_of_its_polls() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground
-        .run(include_str!("../fixtures/violations/i01.sql"))
+        .run(include_str!("../../fixtures/violations/i01.sql"))
         .await;
     let store = ground.store();
     store.poll().await.unwrap();

@@ -7,7 +7,7 @@ use sqlx::ConnectOptions as _;
 use crate::support::cluster::{WatchedDatabase, fresh_database};
 use crate::support::command::{Place, Ran};
 
-const PAGE: &str = include_str!("../docs/guides/rules.md");
+const PAGE: &str = include_str!("../../docs/guides/rules.md");
 
 /// Payment 2 was refunded too much, three days ago. No column has the name that the mapping gives it.
 const TABLES: &str = "

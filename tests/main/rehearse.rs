@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 
 use serde_json::Value;
 
-use crate::init::recovery::service;
+use crate::main::init::recovery::service;
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::Place;
 use crate::support::generic_provider::Provider;

@@ -9,7 +9,7 @@ use crate::support::command::Place;
 fn every_adapter_is_listed_printed_and_in_the_manual() {
     let place = Place::new();
     let listed = place.run(&["provider", "list"]).output;
-    let manual = include_str!("../../docs/providers/providers.md");
+    let manual = include_str!("../../../docs/providers/providers.md");
     for (name, text) in BUILT_IN_ADAPTERS {
         assert!(listed.contains(&format!("\n{name} ")), "{name}: {listed}");
         assert_eq!(place.run(&["provider", "show", name]).output, *text);

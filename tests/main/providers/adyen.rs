@@ -16,7 +16,7 @@ const TABLES: &str = "
 
 /// The shop, its operator and an approver.
 async fn shop() -> (ShopBuilder, Place, Place) {
-    let page = include_str!("../../docs/providers/providers.md");
+    let page = include_str!("../../../docs/providers/providers.md");
     let section = page.split_once("## Adyen and Braintree").unwrap().1;
     let block = section
         .split("\n## ")
@@ -77,7 +77,7 @@ async fn a_notification_finishes_a_payment_that_never_stored_its_reference() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_settlement_report_finishes_a_payment_unless_it_shows_a_refund() {
     let (mut shop, operator, approver) = Box::pin(shop()).await;
-    let report = include_str!("../fixtures/reports/adyen-batch.csv");
+    let report = include_str!("../../fixtures/reports/adyen-batch.csv");
     let operator = operator.file("batch.csv", report);
     let loaded = operator.run(&["reconcile", "--provider", "adyen", "batch.csv"]);
     assert_eq!(loaded.code, 1, "both charges are unrecorded: {loaded:?}");

@@ -300,10 +300,10 @@ async fn every_rule_finds_what_was_planted_for_it_and_nothing_else() {
 async fn rules_find_the_same_however_the_past_is_cut() {
     let mut ground = Ground::new(Tables::Plain).await;
     ground
-        .run(include_str!("fixtures/violations/i03.sql"))
+        .run(include_str!("../fixtures/violations/i03.sql"))
         .await;
     ground
-        .run(include_str!("fixtures/violations/i05.sql"))
+        .run(include_str!("../fixtures/violations/i05.sql"))
         .await;
     // A second success of each key, minutes after the first.
     let second = "INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency) \
@@ -338,7 +338,7 @@ async fn rules_find_the_same_however_the_past_is_cut() {
 }
 
 /// The signals as one lookup per record finds them: slower, and plain to see that it is right.
-const PULSE_BY_LOOKUP: &str = include_str!("fixtures/pulse_by_lookup.sql");
+const PULSE_BY_LOOKUP: &str = include_str!("../fixtures/pulse_by_lookup.sql");
 
 #[tokio::test]
 async fn the_signals_are_those_that_one_lookup_per_record_finds() {

@@ -13,7 +13,7 @@ use store::options::StoreOptions;
 use store::postgres::PgStore;
 
 /// A configuration with every way to write a role.
-const CONFIGURATION: &str = include_str!("../fixtures/live_state/unstuck.toml");
+const CONFIGURATION: &str = include_str!("../../fixtures/live_state/unstuck.toml");
 
 /// Returns the provider and the database of a configuration, without connecting to either.
 fn open(configuration: &str) -> (HttpProvider, Arc<PgStore>) {
@@ -67,7 +67,7 @@ async fn the_key_and_the_settings_follow_values_and_not_layout() {
 
 #[test]
 fn a_released_state_keeps_its_findings_and_proves_no_period() {
-    let stored = include_str!("../fixtures/live_state/format-1.json");
+    let stored = include_str!("../../fixtures/live_state/format-1.json");
     let state: ReconciliationState = serde_json::from_str(stored).unwrap();
     assert!(state.findings().next().is_some());
     assert_eq!(

@@ -9,7 +9,7 @@ const CONFIG: &str = "[environments.demo]\nkind = \"demo\"\n[policy.rules]\nrete
 /// A database with the planted purchases, and how to ask about it.
 async fn shop() -> (Ground, Place) {
     let mut ground = Ground::new(Tables::Installed).await;
-    ground.run(include_str!("../fixtures/others.sql")).await;
+    ground.run(include_str!("../../fixtures/others.sql")).await;
     let place = Place::new()
         .file("unstuck.toml", CONFIG)
         .with("UNSTUCK_DATABASE_URL", &ground.url());

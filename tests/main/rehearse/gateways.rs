@@ -5,7 +5,7 @@ use engine::clock;
 use serde_json::{Value, json};
 
 use super::{columns, rehearse};
-use crate::init::recovery::service;
+use crate::main::init::recovery::service;
 use crate::support::command::Place;
 use crate::support::http::{MockServer, Request, Response};
 

@@ -428,7 +428,7 @@ fn database_limits() -> String {
         let (_, meaning) = IN_DATABASE
             .iter()
             .find(|(known, _)| *known == name)
-            .unwrap_or_else(|| panic!("describe {name} in tests/docs/limits.rs"));
+            .unwrap_or_else(|| panic!("describe {name} in tests/main/docs/limits.rs"));
         [
             format!("`{name}`"),
             default.to_owned(),

@@ -128,7 +128,7 @@ async fn close(service: &mut PgConnection, id: i64, how: &str) -> (String, Strin
 async fn the_list_is_what_an_installation_for_a_mapping_makes() {
     let (mut ground, options, _) = installed().await;
     let store = PgStore::new(options);
-    crate::postgres::installed::is_listed(&store, "installed.txt").await;
+    crate::main::postgres::installed::is_listed(&store, "installed.txt").await;
     assert_eq!(
         store.installed_schema_differences().await.unwrap(),
         Vec::<String>::new()

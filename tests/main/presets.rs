@@ -155,7 +155,7 @@ async fn goes_from_init_to_a_recorded_payment(application: Application) {
 fn pretix() -> Application {
     Application {
         name: "pretix",
-        fixture: include_str!("fixtures/presets/pretix.sql"),
+        fixture: include_str!("../fixtures/presets/pretix.sql"),
         metadata: [
             json!({ "order": "1", "event": "1", "code": "AAAAA" }),
             json!({ "order": "2", "event": "1", "code": "BBBBB" }),
@@ -174,7 +174,7 @@ async fn pretix_is_told_the_charge_event() {
 fn vendure() -> Application {
     Application {
         name: "Vendure",
-        fixture: include_str!("fixtures/presets/vendure.sql"),
+        fixture: include_str!("../fixtures/presets/vendure.sql"),
         metadata: [
             json!({ "orderCode": "AAAAA" }),
             json!({ "orderCode": "BBBBB" }),
@@ -194,7 +194,7 @@ fn saleor() -> Application {
     let id = |end: &str| json!({ "saleor_transaction_id": format!("VHJhbnNhY3Rpb25JdGVtOjAwMDAwMDAwLTAwMDAtNDAwMC04MDAwLTAwMDAwMDAwMDAx{end}") });
     Application {
         name: "Saleor",
-        fixture: include_str!("fixtures/presets/saleor.sql"),
+        fixture: include_str!("../fixtures/presets/saleor.sql"),
         metadata: [id("MQ=="), id("Mg==")],
         paid_order: "1001",
         stuck_payment: "00000000-0000-4000-8000-000000000012",
@@ -210,7 +210,7 @@ async fn saleor_has_a_checkout_in_place_of_the_order() {
 fn medusa() -> Application {
     Application {
         name: "Medusa",
-        fixture: include_str!("fixtures/presets/medusa.sql"),
+        fixture: include_str!("../fixtures/presets/medusa.sql"),
         metadata: [
             json!({ "session_id": "payses_11" }),
             json!({ "session_id": "payses_12" }),
@@ -231,7 +231,7 @@ async fn solidus_is_linked_by_the_order_number() {
     let number = |number: &str| json!({ "solidus_order_number": number });
     goes_from_init_to_a_recorded_payment(Application {
         name: "Solidus",
-        fixture: include_str!("fixtures/presets/solidus.sql"),
+        fixture: include_str!("../fixtures/presets/solidus.sql"),
         metadata: [number("R1001"), number("R1002")],
         paid_order: "R1001",
         stuck_payment: "12",
@@ -245,7 +245,7 @@ async fn kill_bill_is_told_its_own_requests() {
     let ids = |n: u8| json!({ "kbPaymentId": format!("payment-{n}"), "kbTransactionId": format!("transaction-1{n}") });
     goes_from_init_to_a_recorded_payment(Application {
         name: "Kill Bill",
-        fixture: include_str!("fixtures/presets/killbill.sql"),
+        fixture: include_str!("../fixtures/presets/killbill.sql"),
         metadata: [ids(1), ids(2)],
         paid_order: "1001",
         stuck_payment: "transaction-12",
@@ -258,7 +258,7 @@ async fn kill_bill_is_told_its_own_requests() {
 async fn hyperswitch_is_told_to_sync() {
     goes_from_init_to_a_recorded_payment(Application {
         name: "Hyperswitch",
-        fixture: include_str!("fixtures/presets/hyperswitch.sql"),
+        fixture: include_str!("../fixtures/presets/hyperswitch.sql"),
         metadata: [
             json!({ "order_id": "pay_a_1" }),
             json!({ "order_id": "pay_b_1" }),

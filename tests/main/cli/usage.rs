@@ -69,7 +69,7 @@ fn a_folder_of_queries_that_does_not_exist_is_named() {
 
 #[test]
 fn a_bundle_is_read_despite_its_line_ends_and_says_which_class_it_does_not_know() {
-    let bundle = include_str!("../fixtures/triage/own/unknown-words.toml");
+    let bundle = include_str!("../../fixtures/triage/own/unknown-words.toml");
     let run = |text: &str| {
         Place::new()
             .file("b.toml", text)

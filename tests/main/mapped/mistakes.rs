@@ -6,7 +6,7 @@ use crate::support::closed_port::with_closed_port;
 use crate::support::command::Place;
 use crate::support::store::{Ground, Tables};
 
-const EXAMPLE: &str = include_str!("../../examples/recovery-point/unstuck.toml");
+const EXAMPLE: &str = include_str!("../../../examples/recovery-point/unstuck.toml");
 
 const TABLES: &str = "
     DROP SCHEMA public CASCADE;

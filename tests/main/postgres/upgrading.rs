@@ -7,9 +7,9 @@ use crate::support::command::Place;
 use crate::support::people::Person;
 use crate::support::store::{Ground, Tables};
 
-const VERSION_1: &str = include_str!("../fixtures/install-0.1.sql");
-const VERSION_2: &str = include_str!("../fixtures/install-2.sql");
-const VERSION_4: &str = include_str!("../fixtures/install-4.sql");
+const VERSION_1: &str = include_str!("../../fixtures/install-0.1.sql");
+const VERSION_2: &str = include_str!("../../fixtures/install-2.sql");
+const VERSION_4: &str = include_str!("../../fixtures/install-4.sql");
 
 const APPLY: [&str; 6] = [
     "install",

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use sqlx::ConnectOptions as _;
 
 use super::{Shop, columns, rehearse};
-use crate::init::recovery::{assert_has_lines, configuration};
+use crate::main::init::recovery::{assert_has_lines, configuration};
 use crate::support::command::Ran;
 
 /// Payments 1 to 8 are paid, 9 was declined, and 10 and 11 are stuck. Each began 100 minutes after the one before, and

@@ -142,6 +142,6 @@ async fn the_owner_of_a_database_installs_without_a_superuser() {
 }
 
 async fn schema(admin: &mut sqlx::PgConnection) {
-    let tables = include_str!("../../queries/reference/schema.sql");
+    let tables = include_str!("../../../queries/reference/schema.sql");
     sqlx::raw_sql(tables).execute(admin).await.unwrap();
 }

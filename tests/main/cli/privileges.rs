@@ -104,7 +104,7 @@ async fn an_owner_can_take_over_a_superusers_install_in_a_second_database() {
         "{refused:?}"
     );
 
-    let manual = include_str!("../../docs/start/upgrading.md");
+    let manual = include_str!("../../../docs/start/upgrading.md");
     let statements = manual
         .split("## Changing the owner")
         .nth(1)

@@ -4,7 +4,7 @@ use serde_json::Value;
 use sqlx::ConnectOptions as _;
 
 use super::{MAPPING, Shop, rehearse};
-use crate::init::recovery::{assert_has_lines, configuration, set_up_resuming};
+use crate::main::init::recovery::{assert_has_lines, configuration, set_up_resuming};
 
 fn plan(shop: &Shop) -> Value {
     let ran = shop.place.run(&["resume", "key", "request-8", "--json"]);

@@ -12,7 +12,7 @@ use triage::verdict::DoubleChargeCause;
 
 use crate::support::store::{Ground, Tables};
 
-const PLANTED: &str = include_str!("../fixtures/others.sql");
+const PLANTED: &str = include_str!("../../fixtures/others.sql");
 
 /// Cause, the keys it has to find (of charges nobody knows: their refs), and the money of them that may be too much.
 const EXPECTED: &[(DoubleChargeCause, &[&str], Option<i64>)] = &[
