@@ -27,8 +27,9 @@ use crate::clock;
 use crate::lookup::look_up_idempotency_records;
 use crate::session::OperatorSession;
 
-/// The number of payments that are looked up together, and share the provider's lists of charges.
-const LOOK_UP_BATCH_SIZE: usize = 16;
+/// The number of payments that are looked up together. They share the provider's lists of charges and, where an index
+/// is missing, the scans of the payments.
+const LOOK_UP_BATCH_SIZE: usize = 50;
 
 /// The maximum number of missing charges that are read again by their stored id, to explain why they were not found.
 const MAX_MISSING_CHARGES_EXPLAINED: usize = 3;
