@@ -147,6 +147,22 @@ async fn a_mirror_of_the_provider_has_its_amount_and_status_in_a_document() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_composite_type_gives_the_amount_and_the_currency() {
+    let tables = format!(
+        "{PAYMENTS}; CREATE TYPE price AS (amount numeric, currency text); ALTER TABLE payments ADD amount price;
+        UPDATE payments SET amount = (amount_cents / 100.0, currency), status = CASE WHEN id = 12 THEN 'pending' ELSE status END;
+        ALTER TABLE payments DROP amount_cents, DROP currency"
+    );
+    let shop = plain_shop(&tables).await;
+    assert_has_lines(
+        &init(&shop.place),
+        "currency = { sql = \"to_jsonb(amount) ->> 'currency'\" }",
+    );
+    let ran = shop.place.run(&["check"]);
+    assert!(ran.output.contains("At risk EUR 10.84"), "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_description_is_a_link_and_a_customer_or_a_contradicted_field_is_none() {
     let tables = format!("{PAYMENTS}; ALTER TABLE payments ADD slip text, ADD batch text, ADD holder text;
         UPDATE payments SET slip = 'S/' || 400 + id, batch = 'B/' || 400 + id, holder = 'H/' || 400 + id");

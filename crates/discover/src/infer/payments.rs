@@ -126,8 +126,10 @@ impl Payments {
         let paid = || charges.listed.iter().filter(|listed| listed.is_paid());
         let found = paid().filter(|listed| stored.contains(listed.id())).count();
         let known = self.pairs.witnesses().count();
+        // A list does not show the ids of checkouts, so the charges that were not asked about cannot be counted.
+        let is_undercounted = found < paid().count() && self.pairs.were_all_asked_for();
         match &charges.failure {
-            _ if found > 0 => ChargeComparison::Listed {
+            _ if found > 0 && !is_undercounted => ChargeComparison::Listed {
                 found,
                 listed: paid().count(),
             },

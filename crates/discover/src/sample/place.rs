@@ -86,16 +86,20 @@ impl Place {
         let Some((last, parents)) = self.path.split_last() else {
             return name.clone();
         };
-        let cast = if self.column.kind() == ColumnTypeKind::Json {
-            ""
+        let kind = self.column.kind();
+        let document = if kind == ColumnTypeKind::Json {
+            name.clone()
+        } else if kind == ColumnTypeKind::Text {
+            format!("{name}::jsonb")
         } else {
-            "::jsonb"
+            // A composite type has fields too, but no cast to JSON.
+            format!("to_jsonb({name})")
         };
         let steps = parents
             .iter()
             .map(|key| format!(" -> {}", quote_sql_literal(key)));
         let steps: String = steps.collect();
-        format!("{name}{cast}{steps} ->> {}", quote_sql_literal(last))
+        format!("{document}{steps} ->> {}", quote_sql_literal(last))
     }
 
     pub fn source(&self) -> ColumnRoleSource {

@@ -102,7 +102,9 @@ pub(crate) fn choose(
         .as_ref()
         .map(|chosen| chosen.claim.basis)
         .or(mapping.basis_of("order_id"));
-    if basis == Some(Answered) || (basis == Some(Proven) && (chosen.is_some() || !is_never_set(payments))) {
+    if basis == Some(Answered)
+        || (basis == Some(Proven) && (chosen.is_some() || !is_never_set(payments)))
+    {
         return Ok(chosen);
     }
     let in_document =

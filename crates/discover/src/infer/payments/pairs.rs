@@ -98,6 +98,11 @@ impl Pairs {
             .take(WITNESSES)
     }
 
+    /// Whether every charge was read by its stored id, and none came from the provider's list alone.
+    pub fn were_all_asked_for(&self) -> bool {
+        !self.asked.is_empty() && self.whole.len() == self.by_row.len()
+    }
+
     pub fn rows_without_id(&self) -> impl Iterator<Item = usize> {
         let rows = self.ids.iter().enumerate();
         rows.filter(|(_, id)| id.is_none()).map(|(row, _)| row)
