@@ -48,6 +48,15 @@ has_compiler || apt_install gcc
 has_postgres || apt_install postgresql
 command -v openssl >/dev/null 2>&1 || apt_install openssl # the tests create certificates with it
 
+tools=${TMPDIR:-/tmp}/unstuck-tools
+
+# Installs packages from conda-forge into the folder $1, unless that folder has the program $2.
+conda_install() {
+  [ ! -x "$1/bin/$2" ] || return 0
+  command -v micromamba >/dev/null || fail "micromamba is missing. It installs $2; see https://mamba.readthedocs.io"
+  micromamba create -y -q -p "$1" -c conda-forge "${@:3}"
+}
+
 # Builds a missing tool without optimisation, which would take longer than it saves.
 cargo_tool() {
   command -v "$1" >/dev/null 2>&1 && return 0

@@ -40,9 +40,9 @@ mod deep {
     mod shards;
     mod simulator;
     mod standby;
-    mod tape;
     mod terminal;
     mod ticket;
+    mod tour;
     mod upgrade;
     mod verdict_consistency;
 }

@@ -29,7 +29,6 @@ pub mod source;
 pub mod staging;
 pub mod store;
 pub mod stripe;
-pub mod tape;
 pub mod team;
 pub mod tenant_shop;
 pub mod terminal;

@@ -9,7 +9,6 @@ use demo::world::DemoEnvironment;
 use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::shared;
 use crate::support::keys::Key;
-use crate::support::tape::still;
 use crate::support::team::{Team, ask, money, start_demo};
 use crate::support::terminal::step;
 use crate::support::wire::Wire;
@@ -51,9 +50,6 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     console.wait_for(r"pod-b was killed.*: eu \d, us \d");
     console.wait_for(r"Not\s+known:\s+dead,\s+mute");
     console.wait_for("did not respond within");
-    let mut top = console.view();
-    top.rows.truncate(14);
-    still::keep("databases", &top);
     assert!(
         console.screen().contains(&format!("at least {all}")),
         "{all}"

@@ -8,7 +8,6 @@ use crate::support::demo::{DemoFolder, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Line};
-use crate::support::tape::still;
 use crate::support::terminal::step;
 
 #[test]
@@ -23,7 +22,6 @@ fn the_debrief_of_an_abandoned_drill_lists_the_checklist() {
     step(&mut pty, r"COACH \d\d:\d\d  Press F to resume 5");
     pty.press(Key::Char('5'));
     step(&mut pty, "Press 1 for the Overview");
-    still::keep("drill", &pty.view());
     pty.press(Key::Char('1'));
     step(&mut pty, "Press F to resume 5");
     pty.press(Key::Delete);

@@ -12,7 +12,6 @@ use crate::support::demo::{DemoFolder, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Line, Pty};
-use crate::support::tape::still;
 use crate::support::team::{Team, ask};
 use crate::support::terminal::step;
 use crate::support::{PATIENCE, now};
@@ -334,7 +333,6 @@ pub async fn support_gets_the_ticket_screen_and_no_way_out_of_it(demo: &DemoEnvi
     pty.type_text(&format!("{order}\r"));
     step(&mut pty, "CHARGED TWICE");
     step(&mut pty, "REFUND +ch_");
-    still::keep("ticket", &pty.view());
     pty.press(Key::Ctrl('z'));
     pty.type_text("2a");
     pty.wait_quiet(Duration::from_millis(300));

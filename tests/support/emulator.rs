@@ -39,8 +39,6 @@ pub struct Emulator {
     pub term: Term<Answers>,
     parser: Processor,
     pub raw: Vec<u8>,
-    /// When each piece of `raw` came: the moment, and where the piece ends.
-    pub pieces: Vec<(Instant, usize)>,
     pub last_output: Instant,
 }
 
@@ -55,7 +53,6 @@ impl Shared {
             term: Term::new(Config::default(), &Size { cols, rows }, answers),
             parser: Processor::new(),
             raw: Vec::new(),
-            pieces: Vec::new(),
             last_output: now(),
         };
         Shared {
@@ -156,8 +153,6 @@ pub fn show(mut reader: Box<dyn Read + Send>, shared: &Shared) {
         parser.advance(term, bytes);
         emulator.raw.extend_from_slice(bytes);
         emulator.last_output = now();
-        let piece = (emulator.last_output, emulator.raw.len());
-        emulator.pieces.push(piece);
         shared.changed.notify_all();
     }
 }

@@ -7,7 +7,7 @@ use std::io::Write;
 use std::panic::Location;
 use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use nix::libc;
 use nix::sys::signal::{self, Signal};
@@ -172,18 +172,6 @@ impl Pty {
     /// Every byte the program has written so far.
     pub fn transcript(&self) -> Vec<u8> {
         locked(&self.shared.emulator).raw.clone()
-    }
-
-    /// The same in pieces, each with the moment it came.
-    pub fn recording(&self) -> Vec<(Instant, Vec<u8>)> {
-        let emulator = locked(&self.shared.emulator);
-        let mut from = 0;
-        let piece = |&(at, to): &(Instant, usize)| {
-            let bytes = emulator.raw[from..to].to_vec();
-            from = to;
-            (at, bytes)
-        };
-        emulator.pieces.iter().map(piece).collect()
     }
 
     pub fn output(&self) -> TerminalOutput {

@@ -165,7 +165,9 @@ fn verdict_on_what_was_found(
         Charged::Twice | Charged::ProbablyTwice => DoubleChargeVerdict::ChargedTwice,
         Charged::Unclear(_) => DoubleChargeVerdict::NotKnown,
         // Nobody has tried to pay in an open checkout, so a charge that is not recorded matters more.
-        Charged::Once if may_charge_again && !(is_unrecorded && only_checkouts_are_open(balance)) => {
+        Charged::Once
+            if may_charge_again && !(is_unrecorded && only_checkouts_are_open(balance)) =>
+        {
             DoubleChargeVerdict::LatentDouble
         }
         Charged::Never if has_end(exits::ends_with_time) || (has_open_row && !was_refunded) => {

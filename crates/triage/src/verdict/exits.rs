@@ -217,10 +217,14 @@ fn not_recorded(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let timed_out = note::has_timed_out_attempt(evidence, purchase);
     let weak = (timed_out || may_be_repeated).then(|| Remark::silent().at_most(Confidence::Medium));
     let mut ends = balance.open_ends.iter();
-    let open = ends.any(|end| matches!(end, OpenEnd::Checkout(_))).then(|| {
-        Remark::lead("Another checkout of this purchase is still open, so the customer can pay again.")
+    let open = ends
+        .any(|end| matches!(end, OpenEnd::Checkout(_)))
+        .then(|| {
+            Remark::lead(
+                "Another checkout of this purchase is still open, so the customer can pay again.",
+            )
             .at_most(Confidence::Medium)
-    });
+        });
     [exit].into_iter().chain(weak).chain(open).collect()
 }
 
