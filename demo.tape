@@ -16,7 +16,7 @@ Set CursorBlink false
 Set Framerate 10
 # The console treats more than eight keys in 150 ms as a paste, and ignores them.
 Set TypingSpeed 45ms
-Set WaitTimeout 300s
+Set WaitTimeout 120s
 
 Env UNSTUCK_OPERATOR "kim"
 Env LANG "C.UTF-8"
@@ -77,5 +77,7 @@ Sleep 4s
 Hide
 Enter
 Sleep 1s
-Type "q"
+Ctrl+C
+Sleep 500ms
+Ctrl+C
 Wait

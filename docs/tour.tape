@@ -13,7 +13,7 @@ Set CursorBlink false
 Set Framerate 10
 # The console treats more than eight keys in 150 ms as a paste, and ignores them.
 Set TypingSpeed 45ms
-Set WaitTimeout 300s
+Set WaitTimeout 120s
 
 Env UNSTUCK_OPERATOR "kim"
 Env LANG "C.UTF-8"
@@ -46,11 +46,13 @@ Sleep 500ms
 
 # A whole incident. One plan, one reason and one phrase finish all of its payments.
 Hide
-Type "q"
+Ctrl+C
+Sleep 500ms
+Ctrl+C
 Wait
 Type "unstuck demo flash-sale"
 Enter
-Wait+Screen /F +resume 400:/
+Wait+Screen@300s /F +resume 400:/
 Show
 Sleep 5s
 Type "F"
@@ -73,7 +75,7 @@ Sleep 1s
 Enter
 Sleep 3s
 Hide
-Wait+Screen /400 +done/
+Wait+Screen@600s /400 +done/
 Show
 Sleep 3s
 Enter
@@ -87,7 +89,9 @@ Sleep 4s
 
 # In a drill, a coach names the next step.
 Hide
-Type "q"
+Ctrl+C
+Sleep 500ms
+Ctrl+C
 Wait
 Type "unstuck demo --drill oom-kill"
 Enter
@@ -98,5 +102,7 @@ Screenshot docs/pictures/drill.png
 Sleep 500ms
 
 Hide
-Type "q"
+Ctrl+C
+Sleep 500ms
+Ctrl+C
 Wait
