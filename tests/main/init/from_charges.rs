@@ -88,6 +88,18 @@ async fn an_incident_that_has_most_of_the_charges_does_not_change_what_paid_is()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_open_status_whose_payments_were_all_charged_is_pointed_out() {
+    for (paid, is_pointed_out) in [(2, true), (9, false)] {
+        let pending = format!("UPDATE payments SET status = 'pending' WHERE id > {paid}");
+        let shop = plain_shop(&format!("{PAYMENTS}; {pending}")).await;
+        let ran = shop.place.run(&["init", "--yes"]);
+        let warning = "payments with the status pending were charged";
+        assert_eq!(ran.output.contains(warning), is_pointed_out, "{ran:?}");
+        assert_has_lines(&configuration(&shop.place), "open = [\"pending\"]");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_log_with_several_rows_for_a_charge_is_not_the_payments() {
     let log = "CREATE TABLE payments (id serial PRIMARY KEY, status text, amount_cents int, currency text, stripe_id text, created_at timestamptz);
         INSERT INTO payments (status, amount_cents, currency, stripe_id, created_at)

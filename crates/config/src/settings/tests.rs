@@ -7,6 +7,7 @@ use crate::settings::{
 };
 use crate::{Config, parse_config};
 use console::data::WriteMode;
+use console::ui::theme::ThemeOrigin;
 use payments::evidence::LiveOrTestMode;
 use payments::text::glyphs::Charset;
 

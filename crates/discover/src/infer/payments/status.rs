@@ -24,11 +24,14 @@ use crate::sample::{Sample, Sampled};
 /// The number of paid charges from which a status that no name explains is proven.
 const MIN_PAID_CHARGES: usize = 3;
 
+/// From this many paid charges on, an open status without any other charge is pointed out.
+const PAID_CHARGES_OF_A_SUSPECT_STATUS: usize = 10;
+
 /// The mapping with its states, and the column that they are values of.
 pub(crate) struct States {
     mapping: ProposedTableMapping,
     column: Option<CatalogueColumn>,
-    evidence: Option<String>,
+    evidence: Vec<String>,
 }
 
 impl States {
@@ -82,7 +85,7 @@ pub(crate) fn find(sample: &Sample, payments: &Payments, answers: &Answers) -> S
     let as_named = States {
         mapping: mapping.clone(),
         column: None,
-        evidence: None,
+        evidence: Vec::new(),
     };
     let is_condition = mapping.has("succeeded") && mapping.column("status").is_none();
     if is_condition && mapping.basis_of("succeeded") == Some(Answered) {
@@ -147,7 +150,7 @@ fn find_named_flags(sample: &Sample, payments: &Payments) -> Sampled<Option<Stat
     Ok(Some(States {
         mapping,
         column: None,
-        evidence: None,
+        evidence: Vec::new(),
     }))
 }
 
@@ -236,6 +239,7 @@ struct Reading {
     /// Whether each row has recorded its charge by this reading.
     is_paid: Vec<bool>,
     fits: bool,
+    warnings: Vec<String>,
 }
 
 impl Reading {
@@ -295,6 +299,7 @@ impl Reading {
         let fits =
             History::new(pairs, &is_paid).is_recorded() && !calls_unpaid_rows_paid(pairs, &is_paid);
         Self {
+            warnings: warn_of_charged_open_statuses(&mapping, &charges),
             column,
             source,
             mapping,
@@ -354,7 +359,7 @@ impl Reading {
         States {
             mapping: self.mapping,
             column: Some(self.column),
-            evidence,
+            evidence: evidence.into_iter().chain(self.warnings).collect(),
         }
     }
 }
@@ -477,6 +482,29 @@ fn doubt_open_status(
         mapping.set_status_values("open", kept, Guess);
         mapping.unnamed.extend(doubted);
     }
+}
+
+/// Some services call a charge pending until it is paid out. Their rows look like those of a long incident, and only a
+/// person can tell the two apart.
+fn warn_of_charged_open_statuses(
+    mapping: &ProposedTableMapping,
+    charges: &BTreeMap<&str, ChargesOfStatus>,
+) -> Vec<String> {
+    if mapping.basis_of("open") == Some(Answered) {
+        return Vec::new();
+    }
+    let mut warnings = Vec::new();
+    for word in mapping.mapped_values("open") {
+        let count = charges.get(word.as_str()).copied().unwrap_or_default();
+        if count.paid >= PAID_CHARGES_OF_A_SUSPECT_STATUS && count.declined + count.unpaid == 0 {
+            warnings.push(format!(
+                "{} payments with the status {word} were charged, and count as stuck. If your service means paid by \
+                 that status, move it from `open` to `succeeded`.",
+                count.paid
+            ));
+        }
+    }
+    warnings
 }
 
 fn label(state: MappedPaymentState) -> &'static str {
