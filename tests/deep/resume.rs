@@ -65,8 +65,9 @@ fn phrase(pty: &Pty) -> String {
 #[track_caller]
 fn sentence_says_where_to_go(pty: &mut Pty) -> char {
     pty.wait_for("!! 6 record");
+    // The headline turns red once the provider has answered.
+    pty.wait_for(r"!! \d+ payments stuck");
     pty.wait_quiet(Duration::from_millis(150));
-    read(pty, r"!! (\d+ payments stuck)");
     read(pty, r"((?:EUR|JPY|KWD) [\d.,]+)");
     read(pty, r"since (\d\d:\d\dZ)");
     pty.wait_for(r"Next +F  resume \d:");

@@ -176,8 +176,13 @@ async fn every_query_and_rule_gives_the_rows_that_it_gives_on_one_server() {
         SchemaInstallLevel::Current,
     );
     // These tables have neither orders nor refunds, so those queries read none of them.
+    let unused = [
+        NamedQuery::LaterStatuses,
+        NamedQuery::BookedRefunds,
+        NamedQuery::FindOrder,
+    ];
     let queries = NamedQuery::all()
-        .filter(|query| ![NamedQuery::LaterStatuses, NamedQuery::BookedRefunds].contains(query))
+        .filter(|query| !unused.contains(query))
         // The holder of a row on another server cannot be seen.
         .filter(|query| *query != NamedQuery::RowLocks)
         .map(|query| profile.query_statement(query).unwrap());
