@@ -53,6 +53,9 @@ pub enum EvidenceFreshness {
     /// Like `Fresh`, but for a large resume plan. A paid charge may be taken from the provider's list of all charges in
     /// a period, and the period of that payment's attempts is then not listed again.
     FreshInBulk,
+    /// Like `Fresh`, but for a payment that the service finished, perhaps weeks ago. Once its paid charge is found, the
+    /// weeks since are not listed, which a resume at the time would not have had to do either.
+    Rehearsed,
 }
 
 /// A payment that is being looked up.

@@ -302,7 +302,7 @@ async fn look_up_after_simulated_crash(
         &session.providers,
         &context.operator,
         crashed,
-        EvidenceFreshness::Fresh,
+        EvidenceFreshness::Rehearsed,
     ))
     .await;
     let judge_one = |operation: &SampledPaymentOperation| {

@@ -52,7 +52,11 @@ impl BatchLookup<'_> {
         subjects: &[PaymentBeingLookedUp<'_>],
     ) -> Vec<Option<Evidence>> {
         let list = self.account.scope.capabilities.list;
-        let is_possible = self.freshness != EvidenceFreshness::Fresh
+        let may_use_lists = match self.freshness {
+            EvidenceFreshness::Saved | EvidenceFreshness::FreshInBulk => true,
+            EvidenceFreshness::Fresh | EvidenceFreshness::Rehearsed => false,
+        };
+        let is_possible = may_use_lists
             && subjects.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS
             && self.calibration == LookUpCalibrationResult::Confirmed
             && list.is_some_and(|list| list.items == ChargeListDetailLevel::Whole)
@@ -105,9 +109,10 @@ impl BatchLookup<'_> {
         if self.count_paid(&gaps).await.is_none_or(|paid| paid >= most) {
             return false;
         }
-        let time_limit = match self.freshness {
-            EvidenceFreshness::Saved => PLAN_LISTING_TIME_LIMIT,
-            EvidenceFreshness::Fresh | EvidenceFreshness::FreshInBulk => self.listing_time_limit(),
+        let time_limit = if self.freshness == EvidenceFreshness::Saved {
+            PLAN_LISTING_TIME_LIMIT
+        } else {
+            self.listing_time_limit()
         };
         self.list_charges_within(time_limit, None, gaps, &[]).await;
         true

@@ -13,7 +13,7 @@ use payments::live::{
     ListFailureKind, OrderSearchResult, ReconciliationFailure,
 };
 use payments::query::TimeWindow;
-use payments::time::{Seconds, format_timestamp};
+use payments::time::{Instant, Seconds, format_timestamp};
 use provider::AttemptPeriodListing;
 
 use super::{BatchLookup, EvidenceFreshness, PartialLookup, PaymentBeingLookedUp};
@@ -26,6 +26,10 @@ const TICKET_CHARGE_LISTING_TIME_LIMIT: Duration = Duration::from_secs(20);
 /// The time limit for listing charges in the provider lookup that precedes a change to a payment. The limit exists
 /// because that lookup must still be recent when the change is made.
 const FRESH_LOOK_UP_TIME_LIMIT: Duration = Duration::from_secs(45);
+
+/// A rehearsal searches for further charges of the paid orders that began within this period before its newest one. That
+/// tries the provider's list without reading weeks of it.
+const REHEARSED_PERIOD: Seconds = Seconds(6 * 3_600);
 
 /// The number of paid payments that are used to test that the provider's search or charge list finds our charges.
 const CALIBRATION_SAMPLE_COUNT: usize = 2;
@@ -80,7 +84,12 @@ impl BatchLookup<'_> {
             Option<ProviderAccount>,
             (Vec<TimeWindow>, Vec<&ObservedCharge>),
         > = BTreeMap::new();
+        let beginnings = answered.iter().map(|found| found.subject.life.began_at);
+        let newest = beginnings.max();
         for found in &answered {
+            if self.is_settled_history(found, newest) {
+                continue;
+            }
             let (periods, charges) = missing
                 .entry(found.subject.sent.account.clone())
                 .or_default();
@@ -117,6 +126,17 @@ impl BatchLookup<'_> {
         }
     }
 
+    /// Whether a rehearsal has found the paid charge of a payment that is much older than its newest one.
+    fn is_settled_history(&self, found: &PartialLookup<'_>, newest: Option<Instant>) -> bool {
+        let subject = &found.subject;
+        let is_own_and_paid = |hit: &ObservedCharge| {
+            hit.class.has_ever_moved_money() && hit.has_any_id_from_query(&subject.sent)
+        };
+        self.freshness == EvidenceFreshness::Rehearsed
+            && newest.is_some_and(|at| REHEARSED_PERIOD.after(subject.life.began_at) < at)
+            && found.evidence.charges().iter().any(is_own_and_paid)
+    }
+
     /// Where only lists rule out a further charge, checks that the paid rows of the saved periods are still those that
     /// were compared. After a restore, a charge that one of them recorded may belong to nobody.
     async fn forget_periods_with_changed_rows(&mut self, all: &[&PartialLookup<'_>]) {
@@ -147,7 +167,9 @@ impl BatchLookup<'_> {
     pub(super) fn listing_time_limit(&self) -> Duration {
         match self.freshness {
             EvidenceFreshness::Saved => TICKET_CHARGE_LISTING_TIME_LIMIT,
-            EvidenceFreshness::Fresh | EvidenceFreshness::FreshInBulk => FRESH_LOOK_UP_TIME_LIMIT,
+            EvidenceFreshness::Fresh
+            | EvidenceFreshness::FreshInBulk
+            | EvidenceFreshness::Rehearsed => FRESH_LOOK_UP_TIME_LIMIT,
         }
     }
 
