@@ -12,42 +12,19 @@ mod shops;
 mod stored_ids;
 mod totals;
 
-use demo::sql;
 use discover::{
     Basis, DatabaseInspector, DiscoveredDatabase, ProposedDatabaseMapping, ProposedTableMapping,
 };
 use mapping::ColumnRoleSource;
-use sqlx::postgres::PgConnectOptions;
-use sqlx::{ConnectOptions as _, PgConnection};
+use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
-use crate::support::cluster::{WatchedDatabase, fresh_database};
 use crate::support::command::Place;
-
-/// A database with these tables, and a login that may only read them.
-async fn made(tables: &str) -> (WatchedDatabase, PgConnectOptions) {
-    let mut database = fresh_database("init").await;
-    let login = database.create_login("reader", &[]).await.unwrap();
-    let mut admin: PgConnection = database.admin_options().connect().await.unwrap();
-    sql::execute_script(&mut admin, tables)
-        .await
-        .unwrap_or_else(|error| panic!("{tables}: {error}"));
-    sql::execute_script(
-        &mut admin,
-        &format!(
-            "GRANT pg_read_all_data TO {}",
-            sql::quote_identifier(&login.name)
-        ),
-    )
-    .await
-    .unwrap();
-    let reader = database.login_options(&login);
-    (database, reader)
-}
+use crate::support::shop_builder::unmapped_database;
 
 async fn found(tables: &str) -> DiscoveredDatabase {
-    let (_database, reader) = made(tables).await;
+    let (_database, reader) = unmapped_database(tables).await;
     let store = PgStore::new(StoreOptions::new(reader));
     let mut inspector = DatabaseInspector::open(&store).await.unwrap();
     inspector.discover().await
@@ -261,7 +238,7 @@ const TRANSFERS: &str = "
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_written_can_be_used_at_once_and_stays_as_a_person_changes_it() {
-    let (_database, reader) = made(TRANSFERS).await;
+    let (_database, reader) = unmapped_database(TRANSFERS).await;
     let place = Place::new().with("UNSTUCK_DATABASE_URL", reader.to_url_lossy().as_str());
     let first = place.run(&["init", "--yes"]);
     assert_eq!(first.code, 0, "{first:?}");

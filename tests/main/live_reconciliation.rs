@@ -28,7 +28,8 @@ use serde_json::{Value, json};
 use store::postgres::PgStore;
 
 use crate::support::acting::described;
-use crate::support::store::{Ground, Tables};
+use crate::support::shop_builder::ShopBuilder;
+use crate::support::store::Ground;
 use crate::support::stripe::{Stripe, intent, seconds_ago, with_fields};
 
 const HOUR: i64 = 3_600;
@@ -75,10 +76,13 @@ impl Shop {
         Self::on(start_stripe().await, 1).await
     }
 
+    async fn empty(stripe: Stripe) -> Self {
+        let ground = ShopBuilder::new(TABLES, MAPPING).await.ground;
+        Self { ground, stripe }
+    }
+
     async fn on(stripe: Stripe, first_order: u32) -> Self {
-        let mut ground = Ground::new(Tables::Plain).await;
-        ground.run(TABLES).await;
-        let mut shop = Self { ground, stripe };
+        let mut shop = Self::empty(stripe).await;
         for order in first_order..first_order + 5 {
             shop.sell(order, 400).await;
         }

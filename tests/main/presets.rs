@@ -6,8 +6,9 @@ use demo::sql;
 use serde_json::{Value, json};
 use sqlx::{ConnectOptions as _, PgConnection};
 
-use crate::support::cluster::{WatchedDatabase, fresh_database};
+use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
+use crate::support::shop_builder::unmapped_shop;
 use crate::support::stripe::{Fault, Stripe, intent, seconds_ago, with_fields};
 
 /// Separates a fixture's tables from what the application writes when it records the stuck payment.
@@ -58,22 +59,15 @@ struct Shop {
 impl Shop {
     /// The provider is configured under a name of its own, which the preset has to use.
     async fn open(application: &Application, changes: &str) -> Self {
-        let mut database = fresh_database("presets").await;
-        let login = database.create_login("reader", &[]).await.unwrap();
-        let mut admin = database.admin_options().connect().await.unwrap();
         let (tables, _) = application.fixture.split_once(STEP).unwrap();
-        let reader = sql::quote_identifier(&login.name);
-        let script =
-            format!("{tables} GRANT SELECT ON ALL TABLES IN SCHEMA public TO {reader}; {changes}");
-        sql::execute_script(&mut admin, &script).await.unwrap();
+        let (database, place) = unmapped_shop(&format!("{tables} {changes}")).await;
+        let admin = database.admin_options().connect().await.unwrap();
         let stripe = start_stripe(application).await;
         let config = format!(
             "[providers.cards]\nadapter = 'stripe'\nbase_url = '{}'\n",
             stripe.url()
         );
-        let url = database.login_options(&login).to_url_lossy();
-        let place = Place::new()
-            .with("UNSTUCK_DATABASE_URL", url.as_str())
+        let place = place
             .with("UNSTUCK_STRIPE_KEY", "rk_test_1")
             .file("unstuck.toml", &config);
         Self {

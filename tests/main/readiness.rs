@@ -9,8 +9,9 @@ use demo::sql;
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
 
-use crate::support::cluster::{WatchedDatabase, fresh_database};
+use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
+use crate::support::shop_builder::unmapped_database;
 
 /// Payments 1 and 2 are open, and not yet overdue.
 const TABLES: &str = "
@@ -78,26 +79,18 @@ struct Shop {
 
 impl Shop {
     async fn new(inserts: &str) -> Self {
-        let mut database = fresh_database("readiness").await;
-        let login = database
-            .create_login("monitor", &["pg_read_all_data"])
-            .await
-            .unwrap();
+        let (database, reader) = unmapped_database(TABLES).await;
         let mut shop = Self {
-            monitor: Place::new().with(
-                "UNSTUCK_DATABASE_URL",
-                database.login_options(&login).to_url_lossy().as_str(),
-            ),
+            monitor: Place::new().with("UNSTUCK_DATABASE_URL", reader.to_url_lossy().as_str()),
             owner: Place::new().with(
                 "UNSTUCK_INSTALL_DATABASE_URL",
                 database.admin_options().to_url_lossy().as_str(),
             ),
-            login: sql::quote_identifier(&login.name),
+            login: sql::quote_identifier(reader.get_username()),
             last_id: 100,
             database,
         };
         shop.configure(CONFIGURATION);
-        shop.run(TABLES).await;
         shop.sell(inserts).await;
         shop
     }

@@ -8,10 +8,10 @@ use std::ops::RangeInclusive;
 
 use serde_json::Value;
 
-use crate::main::init::recovery::service;
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::Place;
 use crate::support::generic_provider::Provider;
+use crate::support::shop_builder::unmapped_shop;
 
 /// Payments 1 to 6 are paid, 7 was declined, and 8 and 9 are stuck. Order 1 has been shipped since.
 /// The library stores its response as base64, and its lease becomes the expiry.
@@ -114,7 +114,7 @@ impl Shop {
 
     /// The provider has a charge for each of `payments`, and has declined one of them.
     async fn with_charges(tables: &str, payments: RangeInclusive<i64>, declined: i64) -> Self {
-        let (database, place) = service(tables).await;
+        let (database, place) = unmapped_shop(tables).await;
         let provider = Provider::start().await;
         for id in payments {
             let (charge, key) = (format!("gw-{id}"), format!("request-{id}"));

@@ -5,14 +5,38 @@
 use std::sync::Arc;
 
 use sqlx::ConnectOptions as _;
+use sqlx::postgres::PgConnectOptions;
 use store::install::{CitusWrites, execute_install_script, generate_install_script};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
 use super::acting::described;
+use super::cluster::{WatchedDatabase, fresh_database};
 use super::command::Place;
 use super::store::{Ground, Tables, demo};
 use super::stripe::Stripe;
+
+/// Creates a database that has only these tables, as `init` meets it, and a login that may only read them.
+pub async fn unmapped_database(tables: &str) -> (WatchedDatabase, PgConnectOptions) {
+    let mut database = fresh_database("unmapped").await;
+    let login = database
+        .create_login("reader", &["pg_read_all_data"])
+        .await
+        .unwrap();
+    let mut admin = database.admin_options().connect().await.unwrap();
+    ::demo::sql::execute_script(&mut admin, tables)
+        .await
+        .unwrap_or_else(|error| panic!("{tables}: {error}"));
+    let reader = database.login_options(&login);
+    (database, reader)
+}
+
+/// Like [`unmapped_database`], with a machine that has that login and no configuration.
+pub async fn unmapped_shop(tables: &str) -> (WatchedDatabase, Place) {
+    let (database, reader) = unmapped_database(tables).await;
+    let place = Place::new().with("UNSTUCK_DATABASE_URL", reader.to_url_lossy().as_str());
+    (database, place)
+}
 
 pub struct ShopBuilder {
     pub ground: Ground,

@@ -1,6 +1,7 @@
 //! What `init` finds by the values of rows, where names and constraints say nothing.
 
-use super::recovery::{assert_has_lines, init, service};
+use super::recovery::{assert_has_lines, init};
+use crate::support::shop_builder::unmapped_shop;
 
 fn shop(orders: &str, payments: &str, rows: &str) -> String {
     format!(
@@ -12,7 +13,7 @@ fn shop(orders: &str, payments: &str, rows: &str) -> String {
 }
 
 async fn written(tables: &str) -> String {
-    let (_database, place) = service(tables).await;
+    let (_database, place) = unmapped_shop(tables).await;
     init(&place)
 }
 
@@ -76,7 +77,7 @@ async fn refunds_are_mapped_and_a_number_names_no_provider() {
         CREATE TABLE refunds (id serial PRIMARY KEY, payment_id int NOT NULL REFERENCES payments, amount_cents int NOT NULL,
           state text NOT NULL, created_at timestamptz NOT NULL)";
     let (_database, place) =
-        service(&shop("id int PRIMARY KEY", "gateway int NOT NULL", rows)).await;
+        unmapped_shop(&shop("id int PRIMARY KEY", "gateway int NOT NULL", rows)).await;
     let ran = place.run(&["init", "--yes"]);
     assert!(
         ran.output.contains("No table of orders was found"),
@@ -97,7 +98,7 @@ async fn refunds_are_mapped_and_a_number_names_no_provider() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_draft_without_a_required_role_is_written_beside_the_configuration() {
     let timeless = "CREATE TABLE payments (id serial PRIMARY KEY, amount_cents int, currency text, status text, psp_reference text)";
-    let (_database, place) = service(timeless).await;
+    let (_database, place) = unmapped_shop(timeless).await;
     let ran = place.run(&["init", "--yes"]);
     assert!(
         ran.code == 1 && ran.complained.contains("unstuck.draft.toml"),

@@ -2,10 +2,11 @@
 
 use engine::clock;
 
-use super::recovery::{assert_has_lines, configuration, init_with_answers, service};
+use super::recovery::{assert_has_lines, configuration, init_with_answers};
 use super::shapes::{ORDERS, Shop};
 use crate::support::closed_port::with_closed_port;
 use crate::support::command::Ran;
+use crate::support::shop_builder::unmapped_shop;
 
 const WHERE: &str = "Where are your service's 409 and 422";
 
@@ -109,7 +110,7 @@ async fn none_is_remembered_and_later_is_not() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_console_offers_init_on_a_database_that_it_does_not_know() {
-    let (_database, place) = service(super::TRANSFERS).await;
+    let (_database, place) = unmapped_shop(super::TRANSFERS).await;
     let piped = place.run(&[]);
     assert!(
         piped.code == 3 && piped.complained.contains("unstuck init"),

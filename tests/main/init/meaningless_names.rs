@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use fastrand::Rng;
 use serde_json::json;
 
-use super::recovery::{init, service};
+use super::recovery::init;
+use crate::support::shop_builder::unmapped_shop;
 use crate::support::stripe::{Stripe, intent, seconds_ago};
 
 const PAYMENTS: i64 = 24;
@@ -216,7 +217,7 @@ async fn the_examples_are_found_under_any_names_beside_an_empty_table_called_pay
     assert!(examples.len() >= 9);
     for (seed, (name, tables)) in (0..).zip((0..rounds).flat_map(|_| &examples)) {
         let shop = Scrambled::new(tables, seed);
-        let (_database, place) = service(&shop.sql).await;
+        let (_database, place) = unmapped_shop(&shop.sql).await;
         let place = place
             .with("UNSTUCK_STRIPE_KEY", "rk_test_1")
             .file("unstuck.toml", &provider);

@@ -3,13 +3,11 @@
 use std::io::Write as _;
 use std::process::Stdio;
 
-use sqlx::ConnectOptions as _;
-
-use super::{finds, made};
+use super::finds;
 use crate::support::closed_port::with_closed_port;
-use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
 use crate::support::generic_provider::Provider;
+use crate::support::shop_builder::unmapped_shop;
 
 /// The payment row is written first and carries the key. Both rows and the response hold customers' data.
 const TICKETS: &str = "
@@ -54,12 +52,6 @@ const TOP_UPS: &str = "
     FROM payments;
     INSERT INTO idempotent_requests VALUES ('acct-9', 'r9', 'ERRORED', NULL, NULL, now() - interval '1 hour', now() - interval '1 hour')";
 
-pub(crate) async fn service(tables: &str) -> (WatchedDatabase, Place) {
-    let (database, reader) = made(tables).await;
-    let place = Place::new().with("UNSTUCK_DATABASE_URL", reader.to_url_lossy().as_str());
-    (database, place)
-}
-
 pub(crate) fn configuration(place: &Place) -> String {
     std::fs::read_to_string(place.path().join("unstuck.toml")).unwrap()
 }
@@ -102,7 +94,7 @@ pub(crate) fn assert_has_lines(text: &str, expected: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn finished_rows_become_placeholders_and_no_customer_data_is_copied() {
-    let (_database, place) = service(TICKETS).await;
+    let (_database, place) = unmapped_shop(TICKETS).await;
     let text = init(&place);
     assert_has_lines(
         &text,
@@ -128,7 +120,7 @@ async fn finished_rows_become_placeholders_and_no_customer_data_is_copied() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_payment_that_is_written_last_is_linked_through_the_response() {
-    let (_database, place) = service(TOP_UPS).await;
+    let (_database, place) = unmapped_shop(TOP_UPS).await;
     assert_has_lines(
         &init(&place),
         r#"
@@ -146,7 +138,7 @@ async fn a_payment_that_is_written_last_is_linked_through_the_response() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn orders_that_were_paid_twice_do_not_turn_the_rule_off() {
-    let (_database, place) = service(TOP_UPS).await;
+    let (_database, place) = unmapped_shop(TOP_UPS).await;
     assert_has_lines(&init(&place), "order_paid = \"once\"");
     let check = place.run(&["check", "--audit", "--format", "prometheus"]);
     assert_has_lines(&check.output, "unstuck_rule_broken{rule=\"I1\"} 1");
@@ -154,7 +146,7 @@ async fn orders_that_were_paid_twice_do_not_turn_the_rule_off() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_is_asked_what_rows_cannot_tell() {
-    let (_database, place) = service(TOP_UPS).await;
+    let (_database, place) = unmapped_shop(TOP_UPS).await;
     let provider = Provider::start().await;
     let section = format!(
         "[providers.acquirer]\nadapter = 'generic'\nbase_url = '{}'\n",
@@ -192,7 +184,7 @@ async fn a_person_is_asked_what_rows_cannot_tell() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn running_again_neither_repeats_the_block_nor_brings_back_what_was_removed() {
-    let (_database, place) = service(TOP_UPS).await;
+    let (_database, place) = unmapped_shop(TOP_UPS).await;
     let first = init(&place);
     assert_eq!(init(&place), first);
 
@@ -250,7 +242,7 @@ async fn a_number_that_equals_a_payment_id_by_chance_is_no_link() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_commented_out_lines_are_accepted_once_a_person_has_completed_them() {
-    let (_database, place) = service(TICKETS).await;
+    let (_database, place) = unmapped_shop(TICKETS).await;
     let uncommented: String = init(&place)
         .replace(
             "https://provider.example/api",

@@ -3,13 +3,12 @@
 use serde_json::Value;
 
 use super::dashboard::summary_line;
-use super::recovery::{
-    assert_has_lines, configuration, init_with_answers, service, set_up_resuming,
-};
+use super::recovery::{assert_has_lines, configuration, init_with_answers, set_up_resuming};
 use super::shapes::Shop;
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::Place;
 use crate::support::generic_provider::Provider;
+use crate::support::shop_builder::unmapped_shop;
 
 /// The tables of `examples/started-resolved`, with recovery points. Requests 1 to 6 were paid, 7 was declined, and 8 and 9
 /// are stuck. Only the response of a paid request names its payment.
@@ -37,7 +36,7 @@ struct Service {
 }
 
 async fn started_resolved() -> Service {
-    let (database, place) = service(STARTED_RESOLVED).await;
+    let (database, place) = unmapped_shop(STARTED_RESOLVED).await;
     let provider = Provider::start().await;
     for id in 1..=6 {
         let (charge, key) = (format!("gw-{id}"), format!("request-{id}"));

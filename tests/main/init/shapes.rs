@@ -3,11 +3,10 @@
 use serde_json::{Value, json};
 use sqlx::ConnectOptions as _;
 
-use super::recovery::{
-    assert_has_lines, configuration, init, init_with_answers, service, set_up_resuming,
-};
+use super::recovery::{assert_has_lines, configuration, init, init_with_answers, set_up_resuming};
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
+use crate::support::shop_builder::unmapped_shop;
 use crate::support::stripe::{Stripe, intent};
 
 /// Payments 1 to 6 are paid, 7 is stuck, and 8 was abandoned.
@@ -53,7 +52,7 @@ impl Shop {
 
     /// Returns a shop whose configuration has only its provider.
     pub async fn without_charges(tables: &str) -> Self {
-        let (database, place) = service(tables).await;
+        let (database, place) = unmapped_shop(tables).await;
         let stripe = Stripe::start().await;
         let provider = format!("[providers.stripe]\nbase_url = '{}'\n", stripe.url());
         let place = place

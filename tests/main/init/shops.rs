@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::recovery::{assert_has_lines, configuration, init, init_with_answers, service};
+use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
 use super::{finds, found};
 use crate::support::command::Place;
+use crate::support::shop_builder::unmapped_shop;
 use crate::support::stripe::{Stripe, intent};
 
 /// The currency is two tables away. The id is in text that is usually JSON. Bookings 1 to 5 are paid by card, 6 is stuck,
@@ -106,7 +107,7 @@ fn with_provider(place: Place, stripe: &Stripe) -> Place {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn foreign_keys_lead_to_code_currency_and_email_and_broken_json_does_no_harm() {
-    let (database, place) = service(THEATRE).await;
+    let (database, place) = unmapped_shop(THEATRE).await;
     let text = init(&place);
     assert_has_lines(
         &text,
@@ -136,7 +137,7 @@ async fn foreign_keys_lead_to_code_currency_and_email_and_broken_json_does_no_ha
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_provider_shows_the_links_and_the_mode_and_its_section_is_kept() {
-    let (database, place) = service(THEATRE).await;
+    let (database, place) = unmapped_shop(THEATRE).await;
     // The booking's row number equals the payment's, and the customer's differs in every row. Neither names the payment.
     let stripe = theatre_stripe(|number| {
         json!({
@@ -169,7 +170,7 @@ async fn the_provider_shows_the_links_and_the_mode_and_its_section_is_kept() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_provider_that_is_turned_on_later_gets_its_links() {
-    let (_database, place) = service(THEATRE).await;
+    let (_database, place) = unmapped_shop(THEATRE).await;
     let stripe = theatre_stripe(
         |number| json!({ "t": format!("00000000-0000-4000-8000-00000000000{number}") }),
     )
@@ -190,7 +191,7 @@ async fn the_charges_correct_the_unit_and_supply_a_missing_currency() {
     let tables = "
         CREATE TABLE payments (id serial PRIMARY KEY, amount int NOT NULL, status text NOT NULL, ref text, created_at timestamptz NOT NULL);
         INSERT INTO payments (amount, status, ref, created_at) SELECT 10 + g, 'paid', 'pi_T' || g, now() FROM generate_series(1, 4) g";
-    let (_database, place) = service(tables).await;
+    let (_database, place) = unmapped_shop(tables).await;
     let stripe = theatre_stripe(|_| json!({})).await;
     let text = init(&with_provider(place, &stripe));
     assert_has_lines(
@@ -205,7 +206,7 @@ async fn the_charges_correct_the_unit_and_supply_a_missing_currency() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_key_of_another_account_teaches_nothing_and_the_file_still_works() {
-    let (_database, place) = service(THEATRE).await;
+    let (_database, place) = unmapped_shop(THEATRE).await;
     let stripe = Stripe::start().await.with_page_size(2);
     let place = with_provider(place, &stripe);
     let ran = place.run(&["init", "--yes"]);
@@ -222,7 +223,7 @@ async fn a_key_of_another_account_teaches_nothing_and_the_file_still_works() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_can_add_the_provider_whose_mode_shows_the_environment() {
-    let (_database, place) = service(THEATRE).await;
+    let (_database, place) = unmapped_shop(THEATRE).await;
     let stripe = theatre_stripe(|number| json!({ "order_id": number.to_string() })).await;
     let place = place.with("UNSTUCK_STRIPE_KEY", "rk_test_1");
     let ran = init_with_answers(&place, &[stripe.url()]);
@@ -235,7 +236,7 @@ async fn a_person_can_add_the_provider_whose_mode_shows_the_environment() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_unpaid_order_stands_in_for_its_payment_and_keeps_its_id_when_it_is_paid() {
-    let (database, place) = service(BAKERY).await;
+    let (database, place) = unmapped_shop(BAKERY).await;
     let text = init(&place);
     let roles = ["id", "status", "amount", "currency", "provider"];
     let rows = select(&database, &text, &roles).await;
@@ -283,7 +284,7 @@ async fn the_id_may_be_in_a_child_table_and_the_method_in_a_parent() {
         INSERT INTO payment_methods VALUES (1, 'Credit card'), (2, 'Cheque');
         INSERT INTO payments VALUES (1, 1, 500, 'USD', 'paid', 1700000000), (2, 2, 500, 'USD', 'paid', 1700000000);
         INSERT INTO gateway_responses (payment_id, body) VALUES (1, '{"charge": {"id": "ch_A1"}}'), (1, '"timeout"')"#;
-    let (database, place) = service(tables).await;
+    let (database, place) = unmapped_shop(tables).await;
     let rows = select(
         &database,
         &init(&place),
@@ -335,7 +336,7 @@ async fn order_numbers_that_repeat_between_shops_are_no_double_payments() {
           status text NOT NULL, stripe_id text, created_at timestamptz NOT NULL, UNIQUE (shop_id, number));
         INSERT INTO orders (shop_id, number, total_cents, currency, status, stripe_id, created_at)
         SELECT g, 1001, 500, 'EUR', 'paid', 'pi_S' || g, now() - interval '1 hour' FROM generate_series(1, 3) g";
-    let (_database, place) = service(tables).await;
+    let (_database, place) = unmapped_shop(tables).await;
     assert_has_lines(&init(&place), "order_id = \"id\"\ncode = \"number\"");
     let checked = place.run(&["check", "--audit"]);
     assert_eq!(checked.code, 0, "{checked:?}");
@@ -349,7 +350,7 @@ async fn each_provider_of_a_gateway_column_gets_its_rows_and_its_section() {
         INSERT INTO payments (gateway, transaction_id, amount, currency, status, created_at)
         SELECT name, id, 150000, 'VND', 'paid', now()
         FROM (VALUES ('VNPAY_QR', '14836001'), ('VNPAY_ATM', '14836002'), ('momo', '3996000001'), ('cod', NULL)) v (name, id)";
-    let (database, place) = service(tables).await;
+    let (database, place) = unmapped_shop(tables).await;
     let text = init(&place);
     assert_has_lines(
         &text,
@@ -372,7 +373,7 @@ async fn the_ids_show_the_provider_even_where_a_method_is_called_paypal() {
         tables,
         &format!("{tables}; ALTER TABLE payments DROP method"),
     ] {
-        let (_database, place) = service(tables).await;
+        let (_database, place) = unmapped_shop(tables).await;
         let text = init(&place);
         assert_has_lines(&text, "# [providers.mollie]");
         assert!(!text.contains("providers.paypal"), "{text}");
@@ -388,7 +389,7 @@ async fn a_table_whose_rows_wait_for_a_payment_is_the_orders_whatever_its_name()
         INSERT INTO permits (state) SELECT CASE g WHEN 7 THEN 'AWAITING_PAYMENT' ELSE 'ISSUED' END FROM generate_series(1, 7) g;
         INSERT INTO payments (permit_id, status, amount_cents, currency, transaction_id, created_at)
         SELECT g, 'paid', 1000 + g, 'EUR', 'pi_T' || g, now() - interval '40 minutes' FROM generate_series(1, 7) g";
-    let (_database, place) = service(tables).await;
+    let (_database, place) = unmapped_shop(tables).await;
     let expected = "from = \"public.permits\"\norder_id = \"permit_id\"";
     assert_has_lines(&init(&place), expected);
     let checked = place.run(&["check"]);

@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::recovery::{assert_has_lines, init, service};
+use super::recovery::{assert_has_lines, init};
 use crate::support::command::Place;
 use crate::support::http::{MockServer, Request, Response};
+use crate::support::shop_builder::unmapped_shop;
 
 const MADE: i64 = 1_764_511_200;
 
@@ -68,7 +69,7 @@ fn triage(place: &Place, order: &str) -> Value {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stuck_row_is_found_by_the_column_of_its_checkout() {
     let tables = orders("razorpay_order_id", "pay_Ug2cLn8Ws4", "order_Ug2bQe5Jr7");
-    let (_database, place) = service(&tables).await;
+    let (_database, place) = unmapped_shop(&tables).await;
     let server = MockServer::start(razorpay).await;
     let place = with_section(place, "razorpay", "user_env = 'KEY_ID'", &server)
         .with("SECRET", "made-up-secret")
@@ -98,7 +99,7 @@ async fn without_a_provider_its_own_column_is_preferred_to_a_plain_reference() {
             "CREATE TABLE payments (id serial PRIMARY KEY, order_id int, {plain} text UNIQUE, {own} text, status text,
                amount numeric(14, 2), currency text, created_at timestamptz)"
         );
-        let (_database, place) = service(&tables).await;
+        let (_database, place) = unmapped_shop(&tables).await;
         assert_has_lines(&init(&place), &format!("provider_ref = \"{own}\""));
     }
 }

@@ -2,20 +2,14 @@
 
 use serde_json::{Value, json};
 
-use super::{HOUR, Shop, TABLES, order_intent, start_stripe};
+use super::{HOUR, Shop, order_intent, start_stripe};
 use crate::support::command::Place;
-use crate::support::store::{Ground, Tables};
 use crate::support::stripe::with_fields;
 
 /// Returns a shop in which the open order 506 and the paid order 507 each have a charge from ten minutes before their
 /// payment. Its ordinary rows are created `row_delay` seconds after their charges.
 async fn shop_with_older_charges(row_delay: i64) -> Shop {
-    let mut ground = Ground::new(Tables::Plain).await;
-    ground.run(TABLES).await;
-    let mut shop = Shop {
-        ground,
-        stripe: start_stripe().await,
-    };
+    let mut shop = Shop::empty(start_stripe().await).await;
     for order in [501, 502, 503, 504, 507] {
         shop.row(order, &format!("pi_{order}"), "paid", HOUR).await;
         charge(&shop, &order.to_string(), order, HOUR + row_delay);

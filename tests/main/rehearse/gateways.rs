@@ -5,9 +5,9 @@ use engine::clock;
 use serde_json::{Value, json};
 
 use super::{columns, rehearse};
-use crate::main::init::recovery::service;
 use crate::support::command::Place;
 use crate::support::http::{MockServer, Request, Response};
+use crate::support::shop_builder::unmapped_shop;
 
 /// Payments 1 to 5 are paid. Payment 6 is stuck, and has no id of the provider.
 const PAYMENTS: &str = "
@@ -102,7 +102,7 @@ fn corrections(place: &Place) -> usize {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_wrong_square_location_is_reported() {
-    let (_database, place) = service(PAYMENTS).await;
+    let (_database, place) = unmapped_shop(PAYMENTS).await;
     let place = place.with("UNSTUCK_SQUARE_TOKEN", "read_only");
     let at =
         |location: &str| format!("list_parameters = {{ location_id = '{location}' }}\n{MAPPING}");
@@ -128,7 +128,7 @@ async fn a_wrong_square_location_is_reported() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_razorpay_receipt_with_the_orders_id_is_reported_until_init_finds_it() {
-    let (_database, place) = service(PAYMENTS).await;
+    let (_database, place) = unmapped_shop(PAYMENTS).await;
     let place = place
         .with("UNSTUCK_RAZORPAY_KEY_ID", "rzp_test_1")
         .with("UNSTUCK_RAZORPAY_SECRET", "secret");
