@@ -129,6 +129,23 @@ impl<'a> TableSearch<'a> {
         found.lacks_order_table() && !self.earlier.has_orders()
     }
 
+    async fn ask_for_missing_orders(
+        &mut self,
+        found: &mut DiscoveredDatabase,
+        answers: &mut PromptInputReader<'_>,
+        out: &mut Out<'_>,
+    ) {
+        if self.lacks_orders(found) {
+            Box::pin(ask::ask_for_order_table(
+                &mut self.inspector,
+                found,
+                answers,
+                out,
+            ))
+            .await;
+        }
+    }
+
     async fn ask_for_dashboard(
         &mut self,
         found: &mut DiscoveredDatabase,
@@ -139,14 +156,8 @@ impl<'a> TableSearch<'a> {
         if found.lacks_paid_mark() {
             ask::ask_for_paid_mark(found, answers, out);
         }
-        if found.related.order.is_some() && self.lacks_orders(found) {
-            Box::pin(ask::ask_for_order_table(
-                &mut self.inspector,
-                found,
-                answers,
-                out,
-            ))
-            .await;
+        if found.related.order.is_some() {
+            self.ask_for_missing_orders(found, answers, out).await;
         }
         Box::pin(ask::ask_about_guesses(
             &mut self.inspector,
@@ -168,14 +179,8 @@ impl<'a> TableSearch<'a> {
         out: &mut Out<'_>,
     ) {
         let before = found.proposal.clone();
-        if found.related.order.is_none() && self.lacks_orders(found) {
-            Box::pin(ask::ask_for_order_table(
-                &mut self.inspector,
-                found,
-                answers,
-                out,
-            ))
-            .await;
+        if found.related.order.is_none() {
+            self.ask_for_missing_orders(found, answers, out).await;
         }
         Box::pin(ask::ask_before_resuming(
             &mut self.inspector,
