@@ -21,7 +21,7 @@ pub(crate) mod zone;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ::payments::evidence::LiveOrTestMode;
-use ::payments::links::ChargeFieldLinks;
+use ::payments::links::{ChargeFieldLinks, FurtherLinks};
 use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;
 use rehearsal::changes::{ColumnChangeOnCompletion, InferredColumnChanges};
@@ -59,6 +59,7 @@ pub struct DiscoveredDatabase {
     pub declined: BTreeSet<String>,
     pub comparison: ChargeComparison,
     pub links: ChargeFieldLinks,
+    pub further_links: FurtherLinks,
     pub mode: Option<LiveOrTestMode>,
     /// One sentence for each claim in which the charges overruled the names, or showed what no name says.
     pub evidence: Vec<String>,

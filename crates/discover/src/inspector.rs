@@ -186,6 +186,7 @@ impl<'s> DatabaseInspector<'s> {
             .await;
         payments.accept(links.claims, answers);
         found.links = links.fields;
+        found.further_links = links.further;
         found.related.order = links.order;
 
         let order = found.related.order.as_ref();

@@ -19,7 +19,7 @@ use std::path::Path;
 
 use crate::{Basis, ProposedDatabaseMapping, ProposedTableMapping};
 use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER};
-use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn, FurtherLinks};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
 use offered::Offered;
@@ -67,6 +67,7 @@ pub struct ProposedConfigSections<'a> {
     pub ignored_tables: &'a [String],
     /// A provider's name, and which field of its charges holds which of our id columns, as learned from its charges.
     pub links: Option<(&'a str, &'a ChargeFieldLinks)>,
+    pub further_links: &'a FurtherLinks,
     /// The column whose value the service sends to the provider in `links` as the merchant reference, if that value is
     /// not the payment's id.
     pub reference: Option<ChargeLinkColumn>,
@@ -135,7 +136,12 @@ pub fn merge_into_config(
         || charge_links_fit_existing_mapping(get_or_create_section(described, "tables")?, proposal);
     extend_list(described, "ignored_tables", addition.ignored_tables)?;
     if let Some((provider, links)) = addition.links.filter(|_| links_fit) {
-        provider_section::add_charge_links_setting(&mut document, provider, links);
+        provider_section::add_charge_links_setting(
+            &mut document,
+            provider,
+            links,
+            addition.further_links,
+        );
         if let Some(reference) = addition.reference {
             provider_section::add_reference_setting(&mut document, provider, reference);
         }
@@ -438,6 +444,7 @@ mod tests {
             mapping: &sample_mapping_proposal(),
             reference: None,
             links: None,
+            further_links: &FurtherLinks::new(),
             provider_comment: None,
         };
         merge_into_config(text, &addition).map(|merged| merged.text)

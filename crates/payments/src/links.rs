@@ -105,6 +105,27 @@ impl fmt::Display for ChargeFieldLinks {
     }
 }
 
+/// Further fields of a charge that repeat one of our ids, each with its column.
+///
+/// They are neither searched nor calibrated. They only lead to the order of a charge that lacks its links, as one does that
+/// was made in another way.
+pub type FurtherLinks = BTreeMap<String, ChargeLinkColumn>;
+
+/// The values that one charge has in the fields of [`FurtherLinks`].
+pub type FurtherIds = BTreeMap<ChargeLinkColumn, String>;
+
+/// Returns the values of a charge's further links. Prose and addresses are no ids, and must not be saved with the charge.
+pub fn further_ids(links: &FurtherLinks, fields: &ChargeMetadataFields) -> FurtherIds {
+    let is_prose = |value: &str| value.contains(|one: char| one.is_whitespace() || one == '@');
+    let mut ids = FurtherIds::new();
+    for (field, column) in links {
+        if let Some(value) = fields.get(field).filter(|value| !is_prose(value)) {
+            ids.entry(*column).or_insert_with(|| value.clone());
+        }
+    }
+    ids
+}
+
 /// The fields of one charge that a merchant can fill, such as its metadata, by their dotted names.
 pub type ChargeMetadataFields = BTreeMap<String, String>;
 

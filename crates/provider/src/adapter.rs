@@ -10,7 +10,7 @@ use reqwest::header::{HeaderMap, HeaderName};
 
 use payments::evidence::{ChargeStatusClass, LiveOrTestMode};
 use payments::ids::{ProviderKey, ProviderName, ProviderRef};
-use payments::links::ChargeFieldLinks;
+use payments::links::{ChargeFieldLinks, FurtherLinks};
 use payments::policy::ProviderGuarantees;
 use payments::time::Seconds;
 
@@ -69,6 +69,7 @@ pub struct Adapter {
     /// The declared or detected rules that link a provider field to one of our ids. They are applied to the fields of
     /// every provider object.
     pub links: ChargeFieldLinks,
+    pub further_links: FurtherLinks,
     /// The names of the provider's object types, such as a Checkout Session, that this shop relies on: it stores their
     /// ids, or their fields link a charge to its payment.
     pub used_objects: BTreeSet<String>,

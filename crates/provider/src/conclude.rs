@@ -175,6 +175,7 @@ fn merge_charge_ids(hit: &mut ObservedCharge, other: &ObservedCharge) {
         .subtotal
         .filter(|_| other.money() == hit.money()));
     hit.details.mentions_order |= other.details.mentions_order;
+    (hit.details.further_ids).extend(other.details.further_ids.clone());
     hit.reference = hit.reference.take().or_else(|| other.reference.clone());
     hit.order = hit.order.take().or_else(|| other.order.clone());
     hit.provider_key = hit

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use payments::evidence::{LiveOrTestMode, RefundVisibility};
 use payments::ids::ProviderName;
-use payments::links::ChargeFieldLinks;
+use payments::links::{ChargeFieldLinks, FurtherLinks};
 use payments::policy::ProviderGuarantees;
 use payments::time::Seconds;
 
@@ -166,6 +166,7 @@ fn parse_adapter_sections(mut top: TomlSection<'_>) -> Adapter {
         link_fields: top.parse_string_list("link_fields", JsonPointer::parse),
         wrapper_fields: top.parse_string_list("wrapper_fields", JsonPointer::parse),
         links: ChargeFieldLinks::default(),
+        further_links: FurtherLinks::new(),
         used_objects: BTreeSet::new(),
         capacity: top
             .read_subtable("capacity")

@@ -17,6 +17,9 @@ pub fn account_fingerprint(address: &str, adapter: &Adapter, credentials: &str) 
     });
     let links = adapter.links.iter();
     let links = links.map(|(column, field)| (column.to_string(), field.to_owned()));
+    let further = adapter.further_links.iter();
+    let links = links
+        .chain(further.map(|(field, column)| (format!("further {field}"), column.to_string())));
     encode_hex(&Sha256::digest(join_length_prefixed([
         address,
         &encode_sorted_pairs(headers),

@@ -3,7 +3,7 @@
 use strum::VariantArray as _;
 
 use payments::calibration::ProviderCalibrationReport;
-use payments::links::{ChargeFieldLinks, ChargeLinkColumn, LinkedIdKind};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn, FurtherLinks, LinkedIdKind};
 
 use super::adapter::{
     Adapter, LookUpConsistency, LookUpDefinition, LookUpResponseShape, WhoRetriesDeclinedIntent,
@@ -19,6 +19,9 @@ impl Adapter {
     pub fn apply_provider_settings(&mut self, section: &mut TomlSection<'_>) {
         if let Some(links) = section.read_subtable("links") {
             self.links = parse_id_field_mappings(links);
+        }
+        if let Some(links) = section.read_subtable("further_links") {
+            self.further_links = parse_further_links(links);
         }
         self.read_reference_setting(section);
         self.parse_confirms_setting(section);
@@ -274,7 +277,7 @@ fn parse_id_field_mappings(mut section: TomlSection<'_>) -> ChargeFieldLinks {
             );
             continue;
         };
-        if field.split('.').any(str::is_empty) || field.starts_with('/') {
+        if !is_dotted_field(&field) {
             section.report_error(&place, format!("`{column}` must be {expected}"));
         } else if let Some((other, _)) = links.link_for_id_kind(column.linked_id_kind()) {
             section.report_error(
@@ -286,4 +289,25 @@ fn parse_id_field_mappings(mut section: TomlSection<'_>) -> ChargeFieldLinks {
         }
     }
     links
+}
+
+fn parse_further_links(mut section: TomlSection<'_>) -> FurtherLinks {
+    let expected = "\"order\", \"order_code\", \"payment\" or \"reference\". Put a field with a dot in quotes, as in \"metadata.number\" = \"order_code\"";
+    let column = |value: &toml::de::DeValue<'_>| {
+        let column = value.as_str()?.parse().ok()?;
+        (column != ChargeLinkColumn::Key).then_some(column)
+    };
+    let mut links = FurtherLinks::new();
+    for (field, column) in section.read_remaining_values(expected, column) {
+        if is_dotted_field(field.get_ref()) {
+            links.insert(field.into_inner(), column);
+        } else {
+            section.report_error(&field.span(), "a field is written like \"metadata.number\"");
+        }
+    }
+    links
+}
+
+fn is_dotted_field(field: &str) -> bool {
+    !field.split('.').any(str::is_empty) && !field.starts_with('/')
 }

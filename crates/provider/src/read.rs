@@ -13,7 +13,7 @@ use payments::evidence::{
     ObservedCharge, Refund, RefundState,
 };
 use payments::ids::{NO_ORDER_PLACEHOLDERS, OrderId, PaymentId, ProviderKey, ProviderRef};
-use payments::links::ChargeMetadataFields;
+use payments::links::{ChargeMetadataFields, further_ids};
 use payments::money::{Currency, Money};
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
@@ -95,7 +95,13 @@ pub fn parse_charge(
         ProviderObjectRole::Charge => None,
     });
     let class = classify_status(object, json);
-    let whole = parse_observed_charge(adapter, object, json);
+    let mut whole = parse_observed_charge(adapter, object, json);
+    if let Ok((charge, _)) = &mut whole
+        && charge.order.is_none()
+        && charge.reference.is_none()
+    {
+        charge.details.further_ids = further_ids(&adapter.further_links, &link_fields);
+    }
     let needs_capture_time = matches!(whole, Ok((_, ReleasedHoldInRefundedAmount::Assumed)));
     let is_incomplete = (object.follow_up.is_some() && class == ChargeStatusClass::Succeeded)
         || !object.payments.is_empty()
@@ -342,9 +348,10 @@ fn parse_merchant_id_fields(
 ) -> ChargeMetadataFields {
     let mut fields = ChargeMetadataFields::new();
     // A team may declare a link through a field that the adapter does not expect.
-    let declared = adapter.links.iter();
+    let declared = adapter.links.iter().map(|(_, field)| field);
     let declared: Vec<JsonPointer> = declared
-        .map(|(_, at)| JsonPointer::from_dotted(at))
+        .chain(adapter.further_links.keys().map(String::as_str))
+        .map(JsonPointer::from_dotted)
         .collect();
     let expected = adapter.link_fields.iter().chain(&adapter.wrapper_fields);
     for at in expected.chain(&declared) {

@@ -39,10 +39,42 @@ const MAX_CHARGES_PER_QUERY: usize = 2_000;
 struct ChargeOwnerQuery<'c> {
     n: usize,
     refs: Vec<&'c ProviderRef>,
-    payment: Option<&'c PaymentId>,
-    reference: Option<&'c PaymentId>,
-    order: Option<&'c OrderId>,
-    code: Option<&'c OrderId>,
+    payment: Option<&'c str>,
+    reference: Option<&'c str>,
+    order: Option<&'c str>,
+    code: Option<&'c str>,
+}
+
+impl<'c> ChargeOwnerQuery<'c> {
+    fn new(n: usize, charge: &'c ObservedCharge, links: &ChargeFieldLinks) -> Self {
+        let mut ids = BTreeMap::new();
+        if charge.needs_further_link() {
+            let further = charge.details.further_ids.iter();
+            ids.extend(further.map(|(column, id)| (*column, id.as_str())));
+        }
+        let linked = |column: ChargeLinkColumn| {
+            let link = links.link_for_id_kind(column.linked_id_kind());
+            link.map_or(column, |(linked, _)| linked)
+        };
+        if let Some(payment) = &charge.reference {
+            ids.insert(linked(ChargeLinkColumn::Payment), payment.as_str());
+        }
+        if let Some(order) = &charge.order {
+            ids.insert(linked(ChargeLinkColumn::Order), order.as_str());
+        }
+        Self {
+            n,
+            refs: charge
+                .aliases
+                .iter()
+                .chain([&charge.provider_ref])
+                .collect(),
+            payment: ids.remove(&ChargeLinkColumn::Payment),
+            reference: ids.remove(&ChargeLinkColumn::Reference),
+            order: ids.remove(&ChargeLinkColumn::Order),
+            code: ids.remove(&ChargeLinkColumn::OrderCode),
+        }
+    }
 }
 
 /// The ids of one payment, in the JSON form that the query `get_sent_names` takes as input.
@@ -306,18 +338,7 @@ impl PgStore {
         let asked = charges
             .iter()
             .enumerate()
-            .map(|(n, charge)| ChargeOwnerQuery {
-                n,
-                refs: charge
-                    .aliases
-                    .iter()
-                    .chain([&charge.provider_ref])
-                    .collect(),
-                payment: charge.reference.as_ref().filter(|_| !by_reference),
-                reference: charge.reference.as_ref().filter(|_| by_reference),
-                order: charge.order.as_ref().filter(|_| !by_code),
-                code: charge.order.as_ref().filter(|_| by_code),
-            });
+            .map(|(n, charge)| ChargeOwnerQuery::new(n, charge, links));
         let given = [
             SqlParameter::json(&asked.collect::<Vec<_>>()),
             SqlParameter::int(MAX_ROWS_PER_CHARGE_MATCH_QUERY),
@@ -350,8 +371,15 @@ impl PgStore {
                 })
                 .collect();
             let closest = closest_rows(own);
-            let payment = unique_row_matching_charge(own, "payment");
-            let order = unique_row_matching_charge(own, "order").and_then(|row| row.order.clone());
+            let mut payment = unique_row_matching_charge(own, "payment");
+            let mut order =
+                unique_row_matching_charge(own, "order").and_then(|row| row.order.clone());
+            if charge.needs_further_link() {
+                // No calibration has tried such a link, so it does not make the charge a payment's own.
+                order = only_named_order(own);
+                charge.order.clone_from(&order);
+                payment = None;
+            }
             if by_reference {
                 charge.reference = payment.and_then(|row| row.payment.clone());
             }
@@ -394,4 +422,12 @@ fn unique_row_matching_charge<'r>(
 ) -> Option<&'r RowMatchingCharge> {
     let mut rows = rows.iter().filter(|row| row.how == how);
     rows.next().filter(|_| rows.next().is_none())
+}
+
+/// Returns the order that a charge's ids lead to, unless they lead to several.
+fn only_named_order(rows: &[RowMatchingCharge]) -> Option<OrderId> {
+    let mut named = rows.iter().filter(|row| row.how != "stored");
+    let first = named.next()?;
+    let is_agreed = named.all(|row| row.order == first.order && row.tenant == first.tenant);
+    if is_agreed { first.order.clone() } else { None }
 }

@@ -67,6 +67,7 @@ impl ConfigDraft<'_> {
                 .provider
                 .as_deref()
                 .map(|provider| (provider, &self.found.links)),
+            further_links: &self.found.further_links,
             reference: self.reference,
             provider_comment: provider_comment.as_deref(),
         };

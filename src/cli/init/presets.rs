@@ -16,7 +16,7 @@ use discover::{provider_section, write};
 use engine::calibration::calibrate_provider;
 use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
 use payments::evidence::LiveOrTestMode;
-use payments::links::ChargeFieldLinks;
+use payments::links::{ChargeFieldLinks, FurtherLinks};
 use provider::Adapter;
 use rehearsal::report::RehearsalReport;
 use store::postgres::PgStore;
@@ -288,7 +288,12 @@ impl InitCommandContext<'_> {
         let mut document: DocumentMut = text
             .parse()
             .map_err(|why| self.config_left_unchanged_failure(&why))?;
-        provider_section::add_charge_links_setting(&mut document, provider, links);
+        provider_section::add_charge_links_setting(
+            &mut document,
+            provider,
+            links,
+            &FurtherLinks::new(),
+        );
         Ok(document.to_string())
     }
 

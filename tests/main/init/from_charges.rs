@@ -5,7 +5,7 @@ use sqlx::ConnectOptions as _;
 
 use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
 use super::shapes::Shop;
-use crate::support::stripe::{intent, seconds_ago};
+use crate::support::stripe::{intent, seconds_ago, with_fields};
 
 /// Twelve purchases of twelve hours, each with its number, its charge's id, its amount in cents and its time.
 const MADE: &str =
@@ -274,6 +274,68 @@ async fn of_two_fields_that_name_the_order_the_link_is_the_one_that_more_charges
     );
 }
 
+/// Returns a shop whose charges have both the order's id and its number. After `init`, somebody makes a charge by hand, which
+/// has only these fields.
+async fn shop_with_a_charge_by_hand(fields_by_hand: Value, minutes_ago: i64) -> Shop {
+    let fields = |number: i64| {
+        let metadata = json!({ "order_id": (700 + number).to_string() });
+        json!({ "metadata": metadata, "description": format!("KITE-{number}"), "customer": format!("cus_{number}") })
+    };
+    let shop = shop_with(&format!("{PAYMENTS}; {ORDERS}"), fields).await;
+    init(&shop.place);
+    let by_hand =
+        json!({ "metadata": {}, "customer": "cus_B", "created": seconds_ago(60 * minutes_ago) });
+    shop.stripe.add(intent("hand", 1_077, "succeeded"));
+    shop.stripe
+        .change_both("hand", &with_fields(by_hand, &fields_by_hand));
+    shop
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_field_that_names_the_order_is_a_link() {
+    let shop = shop_with_a_charge_by_hand(json!({ "metadata": { "order_id": "711" } }), 115).await;
+    let text = configuration(&shop.place);
+    assert_has_lines(
+        &text,
+        "links = { order_code = \"description\" }\nfurther_links = { \"metadata.order_id\" = \"order\" }",
+    );
+    assert_eq!(shop.verdict("pi_C11"), "charged_twice", "{text}");
+    assert_eq!(shop.verdict("pi_C10"), "charged_once");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_orders_number_in_a_further_link_finds_a_second_charge_at_any_time() {
+    let shop = shop_with_a_charge_by_hand(json!({ "description": "KITE-3" }), 30).await;
+    let text = configuration(&shop.place);
+    let links = text.lines().filter(|line| !line.contains("links = {"));
+    let links = links.collect::<Vec<_>>().join("\n").replace(
+        "[providers.stripe]",
+        "[providers.stripe]\nlinks = { order = 'metadata.order_id' }\nfurther_links = { description = 'order_code' }",
+    );
+    shop.edit(&text, &links);
+    let findings = shop.place.run(&["findings", "--json"]).json();
+    let found = findings["databases"][0]["live_reconciliation"][0]["findings"]
+        .as_array()
+        .unwrap();
+    assert!(!found.is_empty(), "{findings:#}");
+    assert!(
+        found.iter().all(|one| one["order"] == "703"),
+        "{findings:#}"
+    );
+    assert_eq!(shop.verdict("pi_C3"), "charged_twice");
+    assert_eq!(shop.verdict("pi_C11"), "charged_once");
+
+    shop.edit(
+        "description = 'order_code'",
+        "metadata.number = 'order_code'",
+    );
+    let ran = shop.place.run(&["findings"]);
+    assert!(
+        ran.complained.contains("Put a field with a dot in quotes"),
+        "{ran:?}"
+    );
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_payers_charge_that_has_the_order_outside_its_link_leaves_the_ticket_open() {
     let fields = |number: i64| {
@@ -340,4 +402,32 @@ async fn an_orders_payment_lock_that_is_never_released_is_a_stuck_record() {
     let ran = shop.place.run(&["check"]);
     assert_eq!(ran.code, 2, "{ran:?}");
     assert!(ran.output.contains("stuck=1"), "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rehearsal_does_not_list_the_weeks_since_its_oldest_payments() {
+    const DAY: i64 = 86_400;
+    // A description cannot be searched, so only a list would rule out a second charge.
+    let fields = |number: i64| {
+        let ago = (13 - number) * 3_600 + if number <= 4 { 20 * DAY } else { 0 };
+        json!({ "description": (880_000 + number).to_string(), "created": seconds_ago(ago) })
+    };
+    let older = "UPDATE payments SET created_at = created_at - interval '20 days' WHERE id <= 4;
+        UPDATE payments SET id = id + 880000";
+    let shop = shop_with(&format!("{PAYMENTS}; {older}"), fields).await;
+    assert_has_lines(&init(&shop.place), "links = { payment = \"description\" }");
+    let rehearse = || {
+        shop.stripe.take_requests();
+        let report = shop.place.run(&["rehearse", "--json"]).json();
+        assert_eq!(report["agreed"], 12, "{report:#}");
+        shop.stripe.take_requests()
+    };
+    let quiet = rehearse();
+    for number in 0..1_000 {
+        let fields = json!({ "metadata": {}, "created": seconds_ago(5 * DAY + 600 * number) });
+        let between = intent(&format!("other{number}"), 300, "succeeded");
+        shop.stripe.add(with_fields(between, &fields));
+    }
+    let busy = rehearse();
+    assert!(busy <= quiet, "{busy} requests after {quiet}");
 }

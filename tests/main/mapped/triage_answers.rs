@@ -522,6 +522,18 @@ async fn an_address_with_capitals_is_not_called_unused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_address_is_unused_only_if_the_order_has_another() {
+    let (_ground, _stripe, place) = shop().await;
+    for (address, unused) in [("c@example.org", 0), ("z@example.org", 1)] {
+        let text = format!("pi_other {address}");
+        let answer = place.run(&["triage", &text, "--json"]).json();
+        assert!(answer.to_string().contains("KQ7C"), "{answer:#}");
+        let terms = answer["unused_terms"].as_array().unwrap();
+        assert_eq!(terms.len(), unused, "{answer:#}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn show_and_resume_take_an_order_number_and_never_a_row_id_in_its_place() {
     let (mut ground, _stripe, place) = shop().await;
     ground.run("INSERT INTO shop.payments VALUES (17, 5, 'stripe', 3500, 'pending', NULL), (18, 3, 'stripe', 2000, 'failed', NULL)").await;

@@ -1,11 +1,13 @@
 //! Learns the links: the fields of a charge that repeat an id of its row or of the row's order.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use payments::links::{
-    ChargeFieldLinks, ChargeLinkColumn, ChargeMetadataFields, LinkedIdKind,
+    ChargeFieldLinks, ChargeLinkColumn, ChargeMetadataFields, FurtherLinks, LinkedIdKind,
     find_charge_field_matching_column,
 };
+use strum::VariantArray as _;
 
 use super::DiscoveredDatabase;
 use super::basis::Claim;
@@ -24,6 +26,7 @@ type Values = Vec<Option<String>>;
 
 pub(crate) struct Links {
     pub fields: ChargeFieldLinks,
+    pub further: FurtherLinks,
     pub claims: Vec<Claim>,
     /// The orders, with the code or the key by which the charges name them.
     pub order: Option<DiscoveredOrderTable>,
@@ -60,6 +63,7 @@ pub(crate) fn find(
 ) -> Sampled<Links> {
     let mut links = Links {
         fields: ChargeFieldLinks::default(),
+        further: FurtherLinks::new(),
         claims: Vec::new(),
         order: found.related.order.clone(),
     };
@@ -71,33 +75,24 @@ pub(crate) fn find(
     if found.related.unpaid_orders.is_none() {
         candidates.extend(payment_candidates(sample, payments)?);
     }
-    for kind in [
-        LinkedIdKind::Order,
-        LinkedIdKind::Payment,
-        LinkedIdKind::Key,
-    ] {
-        let mut best: Option<(&Candidate<'_>, Field)> = None;
-        for candidate in candidates
-            .iter()
-            .filter(|candidate| candidate.column.kind() == kind)
-        {
-            let field = field_holding(payments, &candidate.values, |name| {
-                may_name(kind, name, payments, &candidate.values)
-                    && (kind != LinkedIdKind::Payment
+    for kind in LinkedIdKind::VARIANTS {
+        let of_kind = candidates.iter().filter(|one| one.column.kind() == *kind);
+        let mut matches: Vec<(&Candidate<'_>, Field)> = Vec::new();
+        for candidate in of_kind {
+            let fields = fields_holding(payments, &candidate.values, |name| {
+                may_name(*kind, name, payments, &candidate.values)
+                    && (*kind != LinkedIdKind::Payment
                         || names_payment(name)
                         || !names_order_too(payments, &candidates, candidate))
             });
-            // A second charge that was made in another way is found only by a field that it has too.
-            if let Some(field) = field.filter(|field| {
-                best.as_ref()
-                    .is_none_or(|(_, best)| field.carried > best.carried)
-            }) {
-                best = Some((candidate, field));
-            }
+            matches.extend(fields.into_iter().map(|field| (candidate, field)));
         }
-        if let Some((candidate, field)) = best {
-            links.add(&candidate.column, field.name, found);
-        }
+        // Only the link is searched, so it is the field that the most charges have.
+        matches.sort_by_key(|(_, field)| Reverse(field.carried));
+        links.add_matches(&matches, found);
+    }
+    for (_, field) in links.fields.iter() {
+        links.further.remove(field);
     }
     let order = payments.mapping.field_mapping_for_role("order_id");
     if let (Some(order), Some(_)) = (order, links.fields.link_for_id_kind(LinkedIdKind::Order)) {
@@ -109,7 +104,35 @@ pub(crate) fn find(
 }
 
 impl Links {
-    fn add(&mut self, column: &Linked<'_>, field: String, found: &DiscoveredDatabase) {
+    /// Makes the first of the fields that hold one kind of id its link, and the others further links.
+    fn add_matches(&mut self, matches: &[(&Candidate<'_>, Field)], found: &DiscoveredDatabase) {
+        let Some(((best, field), others)) = matches.split_first() else {
+            return;
+        };
+        let Some(linked) = self.map_column(&best.column, found) else {
+            return;
+        };
+        self.fields.set(linked, field.name.clone());
+        for (candidate, field) in others {
+            let column = match candidate.column {
+                _ if std::ptr::eq(*candidate, *best) => linked,
+                // The link may have given its role to another column.
+                Linked::Mapped(column) if column != linked => column,
+                Linked::Mapped(_) | Linked::OfPayment(_) | Linked::OfOrder(_) => continue,
+            };
+            // Only a list finds a charge without its link, so a field that no list shows is of no use.
+            if column != ChargeLinkColumn::Key && field.carried > 0 {
+                self.further.entry(field.name.clone()).or_insert(column);
+            }
+        }
+    }
+
+    /// Gives a linked column its role in the mapping, if it has none yet.
+    fn map_column(
+        &mut self,
+        column: &Linked<'_>,
+        found: &DiscoveredDatabase,
+    ) -> Option<ChargeLinkColumn> {
         let linked = match (column, &mut self.order) {
             (Linked::Mapped(column), _) => *column,
             (Linked::OfPayment(column), _) => {
@@ -125,9 +148,9 @@ impl Links {
                 order.key = (*column).clone();
                 ChargeLinkColumn::Order
             }
-            (Linked::OfOrder(_), _) => return,
+            (Linked::OfOrder(_), _) => return None,
         };
-        self.fields.set(linked, field);
+        Some(linked)
     }
 }
 
@@ -283,24 +306,39 @@ pub(crate) struct Field {
     carried: usize,
 }
 
-/// Returns the field that has each row's value on its charge, and that no sampled charge contradicts.
+/// Returns the best of [`fields_holding`].
 pub(crate) fn field_holding(
     payments: &Payments,
     values: &[Option<String>],
     is_allowed: impl Fn(&str) -> bool,
 ) -> Option<Field> {
+    fields_holding(payments, values, is_allowed)
+        .into_iter()
+        .next()
+}
+
+/// Returns the fields that have each row's value on its charge, and that no sampled charge contradicts. The best is first.
+fn fields_holding(
+    payments: &Payments,
+    values: &[Option<String>],
+    is_allowed: impl Fn(&str) -> bool,
+) -> Vec<Field> {
     let pairs = &payments.pairs;
-    let names = pairs.witnesses().next()?.fields.keys();
-    let on_all = names.filter(|name| {
+    let Some(first) = pairs.witnesses().next() else {
+        return Vec::new();
+    };
+    let on_all = first.fields.keys().filter(|name| {
         pairs
             .witnesses()
             .all(|pair| pair.fields.contains_key(*name))
     });
-    let fields = on_all.filter_map(|name| compare(payments, values, name));
-    // Metadata can be searched, so it is preferred to a field with the same value.
-    fields
+    let mut fields: Vec<Field> = on_all
+        .filter_map(|name| compare(payments, values, name))
         .filter(|field| is_allowed(&field.name))
-        .min_by_key(|field| (std::cmp::Reverse(field.carried), !field.name.contains('.')))
+        .collect();
+    // Metadata can be searched, so it is preferred to a field with the same value.
+    fields.sort_by_key(|field| (Reverse(field.carried), !field.name.contains('.')));
+    fields
 }
 
 fn compare(payments: &Payments, values: &[Option<String>], name: &str) -> Option<Field> {

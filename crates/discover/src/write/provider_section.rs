@@ -1,7 +1,7 @@
 //! `[providers.NAME]`: which provider the payments go to, the text of its section, and its links.
 
 use crate::{DiscoveredDatabase, STRIPE};
-use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
+use payments::links::{ChargeFieldLinks, ChargeLinkColumn, FurtherLinks};
 use provider::Adapter;
 use toml_edit::{DocumentMut, InlineTable, Item, TableLike};
 
@@ -115,12 +115,12 @@ fn commented_adapter_section(kind: &str) -> Option<String> {
     Some(lines.join("\n") + "\n")
 }
 
-/// Adds the `links` setting, which ties charge fields to our columns, to a provider's configuration section that has
-/// none.
+/// Adds `links` and `further_links`, which tie charge fields to our columns, to a provider's section that has no `links`.
 pub fn add_charge_links_setting(
     document: &mut DocumentMut,
     provider: &str,
     links: &ChargeFieldLinks,
+    further: &FurtherLinks,
 ) {
     let section = provider_section_mut(document, provider);
     let Some(section) =
@@ -133,6 +133,13 @@ pub fn add_charge_links_setting(
         .map(|(column, field)| (column.to_string(), field))
         .collect();
     section.insert("links", Item::Value(table.into()));
+    if !further.is_empty() && !section.contains_key("further_links") {
+        let table: InlineTable = further
+            .iter()
+            .map(|(field, column)| (field, column.to_string()))
+            .collect();
+        section.insert("further_links", Item::Value(table.into()));
+    }
 }
 
 /// Adds the `reference` setting, which says which of our ids the provider knows a payment by, unless the provider's

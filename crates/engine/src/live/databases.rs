@@ -274,6 +274,7 @@ async fn match_batch(
     let links = &serial_ids.links;
     if links.has_link_for_column(ChargeLinkColumn::OrderCode)
         || links.has_link_for_column(ChargeLinkColumn::Reference)
+        || charges.iter().any(ObservedCharge::needs_further_link)
     {
         store.attribute_charges_to_rows(charges, links).await?;
     }

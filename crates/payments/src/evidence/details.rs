@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::ObservedCharge;
 use crate::application::ChargeEvents;
 use crate::ids::{OrderId, PaymentId, ProviderRef};
+use crate::links::FurtherIds;
 use crate::time::Instant;
 
 /// Optional details of a charge, such as its customer and card. They are empty in provider lookups that were stored
@@ -51,6 +52,9 @@ pub struct ChargeDetails {
     /// may then be the order's although another payer made it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub mentions_order: bool,
+    /// Our ids in the further links of a charge that has no link to an order or a payment.
+    #[serde(skip_serializing_if = "FurtherIds::is_empty")]
+    pub further_ids: FurtherIds,
     /// The provider's webhook event that announces this charge. The event is searched for only while the service has
     /// not recorded the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -165,6 +169,11 @@ impl ChargeMatchBasis {
 }
 
 impl ObservedCharge {
+    /// Whether only a further link can lead to the charge's order.
+    pub fn needs_further_link(&self) -> bool {
+        self.order.is_none() && self.reference.is_none() && !self.details.further_ids.is_empty()
+    }
+
     /// Returns true if one person may have made both charges. Only a different customer or card at the provider rules
     /// that out, and if either the customer or the card is equal, a difference in the other is ignored.
     pub fn may_have_same_payer_as(&self, other: &Self) -> bool {

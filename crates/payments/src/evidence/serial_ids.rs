@@ -62,16 +62,17 @@ impl SerialIds {
         let latest = margin.after(made_at);
         (order.is_some() || payment.is_some())
             && order.is_none_or(|row| {
-                row.began_at > latest && self.is_serial(row.id, ChargeLinkColumn::OrderCode)
+                row.began_at > latest && self.is_serial(charge, row.id, ChargeLinkColumn::OrderCode)
             })
             && payment.is_none_or(|row| {
-                row.began_at > latest && self.is_serial(row.id, ChargeLinkColumn::Reference)
+                row.began_at > latest && self.is_serial(charge, row.id, ChargeLinkColumn::Reference)
             })
     }
 
     /// An id that was translated from an order code or a merchant reference is unique, whatever it looks like.
-    fn is_serial(&self, id: &str, unique: ChargeLinkColumn) -> bool {
-        !self.links.has_link_for_column(unique)
+    fn is_serial(&self, charge: &ObservedCharge, id: &str, unique: ChargeLinkColumn) -> bool {
+        let is_sent = charge.details.further_ids.values().any(|sent| sent == id);
+        (is_sent || !self.links.has_link_for_column(unique))
             && id.len() <= MAX_DIGITS
             && id.bytes().all(|byte| byte.is_ascii_digit())
     }

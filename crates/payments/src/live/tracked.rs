@@ -139,6 +139,7 @@ impl TrackedCharge {
             is_payout: details.is_payout,
             dashboard: details.dashboard,
             subtotal: details.subtotal,
+            further_ids: details.further_ids,
             ..ChargeDetails::default()
         };
         Self {
