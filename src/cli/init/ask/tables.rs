@@ -91,15 +91,13 @@ pub fn ask_for_paid_mark(
         return;
     };
     let marks = &found.paid_marks;
-    let proposed = marks.iter().find(|mark| mark.is_proposed(payments));
-    let proposed = proposed.map(|mark| mark.candidate().answer);
     let question = Question {
         text: &format!(
             "{} has no status. What shows that a payment is paid?",
             payments.from
         ),
         candidates: &marks.iter().map(PaidMark::candidate).collect::<Vec<_>>(),
-        default: proposed.as_deref(),
+        default: None,
     };
     match answers.choose(&question, |_| false, out) {
         Some(Choice::Answer(answer)) => {

@@ -68,12 +68,6 @@ impl PaidMark {
         )
     }
 
-    /// Whether the proposal takes this mark for "paid".
-    pub fn is_proposed(&self, payments: &ProposedTableMapping) -> bool {
-        let paid = payments.field_mapping_for_role("succeeded");
-        paid.is_some_and(|paid| paid.source == ColumnRoleSource::Where(self.condition.clone()))
-    }
-
     /// Maps the payments with this mark as paid, and the others as open unless they have ended in another way.
     pub fn map(&self, payments: &mut ProposedTableMapping, basis: Basis) {
         payments.remove_field_mapping("open");
