@@ -107,8 +107,8 @@ impl fmt::Display for ChargeFieldLinks {
 
 /// Further fields of a charge that repeat one of our ids, each with its column.
 ///
-/// They are neither searched nor calibrated. They only lead to the order of a charge that lacks its links, as one does that
-/// was made in another way.
+/// They are neither searched nor calibrated. They only lead to the order of a charge that lacks its links, such as one that
+/// was made by hand.
 pub type FurtherLinks = BTreeMap<String, ChargeLinkColumn>;
 
 /// The values that one charge has in the fields of [`FurtherLinks`].

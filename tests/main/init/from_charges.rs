@@ -319,7 +319,7 @@ async fn an_orders_number_in_a_further_link_finds_a_second_charge_at_any_time() 
         .unwrap();
     assert!(!found.is_empty(), "{findings:#}");
     assert!(
-        found.iter().all(|one| one["order"] == "703"),
+        found.iter().all(|finding| finding["order"] == "703"),
         "{findings:#}"
     );
     assert_eq!(shop.verdict("pi_C3"), "charged_twice");

@@ -76,7 +76,9 @@ pub(crate) fn find(
         candidates.extend(payment_candidates(sample, payments)?);
     }
     for kind in LinkedIdKind::VARIANTS {
-        let of_kind = candidates.iter().filter(|one| one.column.kind() == *kind);
+        let of_kind = candidates
+            .iter()
+            .filter(|candidate| candidate.column.kind() == *kind);
         let mut matches: Vec<(&Candidate<'_>, Field)> = Vec::new();
         for candidate in of_kind {
             let fields = fields_holding(payments, &candidate.values, |name| {
