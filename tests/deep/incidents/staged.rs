@@ -104,6 +104,12 @@ fn options(name: &str) -> DemoEnvironmentOptions {
             provider_timeout: Duration::from_mins(1),
             ..quiet
         },
+        // The kill is the cause only of records whose lease it ended, so the lease must outlast the sending of all 400.
+        "flash-sale" => DemoEnvironmentOptions {
+            lease: Duration::from_mins(1),
+            provider_timeout: Duration::from_secs(5),
+            ..quiet
+        },
         _ => DemoEnvironmentOptions {
             provider_timeout: Duration::from_secs(5),
             ..quiet
