@@ -445,7 +445,9 @@ async fn more_stuck_records_than_are_counted_never_look_like_fewer() {
     let many = "INSERT INTO idempotency_keys (scope, key, fingerprint, status, locked_until, created_at) \
         SELECT 's', n, 'f', 'processing', now() - interval '1 hour', now() - interval '1 hour' FROM generate_series(1, 21000) n";
     ground.run(many).await;
-    let snapshot = ground.store().poll().await.unwrap();
+    let mut options = ground.options();
+    options.poll_within = Duration::from_mins(1);
+    let snapshot = PgStore::new(options).poll().await.unwrap();
     assert_eq!(
         snapshot
             .signal_count(Signal::Stuck)
