@@ -60,6 +60,21 @@ pub fn add_effects(page: &mut Document, plan: &PlanSummary) {
         let sentence = Text::from("Your command runs for each payment, starting with: ");
         page.add_remark(sentence + Text::command(command));
     }
+    if let Some(sentence) = unusual_values_sentence(&plan.effects.unusual_values) {
+        page.add_remark(Text::toned(Tone::Caution, sentence));
+    }
+}
+
+/// Lists every value, because a single one is enough to do harm.
+pub fn unusual_values_sentence(values: &[String]) -> Option<String> {
+    if values.is_empty() {
+        return None;
+    }
+    let quoted: Vec<String> = values.iter().map(|value| format!("{value:?}")).collect();
+    Some(format!(
+        "Check that your command passes none of these values to a shell: {}.",
+        quoted.join(", ")
+    ))
 }
 
 /// Adds the effects of the requests that wait for an approver, as the database has stored them.
@@ -79,7 +94,8 @@ pub fn effect_sentences(step: &PlanAssumptions) -> impl Iterator<Item = String> 
         .writes_text()
         .map(|writes| format!("Writes: {writes}."));
     let warning = step.warning.as_ref().map(|text| format!("Warning: {text}"));
-    writes.into_iter().chain(warning)
+    let values = unusual_values_sentence(&step.unusual_values);
+    [writes, warning, values].into_iter().flatten()
 }
 
 /// Counts what is left out, by its state. A plan of an earlier release, or of one named payment, has only its

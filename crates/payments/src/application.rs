@@ -5,6 +5,7 @@
 
 mod command;
 mod event;
+mod quoting;
 mod resend;
 mod template;
 mod undelivered;
@@ -156,6 +157,20 @@ impl RecordDetail {
             detail: self,
             charge: None,
         }))
+    }
+
+    /// Returns the values that are not plain in the command that records `charge`, or without one in `retry_command`.
+    pub fn unusual_command_values(&self, charge: Option<&ObservedCharge>) -> Vec<String> {
+        let template = match (charge, &self.terms.application) {
+            (None, _) => self.terms.uncharged.retry_command.as_ref(),
+            (Some(_), Some(application)) => application.command.as_ref(),
+            (Some(_), None) => None,
+        };
+        let values = PlaceholderValues {
+            detail: self,
+            charge,
+        };
+        template.map_or_else(Vec::new, |template| template.unusual_values(values))
     }
 
     /// Returns the endpoint to which a resume sends this payment's events. An application with `step_without_ref`

@@ -38,7 +38,8 @@ pub(super) fn step_lines(
             .writes_text()
             .map(|writes| labelled_row("WRITES", writes)),
     );
-    let warnings = wording.warning.iter();
+    let values = document::plan::unusual_values_sentence(&wording.unusual_values);
+    let warnings = wording.warning.iter().chain(&values);
     lines.extend(warnings.map(|warning| Line::new(StyleRole::Caution, format!(" ! {warning}"))));
     lines.push(labelled_row("RELIES ON", wording.relies_on.join(" · ")));
     let runs_team_code = planned_external_command(promises).is_some()

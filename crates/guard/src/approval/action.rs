@@ -32,7 +32,9 @@ impl ApprovalAction {
     /// Adds the totals of the whole plan to a request for approval.
     pub(crate) fn with_plan_summary(mut self, summary: &PlanSummary) -> Self {
         if let Some(plan) = &mut self.order.plan {
-            plan.group = Some(summary.clone());
+            let group = plan.group.insert(summary.clone());
+            // Each request has its own values, so storing all of them with each would only take space.
+            group.effects.unusual_values.clear();
         }
         self
     }

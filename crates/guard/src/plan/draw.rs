@@ -751,6 +751,7 @@ fn describe_assumptions(
         cannot_undo,
         if_it_fails,
         writes: planned_writes(change, promises, record, &record_facts.detail.terms),
+        unusual_values: unusual_values(change, promises, record_facts),
         warning: if retries_by_command(promises) {
             Some(retry_warning(record_facts))
         } else {
@@ -765,6 +766,28 @@ fn describe_assumptions(
                 .reduce(|first, second| format!("{first} {second}"))
         },
     }
+}
+
+fn unusual_values(
+    change: &GuardedChange,
+    promises: &[PlanLine],
+    record: &RecordWithHistory,
+) -> Vec<String> {
+    let Some(ResumeCommand::Team(_)) = planned_external_command(promises) else {
+        return Vec::new();
+    };
+    record
+        .detail
+        .unusual_command_values(charge_of_change(change, record))
+}
+
+fn charge_of_change<'r>(
+    change: &GuardedChange,
+    record: &'r RecordWithHistory,
+) -> Option<&'r ObservedCharge> {
+    let id = change.charge_id()?;
+    let mut charges = record.newest_provider_look_up()?.charges().iter();
+    charges.find(|charge| charge.is_known_by_id(id))
 }
 
 fn retry_warning(record: &RecordWithHistory) -> String {
@@ -788,9 +811,7 @@ fn served_order_warning(change: &GuardedChange, record: &RecordWithHistory) -> O
 }
 
 fn webhook_warning(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
-    let id = change.charge_id()?;
-    let mut charges = record.newest_provider_look_up()?.charges().iter();
-    let charge = charges.find(|charge| charge.is_known_by_id(id))?;
+    let charge = charge_of_change(change, record)?;
     let terms = &record.detail.terms;
     if let Some(stored) = terms
         .plan_facts

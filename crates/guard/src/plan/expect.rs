@@ -21,6 +21,9 @@ pub struct PlanAssumptions {
     /// What the service may still do to the payment after the step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
+    /// The values in the team's command that a shell would not take as plain text.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unusual_values: Vec<String>,
 }
 
 impl PlanAssumptions {

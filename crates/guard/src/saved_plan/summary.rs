@@ -71,13 +71,18 @@ pub struct PlanEffects {
     pub writes: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
+    /// The values in the team's commands that a shell would not take as plain text.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unusual_values: Vec<String>,
 }
 
 impl PlanEffects {
     pub(super) fn of<'p>(steps: impl Iterator<Item = &'p PlanAssumptions>) -> Self {
         let mut counts: BTreeMap<&PlannedWrite, usize> = BTreeMap::new();
         let mut warnings: BTreeMap<Vec<&str>, (usize, &str)> = BTreeMap::new();
+        let mut unusual_values = Vec::new();
         for step in steps {
+            unusual_values.extend(step.unusual_values.iter().cloned());
             for write in &step.writes {
                 *counts.entry(write).or_default() += 1;
             }
@@ -90,6 +95,7 @@ impl PlanEffects {
             }
         }
         Self {
+            unusual_values,
             writes: counts
                 .iter()
                 .map(|(write, count)| format!("{count} × {write}"))

@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::quoting::{CommandWords, Position, is_plain, literal_texts};
 use super::resend::{RESEND_TIMEOUT, ResendCommand};
 use super::template::{Placeholder, PlaceholderValues, Template, TemplatePart};
 use crate::time::{self, Seconds};
@@ -69,6 +70,19 @@ pub enum CommandNotRunnable {
          option"
     )]
     LooksLikeOption(Placeholder),
+    #[error(
+        "the value of {{{0}}} has characters that could run as code in its argument. Give the value an argument of \
+         its own, as in [\"sh\", \"-c\", 'PROGRAM \"$1\"', \"sh\", \"{{{0}}}\"]"
+    )]
+    CouldBecomeCode(Placeholder),
+    #[error(
+        "{program} passes its arguments to a shell, where the value of {{{placeholder}}} could run as code. Call \
+         {program} from a script that quotes the value, as in [\"SCRIPT\", \"{{{placeholder}}}\"]"
+    )]
+    ReachesShell {
+        program: String,
+        placeholder: Placeholder,
+    },
 }
 
 /// The result of running the team's `[finish]` command, which finishes a payment.
@@ -99,23 +113,79 @@ impl FinishCommandTemplate {
         &self,
         values: PlaceholderValues<'_>,
     ) -> Result<ExternalResumeCommand, CommandNotRunnable> {
-        let argument = |template: &Template| {
+        let mut arguments = Vec::new();
+        for (index, template) in self.arguments.iter().enumerate() {
             let text = template
                 .fill_placeholders(values)
                 .map_err(CommandNotRunnable::MissingValue)?;
-            match template.0.first() {
-                Some(TemplatePart::Value(name)) if text.starts_with('-') => {
-                    Err(CommandNotRunnable::LooksLikeOption(name.clone()))
-                }
-                Some(_) | None => Ok(text),
+            if let Some(TemplatePart::Value(name)) = template.0.first()
+                && text.starts_with('-')
+            {
+                return Err(CommandNotRunnable::LooksLikeOption(name.clone()));
             }
-        };
-        let arguments = self.arguments.iter().map(argument);
+            self.check_values_stay_text(index, template, values)?;
+            arguments.push(text);
+        }
         Ok(ExternalResumeCommand {
             program: self.program.clone(),
-            arguments: arguments.collect::<Result<_, _>>()?,
+            arguments,
             timeout: self.timeout,
         })
+    }
+
+    fn check_values_stay_text(
+        &self,
+        index: usize,
+        argument: &Template,
+        values: PlaceholderValues<'_>,
+    ) -> Result<(), CommandNotRunnable> {
+        let wrapper = CommandWords::new(&self.program, &self.arguments).shell_wrapper();
+        let earlier = self.arguments.get(..index).unwrap_or_default();
+        let is_word = literal_texts(argument).all(is_plain)
+            && !CommandWords::new(&self.program, earlier).expects_script();
+        let mut script = String::new();
+        for part in &argument.0 {
+            let placeholder = match part {
+                TemplatePart::Text(text) => {
+                    script.push_str(text);
+                    continue;
+                }
+                TemplatePart::Value(placeholder) => placeholder,
+            };
+            let value = values.get(placeholder).unwrap_or_default();
+            if let Some(program) = wrapper
+                && !is_plain(&value)
+            {
+                return Err(CommandNotRunnable::ReachesShell {
+                    program: program.to_owned(),
+                    placeholder: placeholder.clone(),
+                });
+            }
+            let position = if is_word {
+                Position::Word
+            } else {
+                Position::after(&script)
+            };
+            if !position.admits(&value) {
+                return Err(CommandNotRunnable::CouldBecomeCode(placeholder.clone()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the values that are not plain. A wrapper that is not known here could still pass them to a shell.
+    pub(super) fn unusual_values(&self, values: PlaceholderValues<'_>) -> Vec<String> {
+        let mut unusual = Vec::new();
+        for part in self.arguments.iter().flat_map(|argument| &argument.0) {
+            if let TemplatePart::Value(placeholder) = part
+                && let Some(value) = values.get(placeholder)
+                && !is_plain(&value)
+                && !unusual.contains(&value)
+            {
+                unusual.push(value);
+            }
+        }
+        unusual
     }
 }
 
@@ -173,5 +243,80 @@ impl fmt::Display for FinishCommandOutcome {
                 time::format_duration(*limit)
             ),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::RecordId;
+    use crate::samples::stuck_record_detail;
+
+    /// Fills in a command whose words have the placeholder `{key}`.
+    fn fill(words: &[&str], key: &str) -> Result<ExternalResumeCommand, CommandNotRunnable> {
+        let argument = |word: &&str| {
+            let mut parts = Vec::new();
+            for text in word.split("{key}") {
+                parts.push(TemplatePart::Value(Placeholder::Key));
+                parts.extend((!text.is_empty()).then(|| TemplatePart::Text(text.to_owned())));
+            }
+            Template(parts.split_off(1))
+        };
+        let command = FinishCommandTemplate {
+            program: words[0].to_owned(),
+            arguments: words[1..].iter().map(argument).collect(),
+            timeout: Seconds(60),
+        };
+        let mut detail = stuck_record_detail();
+        detail.record.id = RecordId::new("shop", key);
+        command.fill_placeholders(PlaceholderValues {
+            detail: &detail,
+            charge: None,
+        })
+    }
+
+    #[test]
+    fn a_value_is_filled_in_only_where_it_stays_text() {
+        #[rustfmt::skip]
+        let cases: &[(&[&str], &str, bool)] = &[
+            (&["bin/resume", "{key}"],                                   "a'; rm x",  true),
+            (&["bin/resume", "--key={key}"],                             "$(id)",     true),
+            (&["sh", "-c", r#"bin/resume "$1""#, "sh", "{key}"],         "a;b",       true),
+            (&["sh", "-c", "bin/resume {key}"],                          "k_1:a/b=",  true),
+            (&["sh", "-c", "bin/resume {key}"],                          "a;b",       false),
+            (&["sh", "-c", "bin/resume {key}"],                          "a b",       false),
+            (&["bash", "-lc", "bin/resume-{key}"],                       "a;b",       false),
+            (&["sh", "-c", "bin/resume '{key}'"],                        "#1042",     true),
+            (&["sh", "-c", "bin/resume '{key}'"],                        "a;$(id)",   true),
+            (&["sh", "-c", "bin/resume '{key}'"],                        "a';id;'",   false),
+            (&["sh", "-c", "bin/resume 'x' {key}"],                      "a;b",       false),
+            (&["sh", "-c", r"bin/resume \'{key}\'"],                     "a;b",       false),
+            (&["sh", "-c", r#"bin/resume "{key}""#],                     "it's #1",   true),
+            (&["sh", "-c", r#"bin/resume "{key}""#],                     "`id`",      false),
+            (&["sh", "-c", r#"bin/resume "{key}""#],                     "$(id)",     false),
+            (&["sh", "-c", "sh -c 'bin/resume {key}'"],                  "a;b",       false),
+            (&["sh", "-c", r#"psql -c "SELECT retry('{key}')""#],        "#1042",     true),
+            (&["sh", "-c", r#"psql -c "SELECT retry('{key}')""#],        "a'--",      false),
+            (&["rails", "runner", "Retry.call('{key}', 'x')"],           r"a\",       false),
+            (&["rails", "runner", r#"Retry.call("{key}")"#],             "#{exit}",   false),
+            (&["sh", "-c", "bin/resume '{key}'"],                        "a\nb",      false),
+            (&["/usr/bin/ssh", "app", "bin/resume", "{key}"],            "k-1",       true),
+            (&["/usr/bin/ssh", "app", "bin/resume", "{key}"],            "a;b",       false),
+            (&["sh", "-c", "ssh app bin/resume '{key}'"],                "a;b",       false),
+            (&["timeout", "9", "su", "app", "bin/resume", "{key}"],      "a;b",       false),
+            (&["sudo", "-u", "app", "bin/resume", "{key}"],              "a;b",       true),
+            (&["sudo", "-iu", "app", "bin/resume", "{key}"],             "$HOME",     false),
+            (&["heroku", "run", "bin/resume", "{key}"],                  "a;b",       false),
+        ];
+        for (words, key, is_filled) in cases {
+            assert_eq!(fill(words, key).is_ok(), *is_filled, "{words:?} {key:?}");
+        }
+    }
+
+    #[test]
+    fn a_refusal_shows_the_safe_form() {
+        let refused = fill(&["sh", "-c", "bin/resume {key}"], "a;b").unwrap_err();
+        let safe = r#"["sh", "-c", 'PROGRAM "$1"', "sh", "{key}"]"#;
+        assert!(refused.to_string().ends_with(safe), "{refused}");
     }
 }
