@@ -15,7 +15,7 @@ own AS MATERIALIZED (
   FROM operations i
   CROSS JOIN LATERAL (SELECT p.* FROM near_payments p WHERE {payments p is i.scope, i.key} OFFSET 0) p
 ),
--- if payments.customer_id or payments.email or orders.email
+-- if payments.customer_id or payments.email or orders.customer_id or orders.email
 days AS MATERIALIZED (
   SELECT min(c.created_at) AS since, max(c.created_at) + interval '1 day' AS until
   FROM own c WHERE c.is_unfinished GROUP BY date_trunc('day', c.created_at)
@@ -52,7 +52,11 @@ in_turn AS (
     lead(a.id) OVER w AS next_id, lead(a.order_id) OVER w AS next_order, lead(a.created_at) OVER w AS next_at
   FROM alike a
   CROSS JOIN LATERAL (VALUES
-    ('customer ' || nullif(nullif(a.customer_id, ''), '0')),
+    ('customer ' || nullif(coalesce(nullif(a.customer_id, '')
+  -- if orders.customer_id
+      , (SELECT o.customer_id FROM near_orders o WHERE o.id_raw = {a.order_id as orders.id} AND {orders o in a.order_tenant} LIMIT 1)
+  -- end
+    ), '0')),
     (nullif(lower(coalesce(nullif(a.email, '')
   -- if orders.email
       , (SELECT o.email FROM near_orders o WHERE o.id_raw = {a.order_id as orders.id} AND {orders o in a.order_tenant} LIMIT 1)

@@ -27,7 +27,8 @@ refs AS MATERIALIZED (
 ),
 repeatable AS MATERIALIZED (
   SELECT c.amount, c.created_at, c.created_at + interval '1 day' AS until FROM own c
-  WHERE c.is_unfinished AND $5::text IS NOT NULL AND {has payments.scanned_for_created} AND {has payments.customer_id or payments.email or orders.email}
+  WHERE c.is_unfinished AND $5::text IS NOT NULL AND {has payments.scanned_for_created}
+    AND {has payments.customer_id or payments.email or orders.customer_id or orders.email}
 -- if payments.corrected, payments.scanned_for_created
   UNION ALL
   SELECT c.amount, c.created_at, 'infinity' FROM own c WHERE c.status = 'failed' AND (c.changed_at < now() - interval '72 hours') IS NOT TRUE

@@ -134,7 +134,7 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
             } else {
                 "k-102"
             }),
-            "TEXT[]" if is("get_plan_facts") => {
+            "TEXT[]" if is("get_plan_facts") || is("get_other_purchases") => {
                 query.bind(vec![if nth == 0 { "acme" } else { "k-102" }])
             }
             "TEXT[]" if is("get_paid_checksums") => query.bind(vec!["2000-01-01T00:00:00Z"]),

@@ -4,7 +4,8 @@ use crate::{Count, Document, Text, Tone};
 use guard::payment_state::PaymentState;
 use guard::plan::PlanAssumptions;
 use guard::saved_plan::{
-    ApprovalReview, ChargedLeftOut, PlanStepStatus, PlanSummary, Subtotal, WebhookNotes,
+    ApprovalReview, ChargedLeftOut, PlanEffects, PlanStepStatus, PlanSummary, Subtotal,
+    WebhookNotes,
 };
 use payments::next_step::{ResumeKind, StepInPlan};
 
@@ -30,6 +31,16 @@ pub fn step_label(step: &StepInPlan) -> Text {
         StepInPlan::Unrecognised(_) => Tone::Unknown,
     };
     Text::strong(tone, step.label())
+}
+
+/// Adds what has to be read before the steps of a plan that charges customers.
+pub fn add_retry_preface(page: &mut Document, effects: &PlanEffects) {
+    if let Some(warning) = &effects.unknown_payers {
+        page.add_paragraph(Text::toned(Tone::Critical, warning));
+    }
+    if let Some(ages) = &effects.ages {
+        page.add_paragraph(ages);
+    }
 }
 
 /// Adds what follows from the steps outside the database.
@@ -96,6 +107,14 @@ pub fn effect_sentences(step: &PlanAssumptions) -> impl Iterator<Item = String> 
     let warning = step.warning.as_ref().map(|text| format!("Warning: {text}"));
     let values = unusual_values_sentence(&step.unusual_values);
     [writes, warning, values].into_iter().flatten()
+}
+
+/// Returns everything that a page would warn of for this step, in one text.
+pub fn all_warnings(step: &PlanAssumptions) -> Option<String> {
+    let payer = PlanEffects::of(std::iter::once(step)).unknown_payers;
+    let values = unusual_values_sentence(&step.unusual_values);
+    let warnings = [payer, step.warning.clone(), values].into_iter().flatten();
+    warnings.reduce(|all, next| format!("{all} {next}"))
 }
 
 /// Counts what is left out, by its state. A plan of an earlier release, or of one named payment, has only its

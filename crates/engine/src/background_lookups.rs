@@ -251,12 +251,15 @@ impl LookupWorker {
             EvidenceFreshness::Saved,
         )
         .await;
-        let now = clock::now().0;
-        let mut results = BTreeMap::new();
-        for record in looked_up
+        let mut records: Vec<_> = looked_up
             .into_iter()
             .map(crate::lookup::RecordWithLookup::into_record)
-        {
+            .collect();
+        let all = records.iter_mut().collect();
+        Box::pin(crate::other_purchases::search(&self.store, all)).await;
+        let now = clock::now().0;
+        let mut results = BTreeMap::new();
+        for record in records {
             if let Some(result) =
                 PaymentLookupSummary::from_newest_lookup(&record, &self.context, record.at)
             {
@@ -322,6 +325,7 @@ fn summary_with_unknown_state(target: &Target, at: Instant) -> Option<PaymentLoo
     Some(PaymentLookupSummary {
         too_much: None,
         in_group: None,
+        repeat: None,
         id: target.id.clone(),
         version: target.version.clone()?,
         at,

@@ -25,6 +25,7 @@ pub mod lookup;
 mod missed_event;
 pub mod observer;
 pub mod open_violations;
+mod other_purchases;
 mod paid_siblings;
 pub mod payer;
 pub mod poller;

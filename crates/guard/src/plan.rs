@@ -35,7 +35,7 @@ pub use draw::{
     current_recovery_decision, decide_recovery_for_lease_holder, plan_requested_action,
 };
 pub(super) use draw::{describe_guarantees, order_id_hash_input, plan_resume_as_lease_holder};
-pub use expect::{ExpectedPaymentValues, PlanAssumptions};
+pub use expect::{ExpectedPaymentValues, PlanAssumptions, RetriedPurchase};
 pub(super) use finishing::{
     expected_order_version, plan_lines_for_uncharged_payment, plan_lines_to_record_charge,
 };

@@ -5,11 +5,13 @@ use std::borrow::Cow;
 use crate::plan::{StepRefusal, current_recovery_decision};
 use crate::record_history::RecordWithHistory;
 use payments::application::Redelivery;
+use payments::evidence::ObservedCharge;
 use payments::next_step::{NamedStep, NextStep, UnchargedStep, Underway, check_resumable};
 use payments::policy::OperatorContext;
-use payments::recovery::{RecoveryStep, step_once_proven};
-use payments::terms::ResumeExecutor;
-use payments::time::{Instant, Seconds};
+use payments::record::RecordStatus;
+use payments::recovery::{Decision, RecoveryStep, step_once_proven};
+use payments::terms::{OtherPurchases, ResumeExecutor};
+use payments::time::{self, Instant, Seconds};
 
 /// Whether the operator has named the record, or has asked for all that allow a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,19 +90,12 @@ impl RecordWithHistory {
                 why,
             });
         }
-        let decision = step_once_proven(
-            detail,
-            &self.evidence,
-            &context.operator_as_lease_holder(),
-            &context.policy,
-            &context.provider_guarantees_for_record(&detail.record),
-            at,
-        );
+        let decision = self.decide_once_proven(step, context, at);
         check_resumable(detail, &decision.step)?;
         let next = NextStep::choose(detail, &decision, Underway::Nothing, None);
         let why = match decision.step {
             _ if next.uncharged() == Some(step) && chosen == Chosen::ByName => return Ok(()),
-            _ if next.uncharged() == Some(step) => return Ok(self.check_in_group(step)?),
+            _ if next.uncharged() == Some(step) => return self.check_in_group(step, context, at),
             RecoveryStep::Refuse(refusal) => refusal.to_string(),
             RecoveryStep::Wait { why, .. } | RecoveryStep::LookUpFirst { why } => why,
             RecoveryStep::NothingToDo => "The record is done.".to_owned(),
@@ -120,40 +115,117 @@ impl RecordWithHistory {
         Err(Obstacle { next, why })
     }
 
-    fn check_in_group(&self, step: UnchargedStep) -> Result<(), StepRefusal> {
-        let (terms, id) = (&self.detail.terms, &self.detail.record.id);
-        let alone = format!(
-            "plan it alone with unstuck resume {} {} --step {} --act",
-            id.scope,
-            id.key,
-            step.kind().as_str()
-        );
-        match step {
+    fn decide_once_proven(
+        &self,
+        step: UnchargedStep,
+        context: &OperatorContext,
+        at: Instant,
+    ) -> Decision {
+        let detail = &self.asking_for(Some(NamedStep::Uncharged(step))).detail;
+        step_once_proven(
+            detail,
+            &self.evidence,
+            &context.operator_as_lease_holder(),
+            &context.policy,
+            &context.provider_guarantees_for_record(&detail.record),
+            at,
+        )
+    }
+
+    fn check_in_group(
+        &self,
+        step: UnchargedStep,
+        context: &OperatorContext,
+        at: Instant,
+    ) -> Result<(), Obstacle> {
+        let terms = &self.detail.terms;
+        let refusal = match step {
             UnchargedStep::NotCharged
                 if terms.fail == ResumeExecutor::Service
                     && terms.adopt != ResumeExecutor::Service =>
             {
-                Err(StepRefusal::new(
+                StepRefusal::new(
                     "[finish.fail] is missing, so nothing says how a failed payment is written.",
                     "Add it, and run unstuck install --apply.",
-                ))
+                )
             }
-            UnchargedStep::LetRetry if terms.uncharged.retry_command.is_none() => {
-                Err(StepRefusal::new(
-                    "[finish] has no retry_command, with which your service would go on with a key.",
-                    format!("Set it. If you run a recoverer instead, {alone}"),
-                ))
-            }
-            UnchargedStep::LetRetry if let Some(payment) = self.repeated_by() => {
-                Err(StepRefusal::new(
+            UnchargedStep::LetRetry if terms.uncharged.retry_command.is_none() => StepRefusal::new(
+                "[finish] has no retry_command, with which your service would go on with a key.",
+                format!(
+                    "Set it. If you run a recoverer instead, plan it alone with {}",
+                    self.command_to_retry_alone()
+                ),
+            ),
+            UnchargedStep::LetRetry if let Some(why) = self.explain_other_purchase(context, at) => {
+                StepRefusal::new(
+                    why,
                     format!(
-                        "The customer began payment {payment} of the same amount afterwards, and may have bought the same again."
+                        "If both purchases are wanted, plan it alone with {}",
+                        self.command_to_retry_alone()
                     ),
-                    format!("If not, {alone}"),
-                ))
+                )
             }
-            UnchargedStep::NotCharged | UnchargedStep::LetRetry => Ok(()),
-        }
+            UnchargedStep::LetRetry
+                if let OtherPurchases::SearchFailed(why) = &terms.uncharged.other_purchases =>
+            {
+                refuse_without_search(why)
+            }
+            UnchargedStep::NotCharged | UnchargedStep::LetRetry => return Ok(()),
+        };
+        Err(refusal.into())
+    }
+
+    fn command_to_retry_alone(&self) -> String {
+        let id = &self.detail.record.id;
+        format!(
+            "unstuck resume {} {} --step hand_back --act",
+            id.scope, id.key
+        )
+    }
+
+    /// Names the purchase that keeps this record out of a group, and says when it can be marked as not charged instead.
+    pub fn explain_other_purchase(&self, context: &OperatorContext, at: Instant) -> Option<String> {
+        let other = self.describe_other_purchase()?;
+        let step = self
+            .decide_once_proven(UnchargedStep::NotCharged, context, at)
+            .step;
+        let when = if let RecoveryStep::Wait { look_again, .. } = step {
+            let time = time::format_hh_mm_dated_unless_today(look_again, at);
+            format!("after {time}")
+        } else if step == RecoveryStep::FinishAsNotCharged {
+            "now".to_owned()
+        } else {
+            "once the provider has forgotten its key".to_owned()
+        };
+        Some(format!(
+            "{other} This record can be marked as not charged {when}."
+        ))
+    }
+
+    /// Whether `retry_command` could charge this record, so that its payer's other purchases matter.
+    pub fn may_be_retried(&self) -> bool {
+        let (record, terms) = (&self.detail.record, &self.detail.terms);
+        terms.uncharged.retry_command.is_some()
+            && record.status == RecordStatus::Processing
+            && record.provider_ref.is_none()
+            && self
+                .newest_provider_look_up()
+                .is_some_and(|lookup| !lookup.charges().iter().any(ObservedCharge::holds_money))
+    }
+
+    pub fn awaits_search_for_other_purchases(&self) -> bool {
+        self.may_be_retried()
+            && self.detail.terms.uncharged.other_purchases == OtherPurchases::NotSearched
+    }
+
+    /// Returns a sentence about the purchase that a retry might repeat, if one was found.
+    pub(crate) fn describe_other_purchase(&self) -> Option<String> {
+        let OtherPurchases::Found(name) = &self.detail.terms.uncharged.other_purchases else {
+            return None;
+        };
+        Some(format!(
+            "The customer may have bought the same again with {name}."
+        ))
     }
 
     /// Returns the pause after which another lookup advances the proof. Returns `None` if the proof is complete, or if the
@@ -176,4 +248,11 @@ impl RecordWithHistory {
         let now = self.at.max(self.newest_provider_look_up()?.started_at);
         (look_again <= pause.after(now)).then_some(pause)
     }
+}
+
+pub(crate) fn refuse_without_search(why: &str) -> StepRefusal {
+    StepRefusal::new(
+        format!("It is NOT KNOWN whether the customer has bought the same again, because {why}."),
+        "Plan again.",
+    )
 }

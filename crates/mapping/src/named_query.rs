@@ -41,6 +41,8 @@ pub enum NamedQuery {
     Record,
     /// Reads what a plan says about each of several operations besides its step.
     PlanFacts,
+    /// Finds out whether the payers of the given operations have another purchase that may have been charged.
+    OtherPurchases,
     /// Finds the payment operations that send the given idempotency keys to the provider.
     KeyOwners,
     /// Reads the newest paid payments, which are used to test (calibrate) the provider lookups.
@@ -159,6 +161,7 @@ impl NamedQuery {
                 | Self::Approvals
                 | Self::Paid
                 | Self::Owners
+                | Self::OtherPurchases
         )
     }
 

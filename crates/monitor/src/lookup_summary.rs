@@ -22,6 +22,9 @@ pub struct PaymentLookupSummary {
     /// The step by which a group can end this record, if it has no charge. Its plan makes the lookups of the proof.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub in_group: Option<UnchargedStep>,
+    /// Why no group retries this record, if its customer may have bought the same again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeat: Option<String>,
     /// What the extra charge holds, if the purchase was charged twice. It may differ from the payment's amount.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub too_much: Option<Money>,
@@ -61,6 +64,10 @@ impl PaymentLookupSummary {
             too_much: balance.too_much(),
             next,
             in_group,
+            repeat: in_group
+                .is_none()
+                .then(|| history.explain_other_purchase(context, at))
+                .flatten(),
         })
     }
 }

@@ -27,7 +27,7 @@ pub use rows::{
     DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentWithSameIdempotencyKey,
     RowDataForResumeChecks,
 };
-pub use uncharged::{SendFence, UnchargedTerms};
+pub use uncharged::{OtherPurchases, SendFence, UnchargedTerms};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentMappingDetails {

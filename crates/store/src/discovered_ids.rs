@@ -87,9 +87,9 @@ impl PgStore {
         let Some(mapping) = &self.options.mapping else {
             return true;
         };
-        mapping
-            .tables
-            .values()
+        [mapping::Relation::Payments, mapping::Relation::Orders]
+            .iter()
+            .filter_map(|relation| mapping.tables.get(relation))
             .any(|table| table.has_column_role("customer_id") || table.has_column_role("email"))
     }
 

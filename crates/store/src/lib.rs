@@ -38,6 +38,7 @@ mod live_state;
 mod names;
 mod operator_role;
 pub mod options;
+mod other_purchases;
 mod poll;
 pub mod postgres;
 pub mod readiness;

@@ -35,6 +35,7 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_recoverer" => "the recoverer's status",
         "get_record" => "record details",
         "get_plan_facts" => "the statuses, repeated orders and webhooks that a plan names",
+        "get_other_purchases" => "the search for a payer's other purchases before a retry",
         "get_timeline" => "record timelines",
         "get_key_owners" => "matching charges by provider key",
         "get_owners" => "matching charges to payment rows",

@@ -153,6 +153,7 @@ fn review_page(review: &ApprovalReview) -> Document {
     let Some(requester) = review.requests.first().map(describe_requester) else {
         return page;
     };
+    plan::add_retry_preface(&mut page, &review.effects());
     if is_stated {
         page.details(|page| {
             if count > MAX_PAYMENTS_PRINTED_SINGLY {

@@ -32,6 +32,7 @@ impl PlanPage<'_> {
         };
         let webhooks = WebhookNotes::of(self.proposals);
         let mut page = Document::default();
+        plan::add_retry_preface(&mut page, &summary.effects);
         page.summary(|page| self.add_overview(page, &summary));
         add_caveats(&mut page);
         page.details(|page| self.add_payments(page, &summary));

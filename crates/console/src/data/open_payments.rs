@@ -69,7 +69,9 @@ impl ConsoleData {
         let read = self
             .records
             .get(&record.id)
-            .filter(|history| history.detail.record.version == record.version);
+            .filter(|history| history.detail.record.version == record.version)
+            // A page reads its record without searching for the payer's other purchases, as the background does.
+            .filter(|history| background.is_none() || !history.awaits_search_for_other_purchases());
         let own = read.and_then(|history| {
             let now = self
                 .snapshot()

@@ -65,6 +65,7 @@ fn looked_up(number: u64, state: PaymentState, next: NextStep) -> PaymentLookupS
     PaymentLookupSummary {
         too_much: None,
         in_group: None,
+        repeat: None,
         id: record.id,
         version: record.version,
         at: ago(5),

@@ -9,12 +9,16 @@ use mapping::ColumnRoleSource;
 
 use super::basis::{Basis, Claim};
 use super::field::{self, OwnOrParentTableColumn};
+use super::names::lexicon::WordMeaning;
+use super::names::means_any;
+use super::names::roles::CUSTOMER_ID_COLUMN_RULES;
+use super::names::scoring::best_scoring_column;
 use super::orders::DiscoveredOrderTable;
 use super::payments::Payments;
 use super::payments::pairs::Pair;
 use crate::ask::Answers;
-use crate::sample::catalogue::{CatalogueColumn, Table};
-use crate::sample::{Sample, Sampled};
+use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use crate::sample::{Missing, Sample, Sampled};
 
 /// The number of payers from which their values are compared.
 const MIN_PAYERS: usize = 3;
@@ -28,6 +32,7 @@ const PAYMENTS_WITH_ONE_ADDRESS: usize = 20;
 pub(crate) struct Buyer {
     own_email: Option<OwnOrParentTableColumn>,
     order_email: Option<OwnOrParentTableColumn>,
+    order_customer: Option<String>,
     customer: Customer,
     evidence: Vec<String>,
 }
@@ -61,6 +66,7 @@ impl Buyer {
         payments.evidence.extend(self.evidence);
         if let Some(order) = order {
             order.email = self.order_email;
+            order.customer_id = self.order_customer;
         }
     }
 }
@@ -82,15 +88,17 @@ pub(crate) fn find(
     let mut evidence = Vec::new();
     let own_sql = |field: &OwnOrParentTableColumn| field.value_sql_for_alias("t");
     let own_email = find_email(sample, payments, &payments.table, &own_sql, &mut evidence)?;
-    let mut order_email = None;
+    let (mut order_email, mut order_customer) = (None, None);
     if let Some(order) = order.filter(|order| order.hop.is_some()) {
         let sql = |field: &OwnOrParentTableColumn| order.order_field_sql_for_payment(field);
         order_email = find_email(sample, payments, &order.table, &sql, &mut evidence)?;
+        order_customer = find_order_customer(sample, payments, order)?;
     }
     let customer = find_customer(sample, payments, &mut evidence)?;
     Ok(Buyer {
         own_email,
         order_email,
+        order_customer,
         customer,
         evidence,
     })
@@ -184,6 +192,68 @@ fn find_customer(
     Ok(result)
 }
 
+/// Returns the column of the orders that has one value for each of the provider's payers. Only payers who came back tell
+/// it from the order's own ids, so without enough of them the column also has to be named like a customer.
+fn find_order_customer(
+    sample: &Sample,
+    payments: &Payments,
+    order: &DiscoveredOrderTable,
+) -> Sampled<Option<String>> {
+    let payers: BTreeSet<&str> = payments.pairs.iter().filter_map(payer_of).collect();
+    if payers.len() < MIN_PAYERS {
+        return Ok(None);
+    }
+    let named = best_scoring_column(&CUSTOMER_ID_COLUMN_RULES, &order.table, &[]);
+    let named = named.map(|(column, _)| column);
+    let mut candidates = Vec::from_iter(named);
+    if payments.pairs.iter().count() >= payers.len() + MIN_PAYERS {
+        let columns = order.table.columns.iter();
+        candidates.extend(columns.filter(|column| may_name_customer(column, order)));
+    }
+    let read = |column: &&CatalogueColumn| {
+        let field = OwnOrParentTableColumn::from_column_without_join(column);
+        let sql = order.order_field_sql_for_payment(&field);
+        sample.evaluate(&payments.table, &payments.rows, &sql)
+    };
+    let all_values = Missing::gather(candidates.iter().map(read))?;
+    for (column, values) in candidates.into_iter().zip(all_values) {
+        let fits = match compare(payments, &values, provider_customer) {
+            Fit::Contradicted => false,
+            Fit::NotKnown => Some(column) == named || follows_returning_payers(payments, &values),
+            Fit::Equal => true,
+        };
+        if fits {
+            return Ok(Some(column.name.clone()));
+        }
+    }
+    Ok(None)
+}
+
+fn may_name_customer(column: &CatalogueColumn, order: &DiscoveredOrderTable) -> bool {
+    *column != order.key
+        && (column.kind() == ColumnTypeKind::Uuid || means_any(&column.name, &[WordMeaning::Id]))
+}
+
+/// Whether several payers came back, and each payer has one value that no other has.
+fn follows_returning_payers(payments: &Payments, values: &[Option<String>]) -> bool {
+    let mut purchases: BTreeMap<(&str, &str), usize> = BTreeMap::new();
+    for pair in payments.pairs.iter() {
+        if let (Some(payer), Some(Some(value))) = (payer_of(pair), values.get(pair.row)) {
+            *purchases.entry((payer, value)).or_default() += 1;
+        }
+    }
+    let payers: BTreeSet<_> = purchases.keys().map(|(payer, _)| payer).collect();
+    let distinct: BTreeSet<_> = purchases.keys().map(|(_, value)| value).collect();
+    let returning = purchases.values().filter(|count| **count > 1).count();
+    returning >= MIN_PAYERS && payers.len() == purchases.len() && distinct.len() == purchases.len()
+}
+
+fn payer_of(pair: &Pair) -> Option<&str> {
+    let details = &pair.charge.details;
+    let payer = details.email.as_ref().or(details.customer.as_ref());
+    payer.or(details.card.as_ref()).map(String::as_str)
+}
+
 fn provider_customer(pair: &Pair) -> Option<&str> {
     pair.charge.details.customer.as_deref()
 }
@@ -205,13 +275,7 @@ fn compare(
         compared += 1;
         equal += usize::from(shown(pair).is_some_and(|shown| shown.eq_ignore_ascii_case(value)));
         distinct.insert(value);
-        let details = &pair.charge.details;
-        if let Some(payer) = details
-            .email
-            .as_ref()
-            .or(details.customer.as_ref())
-            .or(details.card.as_ref())
-        {
+        if let Some(payer) = payer_of(pair) {
             by_payer.entry(payer).or_default().push(value);
         }
     }

@@ -44,6 +44,7 @@ pub struct DiscoveredOrderTable {
     code_in_document: Option<String>,
     pub(crate) currency: Option<(OwnOrParentTableColumn, Basis)>,
     pub(crate) email: Option<OwnOrParentTableColumn>,
+    pub(crate) customer_id: Option<String>,
     pub(crate) status: Option<CatalogueColumn>,
     pub(crate) paid: Option<ColumnRoleSource>,
     pub(crate) paid_basis: Basis,
@@ -324,6 +325,7 @@ impl DiscoveredOrderTable {
             is_numbered_per_scope: false,
             currency: None,
             email: None,
+            customer_id: None,
             status: None,
             paid: None,
             paid_basis: Proven,
@@ -399,6 +401,10 @@ impl DiscoveredOrderTable {
         }
         if let Some((currency, basis)) = &self.currency {
             relation.set_field_mapping("currency", currency.to_mapped_source(), *basis);
+        }
+        if let Some(column) = &self.customer_id {
+            let source = ColumnRoleSource::One(column.clone());
+            relation.set_field_mapping("customer_id", source, Proven);
         }
         if let Some(email) = &self.email {
             relation.set_field_mapping("email", email.to_mapped_source(), Proven);

@@ -31,11 +31,11 @@ use super::canary::{CanaryCheck, RulesSatisfiedBeforeChange, blocking_reason_fro
 use super::watcher::BatchProgressReporter;
 use super::{BATCH_SIZE, freshness_for_steps};
 use crate::ask_provider::{ChargeReadings, EvidenceFreshness, read_charges_ahead};
-use crate::clock;
 use crate::executor::{FinalProviderCheck, LookupStorage};
 use crate::session::{
     OperatorSession, RecordLookupResult, RecordProcessingError, is_provider_unreachable,
 };
+use crate::{clock, other_purchases};
 use resending::RESEND_BATCH_SIZE;
 use trial::Trial;
 
@@ -91,7 +91,7 @@ pub struct ApplyPlanJob<'a> {
     write_session: Option<WriteSessionKeeper>,
     trial: Trial,
     wait_for_handler: Duration,
-    /// Whether the rest of the batch has to be looked up again, because a slow handler has let its lookups grow old.
+    /// Whether the rest of the batch has to be looked up again, because a slow handler or a retry has let its lookups grow old.
     is_postponed: bool,
 }
 
@@ -354,8 +354,15 @@ impl<'a> ApplyPlanJob<'a> {
     async fn plan_again_and_write(
         &mut self,
         due: Vec<&mut PlanStepWithResult<'a>>,
-        answers: Vec<RecordLookupResult>,
+        mut answers: Vec<RecordLookupResult>,
     ) {
+        if due.iter().any(|slot| slot.step.retries_by_command()) {
+            Box::pin(other_purchases::search_after(
+                &self.session.store,
+                &mut answers,
+            ))
+            .await;
+        }
         if answers.len() >= FIRST_BATCH_SIZE && answers.iter().all(is_provider_unreachable) {
             self.halt(PROVIDER_DOWN_MESSAGE);
         }
@@ -502,16 +509,15 @@ impl<'a> ApplyPlanJob<'a> {
             .into_iter()
             .partition(|(slot, _)| slot.step.resends_webhook());
         Box::pin(self.resend_webhooks(resends)).await;
-        // The lookup of the batch was made just before its first retry, which is usually its only one.
-        let mut before_retry = FinalProviderCheck::StoredLookup;
         for (slot, armed) in changes {
             if self.halted.is_some() || self.is_postponed {
                 break;
             }
             let has_command = planned_external_command(&slot.step.promises).is_some();
             if slot.step.retries_by_command() {
-                Box::pin(self.retry(slot, armed, before_retry)).await;
-                before_retry = FinalProviderCheck::Separate(EvidenceFreshness::Fresh);
+                Box::pin(self.retry(slot, armed)).await;
+                // A batch usually has one retry. Any further one needs a new lookup and a new search for other purchases.
+                self.is_postponed = true;
             } else if has_command || !self.verified.contains(&slot.step.kind()) {
                 Box::pin(self.apply_canary_change(slot, armed)).await;
             } else {

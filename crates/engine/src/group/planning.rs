@@ -14,8 +14,8 @@ use payments::time::Seconds;
 
 use crate::clock;
 use crate::executor::LookupStorage;
-use crate::payer;
 use crate::session::{OperatorSession, RecordLookupResult};
+use crate::{other_purchases, payer};
 use payments::live::ReconciliationFinding;
 
 /// The number of payments that are looked up together, and share the provider's lists.
@@ -194,10 +194,15 @@ impl<'a> PlanningJob<'a> {
             }
         }
         let (storage, freshness) = (self.storage, self.storage.required_freshness());
-        let answers = Box::pin(self.session.look_up_at_providers(
+        let mut answers = Box::pin(self.session.look_up_at_providers(
             records.clone(),
             storage,
             freshness,
+        ))
+        .await;
+        Box::pin(other_purchases::search_after(
+            &self.session.store,
+            &mut answers,
         ))
         .await;
         for (before, answer) in records.into_iter().zip(answers) {

@@ -10,7 +10,8 @@ use super::{
     plan_lines_for_uncharged_payment, plan_lines_to_record_charge, planned_external_command,
     planned_resend, planned_writes, redelivers,
 };
-use crate::plan::expect::PlanAssumptions;
+use crate::plan::expect::{PlanAssumptions, RetriedPurchase};
+use crate::uncharged::refuse_without_search;
 use payments::application::{FinishViaAppInstruction, Redelivery, ResumeCommand, SecondDelivery};
 use payments::balance::PaymentRowState;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
@@ -20,7 +21,7 @@ use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{self, Correction, Decision, RecoveryStep};
-use payments::terms::OperatorHoldKind;
+use payments::terms::{OperatorHoldKind, OtherPurchases};
 use payments::time::{self, Instant, Now};
 
 /// The format of a plan's hash, named after the release that introduced it. It does not follow the
@@ -161,12 +162,7 @@ pub fn plan_requested_action(
     hashed.extend(plan_hash_inputs_for_mapping_and_order(mapping, &promises));
     hashed.extend(plan_hash_part_for_external_command(&promises));
     if retries_by_command(&promises) {
-        // A customer who buys the same again while the plan waits must not be charged by it.
-        hashed.extend(
-            record_facts
-                .repeated_by()
-                .map(|payment| format!("repeated by {payment}")),
-        );
+        hashed.extend(other_purchase_hash_input(record_facts)?);
     }
     hashed.extend(change.plan_hash_inputs());
     let hash = hash_plan_parts(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
@@ -204,6 +200,16 @@ pub(crate) fn order_id_hash_input(record: &Record) -> Option<String> {
     }
     let order = record.order.as_ref()?;
     Some(format!("order {order}"))
+}
+
+/// A customer who buys the same again while the plan waits must not be charged by it, so that changes its hash.
+fn other_purchase_hash_input(record: &RecordWithHistory) -> Result<Option<String>, StepRefusal> {
+    match &record.detail.terms.uncharged.other_purchases {
+        OtherPurchases::NotSearched => Err(refuse_without_search("no search was made")),
+        OtherPurchases::SearchFailed(why) => Err(refuse_without_search(why)),
+        OtherPurchases::PayerNotKnown | OtherPurchases::None => Ok(None),
+        OtherPurchases::Found(name) => Ok(Some(format!("repeated by {name}"))),
+    }
 }
 
 fn audit_log_plan_line(
@@ -751,6 +757,7 @@ fn describe_assumptions(
         cannot_undo,
         if_it_fails,
         writes: planned_writes(change, promises, record, &record_facts.detail.terms),
+        retried: retries_by_command(promises).then(|| retried_purchase(record_facts)),
         unusual_values: unusual_values(change, promises, record_facts),
         warning: if retries_by_command(promises) {
             Some(retry_warning(record_facts))
@@ -791,12 +798,26 @@ fn charge_of_change<'r>(
 }
 
 fn retry_warning(record: &RecordWithHistory) -> String {
-    match record.repeated_by() {
-        Some(payment) => format!(
-            "The customer will be CHARGED, and may have bought the same again with payment {payment}."
-        ),
-        None if record.detail.record.payment.is_none() => "The customer will be CHARGED. Without a payment row, it is NOT KNOWN whether they have bought the same again.".to_owned(),
-        None => "The customer will be CHARGED, and only a refund undoes that.".to_owned(),
+    let charged = "The customer will be CHARGED, and only a refund undoes that.";
+    match record.describe_other_purchase() {
+        Some(other) => format!("{other} {charged}"),
+        None => charged.to_owned(),
+    }
+}
+
+fn retried_purchase(record: &RecordWithHistory) -> RetriedPurchase {
+    let detail = &record.detail;
+    let table = if detail.terms.rows.order.is_some() {
+        "orders"
+    } else if detail.record.payment.is_some() {
+        "payments"
+    } else {
+        "idempotency_keys"
+    };
+    let lacks_payer = detail.terms.uncharged.other_purchases == OtherPurchases::PayerNotKnown;
+    RetriedPurchase {
+        age: time::age(detail.record.created_at, record.at),
+        table_without_payer: lacks_payer.then(|| table.to_owned()),
     }
 }
 

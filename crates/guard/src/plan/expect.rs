@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::PlannedWrite;
 use payments::ids::{OrderId, PaymentId, ProviderRef, Version};
 use payments::recovery::Correction;
+use payments::time::Seconds;
 
 /// The assumptions and guarantees of a plan, as the operator reads them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +25,16 @@ pub struct PlanAssumptions {
     /// The values in the team's command that a shell would not take as plain text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unusual_values: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retried: Option<RetriedPurchase>,
+}
+
+/// What helps to judge whether a customer still expects the charge of a retry.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RetriedPurchase {
+    pub age: Seconds,
+    /// If the payer is not known, the table whose mapping could name them.
+    pub table_without_payer: Option<String>,
 }
 
 impl PlanAssumptions {

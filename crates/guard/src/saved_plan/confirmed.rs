@@ -184,6 +184,12 @@ impl ConfirmedPlan {
         check_record_unchanged(step, record)?;
         let record = &*record.asking_for(named_step(step.step, &step.promises));
         let plan = plan_requested_action(RequestedAction::Resume, record, context, now)?;
+        if *plan.hash() != step.hash
+            && step.retries_by_command()
+            && let Some(why) = record.describe_other_purchase()
+        {
+            return Err(StepRefusal::unapplied(why, NEW_PLAN_ADVICE));
+        }
         if *plan.hash() != step.hash || plan.record().order != step.order {
             let why = "The provider was asked again, and its response no longer leads to the planned \
                        step with this configuration and these rows, so the step was skipped.";

@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use super::{LeftOut, ProposedRecoveryStep};
 use crate::approval::ApprovalRequirement;
 use crate::payment_state::PaymentState;
-use crate::plan::{PlanAssumptions, PlannedWrite};
+use crate::plan::{PlanAssumptions, PlannedWrite, RetriedPurchase};
 use crate::plan_line::{PlanLine, planned_correction};
 use payments::money::{Money, Totals};
+use payments::time::format_duration_for_prose;
 
 /// The maximum number of example payments that a plan summary lists for each group of excluded payments.
 const MAX_EXAMPLES_PER_GROUP: usize = 3;
@@ -74,14 +75,22 @@ pub struct PlanEffects {
     /// The values in the team's commands that a shell would not take as plain text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unusual_values: Vec<String>,
+    /// The warning that some retries have no known payer. A plan shows it before everything else.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unknown_payers: Option<String>,
+    /// A sentence with the ages of the oldest and the newest purchase that is retried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ages: Option<String>,
 }
 
 impl PlanEffects {
-    pub(super) fn of<'p>(steps: impl Iterator<Item = &'p PlanAssumptions>) -> Self {
+    pub fn of<'p>(steps: impl Iterator<Item = &'p PlanAssumptions>) -> Self {
         let mut counts: BTreeMap<&PlannedWrite, usize> = BTreeMap::new();
         let mut warnings: BTreeMap<Vec<&str>, (usize, &str)> = BTreeMap::new();
         let mut unusual_values = Vec::new();
+        let mut retried = Vec::new();
         for step in steps {
+            retried.extend(&step.retried);
             unusual_values.extend(step.unusual_values.iter().cloned());
             for write in &step.writes {
                 *counts.entry(write).or_default() += 1;
@@ -96,6 +105,8 @@ impl PlanEffects {
         }
         Self {
             unusual_values,
+            unknown_payers: describe_unknown_payers(&retried),
+            ages: describe_ages(&retried),
             writes: counts
                 .iter()
                 .map(|(write, count)| format!("{count} × {write}"))
@@ -106,6 +117,35 @@ impl PlanEffects {
                 .reduce(|all, next| format!("{all} {next}")),
         }
     }
+}
+
+fn describe_unknown_payers(retried: &[&RetriedPurchase]) -> Option<String> {
+    let tables: Vec<&String> = retried
+        .iter()
+        .filter_map(|purchase| purchase.table_without_payer.as_ref())
+        .collect();
+    let table = tables.first()?;
+    let records = if tables.len() == 1 {
+        "record"
+    } else {
+        "records"
+    };
+    Some(format!(
+        "The payer of {} {records} is NOT KNOWN, so a retry may charge a customer who has bought the same again. \
+         Map customer_id or email in the section of the {table}.",
+        tables.len()
+    ))
+}
+
+fn describe_ages(retried: &[&RetriedPurchase]) -> Option<String> {
+    let ages = retried.iter().map(|purchase| purchase.age);
+    let newest = format_duration_for_prose(ages.clone().min()?);
+    let oldest = format_duration_for_prose(ages.max()?);
+    Some(match retried {
+        [_] => format!("The purchase is {oldest} old."),
+        _ if oldest == newest => format!("The purchases are {oldest} old."),
+        _ => format!("The oldest purchase is {oldest} old, and the newest {newest}."),
+    })
 }
 
 impl Subtotal {

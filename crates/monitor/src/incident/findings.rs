@@ -110,6 +110,7 @@ impl NextSteps for FindingsByPurchase {
             state,
             next,
             in_group: None,
+            repeat: None,
             too_much: if is_twice {
                 purchase.row.money.clone()
             } else {

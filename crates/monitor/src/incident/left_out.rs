@@ -39,6 +39,7 @@ pub fn left_out_of_plan(
                 state,
                 next: proposal.step,
                 in_group: None,
+                repeat: None,
                 too_much: proposal.too_much.clone(),
             };
             lookups.insert(record.id.clone(), lookup);

@@ -131,6 +131,9 @@ impl ResumeDialog {
         let mut lines = Vec::from_iter(self.redrawn_line());
         lines.extend(standing_line(draft));
         lines.extend(self.break_glass_line());
+        lines.extend(document_lines(|page| {
+            plan::add_retry_preface(page, &summary.effects);
+        }));
         if !lines.is_empty() {
             lines.push(Line::empty());
         }

@@ -95,7 +95,8 @@ impl ReviewDialog {
             )];
         };
         let ticket = first.ticket.as_deref().unwrap_or("none");
-        let mut lines = vec![
+        let mut lines = document_lines(|page| plan::add_retry_preface(page, &review.effects()));
+        lines.extend([
             labelled_row(
                 "REQUESTED BY",
                 format!(
@@ -104,7 +105,7 @@ impl ReviewDialog {
                 ),
             ),
             labelled_row("REASON", first.own_words()),
-        ];
+        ]);
         lines.extend(approval_reason_lines(&review.reasons_for_approval()));
         lines.extend(self.state_lines(first, data, now));
         lines.push(Line::empty());

@@ -27,6 +27,13 @@ pub(super) fn next_step_lines(
     if data.setup.team.seat == ConsoleUserRole::Support {
         return vec![line(for_support(verdict.purchase_step()))];
     }
+    if !data.is_escalated_or_awaiting_action(id)
+        && let Some(record) = data.newest_known_record(id)
+        && let Some(repeat) = data.state_and_step(record).and_then(|known| known.repeat)
+    {
+        let advice = "escalate it (press a, then h), so that somebody asks the customer.";
+        return vec![line(&[advice]), Line::plain(format!("         {repeat}"))];
+    }
     if let Some(own) = data.next_recovery_step(id, now)
         && verdict.is_better_explained_by(&own)
     {

@@ -19,12 +19,9 @@ const WITHOUT_RESULT: StopMessages = StopMessages {
 };
 
 impl<'a> ApplyPlanJob<'a> {
-    pub(super) async fn retry(
-        &mut self,
-        slot: &mut PlanStepWithResult<'a>,
-        armed: Armed,
-        check: FinalProviderCheck,
-    ) {
+    pub(super) async fn retry(&mut self, slot: &mut PlanStepWithResult<'a>, armed: Armed) {
+        // The lookup of the batch was made just now.
+        let check = FinalProviderCheck::StoredLookup;
         self.execute_and_verify(vec![&mut *slot], vec![armed], check)
             .await;
         match slot.status() {
