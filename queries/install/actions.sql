@@ -549,7 +549,8 @@ BEGIN
         - interval '1 second' * greatest(l.key_margin_s, coalesce(unstuck.number(o ->> 'key_margin_s'), 0)));
     waits := unstuck.given_back(t);
     outcome := 'refused';
-    why := coalesce(unstuck.service_other_objection(t, NULL, 'succeeded'), CASE WHEN o ? 'command' THEN unstuck.retry_obstacle(o, t) END);
+    why := coalesce(unstuck.service_other_objection(t, NULL, 'succeeded'), CASE WHEN o ? 'command' THEN unstuck.retry_obstacle(o, t) END,
+      unstuck.total_obstacle(t));
     IF e.provider IS DISTINCT FROM t.provider THEN
       why := pg_catalog.format('The lookup was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
     ELSIF t.record_state = 'done' THEN

@@ -157,6 +157,16 @@ BEGIN
 END
 $body$;
 
+-- Why a retry would not leave the order with its total, or NULL. The service retries with the amount that it stored.
+CREATE OR REPLACE FUNCTION unstuck.total_obstacle(t unstuck.target) RETURNS text
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+  SELECT pg_catalog.format('Order %s has a total of %s %s (minor units), but a retry would pay it with %s. Escalate it.',
+    t.order_id, x.parts ->> 'total', t.currency, x.parts ->> 'paid')
+  FROM unstuck.service_parts(t) AS x(parts)
+  WHERE (x.parts ->> 'paid')::numeric <> (x.parts ->> 'total')::numeric
+$body$;
+
 -- Why the order forbids running retry_command, or NULL. It has to wait for this payment alone, and be as the plan saw it.
 CREATE OR REPLACE FUNCTION unstuck.retry_obstacle(o jsonb, t unstuck.target) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp

@@ -109,15 +109,24 @@ impl Balance {
 
     /// Says whether the order's total is reached once the first row is paid with `charge`.
     pub fn fit_with(&self, charge: &ObservedCharge) -> TotalFit {
+        // The row has the price, to which the provider may have added tax.
+        self.fit_with_price(self.own_price().unwrap_or_else(|| charge.money()))
+    }
+
+    /// Says whether the order's total is reached once a retry has charged the amount of the first row.
+    pub fn fit_after_retry(&self) -> TotalFit {
+        self.own_price()
+            .map_or(TotalFit::NotKnown, |price| self.fit_with_price(price))
+    }
+
+    fn own_price(&self) -> Option<Money> {
+        self.rows.first()?.money.clone()
+    }
+
+    fn fit_with_price(&self, price: Money) -> TotalFit {
         let Some(total) = &self.total else {
             return TotalFit::NotKnown;
         };
-        // The row has the price, to which the provider may have added tax.
-        let price = self
-            .rows
-            .first()
-            .and_then(|row| row.money.clone())
-            .unwrap_or_else(|| charge.money());
         let paid_rows = self
             .rows
             .iter()

@@ -12,6 +12,7 @@ use super::{
     Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, OrderCover, Proof, RecoveryInputs,
     RecoveryStep, StepRefusal, TableRow, refuse_if_calibration_failed,
 };
+use crate::balance::{Balance, TotalFit};
 use crate::next_step::UnchargedStep;
 
 impl RecoveryInputs<'_> {
@@ -74,7 +75,7 @@ impl RecoveryInputs<'_> {
                 .iter()
                 .all(|lookup| lookup.charges().is_empty());
         if self.proof == Proof::Assumed && can_be_proven {
-            return self.decide_when_proven();
+            return self.decide_when_proven(latest);
         }
         if let NoChargeVerdict::NotYet { why, look_again } = evaluate_no_charge_proof(
             self.evidence,
@@ -85,11 +86,11 @@ impl RecoveryInputs<'_> {
         ) {
             return Decision::wait(TableRow::AbsenceUnproven, why, look_again);
         }
-        self.decide_when_proven()
+        self.decide_when_proven(latest)
     }
 
     /// Decides rows 16 to 18.
-    fn decide_when_proven(&self) -> Decision {
+    fn decide_when_proven(&self, latest: &Evidence) -> Decision {
         let mut may_be_sent = None;
         if self.detail.terms.uncharged.requested == Some(UnchargedStep::NotCharged) {
             may_be_sent = self.describe_possible_send();
@@ -110,7 +111,9 @@ impl RecoveryInputs<'_> {
             (Some(why), _) => why,
             (None, Some(why)) => format!("a retry is not safe: {why}"),
             (None, None) if self.policy.key_margin.after(self.now) < window_end => {
-                let refusal = self.refuse_retry_command();
+                let refusal = self
+                    .refuse_retry_command()
+                    .or_else(|| self.refuse_outdated_amount(latest));
                 return Decision::new(
                     TableRow::KeyRemembered,
                     refusal.map_or(RecoveryStep::LetRetry, RecoveryStep::Refuse),
@@ -158,6 +161,18 @@ impl RecoveryInputs<'_> {
         let lookup = terms.plan_facts.as_ref()?.fence_disproved_by?;
         Some(format!(
             "fenced_send does not hold, because lookup {lookup} found a charge of a record at this recovery point"
+        ))
+    }
+
+    /// The service retries with the amount that it stored, even if the order has been changed since.
+    fn refuse_outdated_amount(&self, latest: &Evidence) -> Option<StepRefusal> {
+        let balance = Balance::of_operation(self.detail, latest, self.now);
+        let TotalFit::Differs { paid, total } = balance.fit_after_retry() else {
+            return None;
+        };
+        Some(StepRefusal::new(
+            format!("The order's total is {total}, but a retry would pay it with {paid}."),
+            ESCALATION_ADVICE,
         ))
     }
 
