@@ -55,6 +55,7 @@ CREATE TABLE IF NOT EXISTS unstuck.approval_use (
 COMMENT ON TABLE unstuck.approval_use IS 'Approvals that have been used. Each can be used once. Append-only.';
 CREATE INDEX IF NOT EXISTS ix_approval_decision_at ON unstuck.approval_decision (at);
 CREATE INDEX IF NOT EXISTS ix_approval_use_at ON unstuck.approval_use (at);
+CREATE INDEX IF NOT EXISTS ix_action_log_contradicted ON unstuck.action_log (at) WHERE result = 'contradicted';
 
 REVOKE ALL ON unstuck.approval_request, unstuck.approval_decision, unstuck.approval_use FROM PUBLIC;
 GRANT SELECT ON unstuck.approval_request, unstuck.approval_decision, unstuck.approval_use TO unstuck_reader;
@@ -308,18 +309,21 @@ $body$;
 -- Returns the time until which an approval can be used. The approvals of one plan, which have the
 -- same requester and reason, stay valid while others of that plan are being given. act_window_s
 -- limits the start of a run. Once one approval is used, the others last for approval_wait_s, however
--- slow the provider is. A step that rests on the absence of a charge gets two minutes at most.
+-- slow the provider is. A step that rests on the absence of a charge gets two minutes at most. An approval to retry ends as soon as
+-- any retry contradicts its plan, as by making two charges, because the approver did not know that.
 CREATE OR REPLACE FUNCTION unstuck.approval_valid_until(r unstuck.approval_request, d unstuck.approval_decision)
 RETURNS timestamptz
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $body$
-  SELECT greatest(d.at, CASE WHEN r.reason LIKE '% [plan %]' THEN least(d.at + interval '1 second' * l.approval_wait_s, greatest(
+  SELECT least(greatest(d.at, CASE WHEN r.reason LIKE '% [plan %]' THEN least(d.at + interval '1 second' * l.approval_wait_s, greatest(
     (SELECT x.at FROM unstuck.approval_decision x JOIN unstuck.approval_request q ON q.id = x.request
      WHERE x.at >= d.at AND x.verdict = 'approved' AND q.reason = r.reason AND q.session_role = r.session_role
      ORDER BY x.at DESC LIMIT 1),
     (SELECT 'infinity'::timestamptz FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
      WHERE x.at >= d.at AND NOT x.break_glass AND q.reason = r.reason AND q.session_role = r.session_role
      LIMIT 1)
-  )) END) + interval '1 second' * CASE WHEN r.action IN ('hand_back', 'not_charged') THEN least(l.act_window_s, 120) ELSE l.act_window_s END
+  )) END) + interval '1 second' * CASE WHEN r.action IN ('hand_back', 'not_charged') THEN least(l.act_window_s, 120) ELSE l.act_window_s END, (
+    SELECT pg_catalog.min(x.at) FROM unstuck.action_log x
+    WHERE r.action = 'hand_back' AND x.result = 'contradicted' AND x.at >= d.at AND x.data ->> 'step' = 'hand_back'))
   FROM unstuck.limits l
 $body$;
 

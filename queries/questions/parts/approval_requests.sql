@@ -1,6 +1,6 @@
 -- The approval requests that the parameters select.
 -- The approvals of one plan stay valid while others of that plan are being given, and once its run
--- has begun, as in unstuck.approval_valid_until.
+-- has begun. Those to retry end when a retry contradicts its plan. Both are as in unstuck.approval_valid_until.
 -- attempt: NULL if the schema does not count attempts (-1).
 -- state: waiting, approved (usable until act_until), refused, withdrawn, expired (no decision in
 -- time), lapsed (approved but not used in time) or used.
@@ -27,14 +27,16 @@ JOIN unstuck.limits l ON l.one
 LEFT JOIN unstuck.approval_decision d ON d.request = r.id
 LEFT JOIN unstuck.approval_use u ON u.request = r.id
 LEFT JOIN LATERAL (
-  SELECT greatest(d.at, CASE WHEN r.reason LIKE '% [plan %]' THEN least(d.at + interval '1 second' * l.approval_wait_s, greatest(
+  SELECT least(greatest(d.at, CASE WHEN r.reason LIKE '% [plan %]' THEN least(d.at + interval '1 second' * l.approval_wait_s, greatest(
     (SELECT x.at FROM unstuck.approval_decision x JOIN unstuck.approval_request q ON q.id = x.request
      WHERE x.at >= d.at AND x.verdict = 'approved' AND q.reason = r.reason AND q.session_role = r.session_role
      ORDER BY x.at DESC LIMIT 1),
     (SELECT 'infinity'::timestamptz FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
      WHERE x.at >= d.at AND NOT x.break_glass AND q.reason = r.reason AND q.session_role = r.session_role
      LIMIT 1)
-  )) END) + interval '1 second' * CASE WHEN r.action IN ('hand_back', 'not_charged') THEN least(l.act_window_s, 120) ELSE l.act_window_s END AS until
+  )) END) + interval '1 second' * CASE WHEN r.action IN ('hand_back', 'not_charged') THEN least(l.act_window_s, 120) ELSE l.act_window_s END, (
+    SELECT min(x.at) FROM unstuck.action_log x
+    WHERE r.action = 'hand_back' AND x.result = 'contradicted' AND x.at >= d.at AND x.data ->> 'step' = 'hand_back')) AS until
   WHERE d.verdict = 'approved'
   OFFSET 0
 ) valid ON true

@@ -187,7 +187,7 @@ async fn a_run_stops_after_its_first_retry_or_three_in_a_row_without_a_result() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_charges_end_the_plan() {
+async fn two_charges_end_the_plan_and_its_approvals() {
     let service = KeyedService::start(RETRIED).await;
     service.strand(&["a", "b", "c"], SENT).await;
     service.set_mishap("b", Mishap::ChargesTwice);
@@ -197,4 +197,11 @@ async fn two_charges_end_the_plan() {
     assert!(ran.output.contains("TWO CHARGES"), "{ran:?}");
     service.apply(&plan);
     assert_eq!(service.take_retried(), ["a", "b"]);
+
+    let again = service.apply(&service.plan("hand_back"));
+    assert!(again.output.contains("awaiting approval"), "{again:?}");
+    assert_eq!(service.take_retried(), [""; 0]);
+    let usable = "SELECT r.key FROM unstuck.approval_request r JOIN unstuck.approval_decision d ON d.request = r.id
+        WHERE unstuck.approval_valid_until(r, d) > now()";
+    assert_eq!(service.texts(usable).await, [""; 0]);
 }
