@@ -115,7 +115,9 @@ BEGIN
   SELECT h.one INTO charge FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.observed) AS h(one)
     WHERE e.id = unstuck.number(o ->> 'evidence_id') AND p_ref = ANY (unstuck.refs(h.one))
     ORDER BY h.one ->> 'class' = 'failed' LIMIT 1;
-  payment := unstuck.write(o, t, step, p_at, pg_catalog.jsonb_build_object('ref', p_ref, 'reason', p_words, 'order_write', p_order_write,
+  payment := unstuck.write(o, t, step, p_at, pg_catalog.jsonb_build_object('ref', p_ref, 'order_write', p_order_write,
+    -- The service replays this to its client, who needs a code. The decision keeps the words that name the evidence.
+    'reason', CASE p_action WHEN 'not_charged' THEN 'not_charged' WHEN 'reverse' THEN 'reversed' ELSE p_words END,
     'found_ref', charge -> 'ref', 'charge', charge -> 'extras',
     'outcome', CASE p_action WHEN 'adopt' THEN 'adopted' WHEN 'fail' THEN 'failed' WHEN 'reverse' THEN 'reversed' ELSE 'not charged' END));
   PERFORM unstuck.require_served(t, step, payment);
