@@ -215,7 +215,9 @@ pub fn status_label(status: PlanStepStatus) -> Text {
         | PlanStepStatus::AwaitingApproval
         | PlanStepStatus::Refused
         | PlanStepStatus::Withdrawn => Tone::Plain,
-        PlanStepStatus::Skipped | PlanStepStatus::NotAttempted => Tone::Caution,
+        PlanStepStatus::Skipped | PlanStepStatus::StillOpen | PlanStepStatus::NotAttempted => {
+            Tone::Caution
+        }
         PlanStepStatus::CommandFailed | PlanStepStatus::Contradicted => Tone::Critical,
         PlanStepStatus::NotKnown => Tone::Unknown,
     };

@@ -16,6 +16,7 @@ use payments::next_step::ResumeKind;
 
 pub use applying::{
     ApplyPlanJob, MAX_WITHOUT_EFFECT, SMALL_PLAN_MAX_STEPS, WAIT_AFTER_COMMAND, WAIT_FOR_HANDLER,
+    WAIT_FOR_QUEUE,
 };
 pub use approving::BulkApprovalJob;
 pub use planning::{BulkProposals, PlanningJob, ProofPause};

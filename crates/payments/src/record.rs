@@ -101,6 +101,15 @@ impl Record {
         matches!(&self.status, RecordStatus::Unrecognised(status) if status == "lost")
     }
 
+    /// Whether the rows say that the provider has not been called. Only `fenced_send` makes that certain.
+    pub fn seems_unsent(&self) -> bool {
+        match &self.recovery_point {
+            _ if self.payment_status == Some(PaymentStatus::Unknown) => false,
+            Some(point) => *point == RecoveryPoint::Created,
+            None => self.payment_status == Some(PaymentStatus::Created),
+        }
+    }
+
     /// Returns the idempotency record's id together with its current version.
     pub fn id_and_version(&self) -> VersionedRecordId {
         VersionedRecordId {

@@ -47,6 +47,7 @@ fn exit_code_for_step_status(status: PlanStepStatus) -> ExitCode {
         | PlanStepStatus::Withdrawn => ExitCode::Ok,
         PlanStepStatus::AwaitingApproval
         | PlanStepStatus::Skipped
+        | PlanStepStatus::StillOpen
         | PlanStepStatus::CommandFailed
         | PlanStepStatus::Contradicted
         | PlanStepStatus::NotAttempted => ExitCode::Finding,

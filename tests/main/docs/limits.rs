@@ -123,6 +123,10 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     seconds(engine::group::WAIT_AFTER_COMMAND.as_secs()),
                 ),
                 (
+                    "Wait for your service to take a record up after `retry_command`.",
+                    seconds(engine::group::WAIT_FOR_QUEUE.as_secs()),
+                ),
+                (
                     "Wait for the rows to agree after a resent webhook.",
                     seconds(engine::group::WAIT_FOR_HANDLER.as_secs()),
                 ),
@@ -135,7 +139,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(payments::application::CONCURRENT_RESENDS),
                 ),
                 (
-                    "Resends in a row without effect after which a run stops.",
+                    "Resends or retries in a row without effect after which a run stops.",
                     count(engine::group::MAX_WITHOUT_EFFECT),
                 ),
                 (

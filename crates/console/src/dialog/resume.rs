@@ -202,6 +202,7 @@ impl ResumeDialog {
             self.batches.only_result()?.result.status,
             PlanStepStatus::Done
                 | PlanStepStatus::WaitingForService
+                | PlanStepStatus::StillOpen
                 | PlanStepStatus::CommandFailed
         );
         step.promises.iter().find_map(|promise| match promise {

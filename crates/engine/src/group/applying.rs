@@ -24,6 +24,7 @@ use guard::saved_plan::{
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, ProviderRef, RecordId};
 use payments::next_step::NextStep;
+use payments::record::Record;
 use store::contradictions::ContradictedChange;
 use store::{MAX_SHARED_RESUMES, RecordUse, WriteSessionKeeper};
 
@@ -40,6 +41,7 @@ use resending::RESEND_BATCH_SIZE;
 use trial::Trial;
 
 pub use resending::WAIT_FOR_HANDLER;
+pub use retrying::WAIT_FOR_QUEUE;
 pub use trial::MAX_WITHOUT_EFFECT;
 
 /// The size of a resume plan's first batch, which contains the canary: the payment that is changed and verified before
@@ -98,10 +100,20 @@ pub struct ApplyPlanJob<'a> {
 /// A resume step of the current batch, and its result once it has one.
 struct PlanStepWithResult<'a> {
     step: &'a SavedPlanStep,
+    /// The record as it was when the step was armed.
+    before: Option<Box<Record>>,
     result: Option<PlanStepResult>,
 }
 
-impl PlanStepWithResult<'_> {
+impl<'a> PlanStepWithResult<'a> {
+    fn new(step: &'a SavedPlanStep) -> Self {
+        Self {
+            step,
+            before: None,
+            result: None,
+        }
+    }
+
     fn status(&self) -> Option<PlanStepStatus> {
         Some(self.result.as_ref()?.status)
     }
@@ -163,7 +175,7 @@ impl<'a> ApplyPlanJob<'a> {
         Self { watcher, ..self }
     }
 
-    /// Gives a handler that queues its work up to this long for each resent payment.
+    /// Gives a service that queues its work up to this long for each resent or retried payment.
     #[must_use]
     pub fn waiting_for_handler(self, limit: Duration) -> Self {
         Self {
@@ -192,10 +204,8 @@ impl<'a> ApplyPlanJob<'a> {
         let size = self.next_batch_size(first).await;
         let (steps, rest) = self.rest.split_at(size.min(self.rest.len()));
         self.rest = rest;
-        let mut slots: Vec<PlanStepWithResult<'a>> = steps
-            .iter()
-            .map(|step| PlanStepWithResult { step, result: None })
-            .collect();
+        let mut slots: Vec<PlanStepWithResult<'a>> =
+            steps.iter().map(PlanStepWithResult::new).collect();
         if self.halted.is_none() {
             Box::pin(self.run_batch(&mut slots)).await;
             Box::pin(self.run_postponed(&mut slots)).await;
@@ -220,12 +230,13 @@ impl<'a> ApplyPlanJob<'a> {
             .as_deref()
             .or(self.halted)
             .unwrap_or(UNEXPECTED_RESULT_STOP_MESSAGE);
-        let report = |PlanStepWithResult { step, result }: PlanStepWithResult<'_>| PlanStepReport {
-            id: step.id.clone(),
-            step: step.step.as_str().to_owned(),
-            result: result
-                .unwrap_or_else(|| PlanStepResult::new(PlanStepStatus::NotAttempted, why)),
-        };
+        let report =
+            |PlanStepWithResult { step, result, .. }: PlanStepWithResult<'_>| PlanStepReport {
+                id: step.id.clone(),
+                step: step.step.as_str().to_owned(),
+                result: result
+                    .unwrap_or_else(|| PlanStepResult::new(PlanStepStatus::NotAttempted, why)),
+            };
         Some(slots.into_iter().map(report).collect())
     }
 
@@ -371,6 +382,7 @@ impl<'a> ApplyPlanJob<'a> {
         let mut requests = Vec::new();
         for (slot, answer) in due.into_iter().zip(answers) {
             let next = answer.and_then(|(record, _)| {
+                slot.before = Some(Box::new(record.detail.record.clone()));
                 Ok(self.plan.next(
                     slot.step,
                     &record,

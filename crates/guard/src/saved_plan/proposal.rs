@@ -315,6 +315,14 @@ impl ProposedRecoveryStep {
         self.planned.is_some() && self.step.goes_before_corrections()
     }
 
+    /// Whether an approver has this step, or has approved it.
+    pub fn has_open_request(&self) -> bool {
+        matches!(
+            self.progress,
+            ApprovalProgress::Waits(_) | ApprovalProgress::Approved(_)
+        )
+    }
+
     fn order_to_mark_paid(&self) -> Option<(OrderId, Option<Tenant>)> {
         if !self.step.marks_paid() {
             return None;
@@ -356,6 +364,10 @@ pub fn select_bulk_steps(
     let (mut corrections, mut others): (Vec<_>, Vec<_>) = proposals
         .into_iter()
         .partition(|proposal| proposal.step.correction().is_some());
+    if requested == Some(UnchargedStep::LetRetry) {
+        // The provider has stored no error for their keys, so they show best whether the command works.
+        others.sort_by_key(|proposal| !proposal.record.seems_unsent());
+    }
     exclude_unbatchable_steps(&mut others, requested);
     if others
         .iter()

@@ -29,6 +29,8 @@ pub enum PlanStepStatus {
     AwaitingApproval,
     /// The step changed nothing, because the row had changed in the meantime or a safety check refused it.
     Skipped,
+    /// The service has retried the payment, and the provider has given no final answer.
+    StillOpen,
     /// The team's command was not started, failed or timed out.
     CommandFailed,
     /// The database reported the change as done, but the rows say something else.
@@ -47,6 +49,7 @@ impl PlanStepStatus {
             Self::Withdrawn => "withdrawn",
             Self::AwaitingApproval => "awaiting_approval",
             Self::Skipped => "skipped",
+            Self::StillOpen => "still_open",
             Self::CommandFailed => "command_failed",
             Self::Contradicted => "contradicted",
             Self::NotKnown => "not_known",
@@ -58,6 +61,7 @@ impl PlanStepStatus {
         match self {
             Self::WaitingForService => "waiting for your service",
             Self::AwaitingApproval => "awaiting approval",
+            Self::StillOpen => "retried, and still open",
             Self::CommandFailed => "COMMAND FAILED",
             Self::Contradicted => "CONTRADICTED",
             Self::NotKnown => "NOT KNOWN",
@@ -70,7 +74,7 @@ impl PlanStepStatus {
 
     /// Returns true if a plan step with this status is listed even in the result of a large run.
     pub fn needs_attention(self) -> bool {
-        self == Self::Skipped || self.stops_plan_execution()
+        matches!(self, Self::Skipped | Self::StillOpen) || self.stops_plan_execution()
     }
 
     /// Returns true if a person must check a plan step with this status before any other step runs.

@@ -6,18 +6,23 @@ use crate::record_history::RecordWithHistory;
 use payments::application::RecordedPaidState;
 use payments::balance::{Balance, FindingKind};
 use payments::evidence::{ChargeOwner, Evidence, LookupOutcome, ObservedCharge};
-use payments::record::{RecordDetail, RecordStatus};
+use payments::record::{Record, RecordDetail, RecordStatus};
 use payments::terms::OrderPaymentModel;
 use payments::time::format_time_dated_unless_today;
 
-/// Whether a retry has shown that the command works. A decline shows that too.
+/// What a retry has shown about the command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RetryEffect {
+    /// The provider shows an attempt, whatever its state, so the command works.
     Seen,
-    /// The service has failed the payment, and the provider shows no decline.
-    Unconfirmed,
+    /// The service went on with a key that it had sent before, and got no charge. The provider may have replayed the
+    /// error that it stored for the key, so this says nothing about the other records.
+    Inconclusive,
     Missing,
 }
+
+const REPLAY_EXPLANATION: &str = "Your service did go on with the key. A provider that has stored an error for a key, such as a 500, \
+    replays it until it forgets the key.";
 
 impl VerifiedPlanStepOutcome {
     pub(super) fn of_retried_rows(command: &PlanLine, after: &RecordWithHistory) -> Self {
@@ -82,13 +87,35 @@ impl PlanStepResult {
             ([], _) => (self.status, "The provider shows no charge so far.".to_owned()),
         };
         *self = Self::new(status, format!("{} {found}", self.detail));
-        if (is_done && is_paid) || (is_declined && taken.is_empty()) {
-            return RetryEffect::Seen;
+        if taken.is_empty() && unpaid.is_empty() {
+            return RetryEffect::Missing;
         }
-        if is_done {
-            return RetryEffect::Unconfirmed;
+        // A command may well fail because a debit is not final yet.
+        if self.status == PlanStepStatus::CommandFailed {
+            self.status = PlanStepStatus::StillOpen;
         }
-        RetryEffect::Missing
+        RetryEffect::Seen
+    }
+
+    /// Judges a retry of which the provider shows nothing, by what it did to the rows.
+    pub fn explain_missing_charge(
+        &mut self,
+        before: &Record,
+        after: &RecordWithHistory,
+    ) -> RetryEffect {
+        let record = &after.detail.record;
+        let is_open = matches!(
+            self.status,
+            PlanStepStatus::WaitingForService | PlanStepStatus::CommandFailed
+        );
+        if !is_open || before.seems_unsent() || record.version == before.version {
+            return RetryEffect::Missing;
+        }
+        if self.status == PlanStepStatus::CommandFailed || !record.lease.is_live(after.at) {
+            self.status = PlanStepStatus::StillOpen;
+        }
+        self.detail = format!("{} {REPLAY_EXPLANATION}", self.detail);
+        RetryEffect::Inconclusive
     }
 }
 

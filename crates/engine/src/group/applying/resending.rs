@@ -9,7 +9,7 @@ use guard::saved_plan::PlanStepStatus;
 
 use payments::application::CONCURRENT_RESENDS;
 
-use super::trial::{MAX_WITHOUT_EFFECT, StopMessages, Trial};
+use super::trial::{MAX_WITHOUT_EFFECT, Trial};
 use super::{
     ApplyPlanJob, INTERRUPTED_MESSAGE, PlanStepWithResult, UNEXPECTED_RESULT_STOP_MESSAGE,
 };
@@ -27,12 +27,10 @@ const MAX_LOOKUP_AGE: Duration = Duration::from_secs(10);
 /// After this time the rest of a batch is planned again, because the guard would soon refuse its changes as stale.
 const MAX_PLAN_AGE: Duration = Duration::from_secs(25);
 
-const WITHOUT_EFFECT: StopMessages = StopMessages {
-    after_first: "The first webhook was resent and its payment is still not recorded, so the run stopped. \
-        Stripe's Dashboard shows the endpoint's response. If your handler queues its work, wait for it with resume --watch.",
-    after_several: "Several webhooks in a row were resent without effect, so the run stopped. \
-        Stripe's Dashboard shows the endpoint's responses.",
-};
+const FIRST_WITHOUT_EFFECT: &str = "The first webhook was resent and its payment is still not recorded, so the run stopped. \
+    Stripe's Dashboard shows the endpoint's response. If your handler queues its work, wait for it with resume --watch.";
+const SEVERAL_WITHOUT_EFFECT: &str = "Several webhooks in a row were resent without effect, so the run stopped. \
+    Stripe's Dashboard shows the endpoint's responses.";
 
 impl<'a> ApplyPlanJob<'a> {
     pub(super) async fn resend_webhooks(
@@ -87,10 +85,7 @@ impl<'a> ApplyPlanJob<'a> {
                 .collect();
             let mut again: Vec<_> = open
                 .iter()
-                .map(|slot| PlanStepWithResult {
-                    step: slot.step,
-                    result: None,
-                })
+                .map(|slot| PlanStepWithResult::new(slot.step))
                 .collect();
             if !again.is_empty() {
                 Box::pin(self.run_batch(&mut again)).await;
@@ -108,10 +103,13 @@ impl<'a> ApplyPlanJob<'a> {
         if status == PlanStepStatus::Done {
             self.trial.note_effect();
         }
-        if status == PlanStepStatus::WaitingForService
-            && let Some(why) = self.trial.note_no_effect(&WITHOUT_EFFECT)
-        {
-            self.halt(why);
+        if status != PlanStepStatus::WaitingForService {
+            return;
+        }
+        if self.trial == Trial::Untried {
+            self.halt(FIRST_WITHOUT_EFFECT);
+        } else if self.trial.count_miss() >= MAX_WITHOUT_EFFECT {
+            self.halt(SEVERAL_WITHOUT_EFFECT);
         }
     }
 }

@@ -1,22 +1,28 @@
 //! Runs `[finish] retry_command` for one record at a time, between a lookup before it and one after it.
 
+use std::time::Duration;
+
 use guard::approval::ResumeRequestState;
 use guard::plan::Armed;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{PlanStepResult, PlanStepStatus, RetryEffect};
+use payments::record::RecordStatus;
+use store::RecordUse;
 
-use super::trial::{StopMessages, Trial};
+use super::trial::MAX_WITHOUT_EFFECT;
 use super::{
-    ApplyPlanJob, PlanStepWithResult, UNEXPECTED_RESULT_STOP_MESSAGE, WAIT_AFTER_COMMAND,
-    verified_step_result,
+    ApplyPlanJob, LONGEST_READ_PAUSE, PlanStepWithResult, SHORTEST_READ_PAUSE,
+    UNEXPECTED_RESULT_STOP_MESSAGE, WAIT_AFTER_COMMAND, verified_step_result,
 };
+use crate::clock;
 use crate::executor::{FinalProviderCheck, LookupStorage};
 use crate::session::RecordProcessingError;
 
-const WITHOUT_RESULT: StopMessages = StopMessages {
-    after_first: "The first retry was neither paid nor declined, so the run stopped. Check retry_command and your service's log.",
-    after_several: "Several retries in a row were neither paid nor declined, so the run stopped. Check your service's log.",
-};
+/// The time that a service gets to take a record up, after a command that may only have queued the retry.
+pub const WAIT_FOR_QUEUE: Duration = Duration::from_secs(60);
+
+const SEVERAL_WITHOUT_EFFECT: &str = "Several retries in a row did not reach the provider, so the run stopped. \
+    Check retry_command and your service's log.";
 
 impl<'a> ApplyPlanJob<'a> {
     pub(super) async fn retry(&mut self, slot: &mut PlanStepWithResult<'a>, armed: Armed) {
@@ -29,8 +35,7 @@ impl<'a> ApplyPlanJob<'a> {
             Some(PlanStepStatus::NotKnown) => return self.halt(UNEXPECTED_RESULT_STOP_MESSAGE),
             Some(_) => {}
         }
-        self.wait_for_service(&mut [&mut *slot], WAIT_AFTER_COMMAND, 0)
-            .await;
+        self.wait_for_retry(slot).await;
         let record = self.session.read_record(&slot.step.id).await;
         if let Some(refusal) = record.as_ref().ok().and_then(refusal_to_start) {
             slot.result = Some(PlanStepResult::new(
@@ -39,16 +44,40 @@ impl<'a> ApplyPlanJob<'a> {
             ));
             return;
         }
-        let effect = self.count_charges(slot, record).await;
-        if effect == RetryEffect::Seen {
-            return self.trial.note_effect();
+        match self.count_charges(slot, record).await {
+            RetryEffect::Seen => self.trial.note_effect(),
+            RetryEffect::Inconclusive => {}
+            // One record can fail for a reason of its own, and some providers list no declines.
+            RetryEffect::Missing => {
+                if self.trial.count_miss() >= MAX_WITHOUT_EFFECT {
+                    self.halt(SEVERAL_WITHOUT_EFFECT);
+                }
+            }
         }
-        // Some providers list no declines, so only several of these show that the command never reaches the provider.
-        if effect == RetryEffect::Unconfirmed && self.trial == Trial::Untried {
-            self.trial.note_effect();
-        }
-        if let Some(why) = self.trial.note_no_effect(&WITHOUT_RESULT) {
-            self.halt(why);
+    }
+
+    /// Waits until the service has taken the record up, and then until it has finished or let go of it.
+    async fn wait_for_retry(&self, slot: &mut PlanStepWithResult<'a>) {
+        let step = slot.step;
+        let elapsed = clock::stopwatch();
+        let mut limit = self.wait_for_handler.max(WAIT_FOR_QUEUE);
+        while slot.status() == Some(PlanStepStatus::WaitingForService)
+            && elapsed() < limit
+            && !self.session.is_interrupted()
+        {
+            clock::sleep_for((elapsed() / 2).clamp(SHORTEST_READ_PAUSE, LONGEST_READ_PAUSE)).await;
+            let ids = std::slice::from_ref(&step.id);
+            let Some(Ok(after)) = self.session.read_back(ids, RecordUse::OwnRows).await.pop()
+            else {
+                return;
+            };
+            if after.detail.record.version != step.version {
+                limit = limit.min(elapsed() + WAIT_AFTER_COMMAND);
+                if is_left_open(&after) {
+                    return;
+                }
+            }
+            slot.result = Some(verified_step_result(step, Ok(after)));
         }
     }
 
@@ -95,6 +124,9 @@ impl<'a> ApplyPlanJob<'a> {
             Ok((after, lookup)) => {
                 let mut result = verified_step_result(slot.step, Ok(after.clone()));
                 effect = result.count_charges(&after, &lookup);
+                if let (RetryEffect::Missing, Some(before)) = (effect, &slot.before) {
+                    effect = result.explain_missing_charge(before, &after);
+                }
                 self.log_unexpected_step_result(slot.step, &mut result, None)
                     .await;
                 result
@@ -111,6 +143,12 @@ impl<'a> ApplyPlanJob<'a> {
         }
         effect
     }
+}
+
+/// Whether the record is still open, and its lease shows that no worker is on it.
+fn is_left_open(after: &RecordWithHistory) -> bool {
+    let record = &after.detail.record;
+    record.status != RecordStatus::Done && record.lease.until.is_some_and(|until| until <= after.at)
 }
 
 /// Returns why the database did not let the command of the newest decision start.

@@ -5,17 +5,11 @@ pub const MAX_WITHOUT_EFFECT: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trial {
-    /// No step of this run has had an effect.
+    /// No step of this run has ended yet.
     Untried,
     Working {
         without_effect: usize,
     },
-}
-
-/// What a run says when it stops.
-pub(super) struct StopMessages {
-    pub after_first: &'static str,
-    pub after_several: &'static str,
 }
 
 impl Trial {
@@ -23,12 +17,13 @@ impl Trial {
         *self = Self::Working { without_effect: 0 };
     }
 
-    /// Counts a step without effect, and returns why the run has to stop, if it does.
-    pub fn note_no_effect(&mut self, messages: &StopMessages) -> Option<&'static str> {
-        let Self::Working { without_effect } = self else {
-            return Some(messages.after_first);
+    /// Counts a step without effect, and returns how many in a row have had none.
+    pub fn count_miss(&mut self) -> usize {
+        let without_effect = match *self {
+            Self::Untried => 1,
+            Self::Working { without_effect } => without_effect + 1,
         };
-        *without_effect += 1;
-        (*without_effect >= MAX_WITHOUT_EFFECT).then_some(messages.after_several)
+        *self = Self::Working { without_effect };
+        without_effect
     }
 }
