@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 
 #[cfg(debug_assertions)]
 use super::fault::InjectedPanic;
-use super::group::{BulkPaymentTaskRunner, StopSignal};
+use super::group::{BulkPaymentTaskRunner, GroupTasks};
 use super::{document, export, refund_sheet, report};
 use console::effect::{
     BulkPaymentTask, DialogRunNumber, Effect, ExportFile, PanelRequest, RefundPurpose, RefundScope,
@@ -44,8 +44,7 @@ pub struct EffectRunner {
     msgs: mpsc::Sender<Msg>,
     /// The tasks that write something. Quitting waits for these, but not for reads.
     writes: JoinSet<()>,
-    /// The signal that stops the newest background task that works on a group of payments.
-    stop: StopSignal,
+    group_tasks: GroupTasks,
 }
 
 impl EffectRunner {
@@ -61,7 +60,7 @@ impl EffectRunner {
             nudge,
             msgs,
             writes: JoinSet::new(),
-            stop: StopSignal::default(),
+            group_tasks: GroupTasks::default(),
         }
     }
 
@@ -114,7 +113,7 @@ impl EffectRunner {
                     )
                 });
             }
-            Effect::Group(_, BulkPaymentTask::Stop) => self.stop.request_stop(),
+            Effect::Group(run, BulkPaymentTask::Stop) => self.group_tasks.stop(run),
             Effect::Group(run, task) => self.start_bulk_payment_task(run, task, keeping),
             Effect::Report(thresholds, snapshot) => self.spawn_read(async move {
                 Box::pin(write_incident_report(
@@ -175,11 +174,10 @@ impl EffectRunner {
         task: BulkPaymentTask,
         storage: LookupStorage,
     ) {
-        std::mem::take(&mut self.stop).request_stop();
         let changes = matches!(task, BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_));
         let group = BulkPaymentTaskRunner {
             run,
-            stop: self.stop.clone(),
+            stop: self.group_tasks.begin(run, &task),
             storage,
             msgs: self.msgs.clone(),
         };
@@ -216,7 +214,7 @@ impl EffectRunner {
 
     /// Waits for the writes that are still running, so that the outcome of every action is known.
     pub async fn wait_for_pending_writes(mut self) {
-        self.stop.request_stop();
+        self.group_tasks.stop_all();
         while self.writes.join_next().await.is_some() {}
     }
 

@@ -1,5 +1,6 @@
 //! Runs the console's work on a group of payments, and reports each batch to the dialog.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -35,12 +36,64 @@ const LOOKUP_BATCH_SIZE: usize = 50;
 pub struct StopSignal(Arc<AtomicBool>);
 
 impl StopSignal {
-    pub fn request_stop(&self) {
+    fn request_stop(&self) {
         self.0.store(true, Ordering::Relaxed);
     }
 
     fn is_stop_requested(&self) -> bool {
         self.0.load(Ordering::Relaxed)
+    }
+}
+
+/// The newest task of each kind. A task replaces only one of its own kind, so nothing that reads can stop a run.
+#[derive(Debug, Default)]
+pub struct GroupTasks(BTreeMap<TaskKind, StartedTask>);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum TaskKind {
+    Lookup,
+    Planning,
+    Run,
+}
+
+#[derive(Debug)]
+struct StartedTask {
+    run: DialogRunNumber,
+    stop: StopSignal,
+}
+
+impl GroupTasks {
+    /// Returns the signal that stops a new task.
+    pub fn begin(&mut self, run: DialogRunNumber, task: &BulkPaymentTask) -> StopSignal {
+        let stop = StopSignal::default();
+        let kind = match task {
+            BulkPaymentTask::LookUp(_) => TaskKind::Lookup,
+            BulkPaymentTask::Plan(_)
+            | BulkPaymentTask::PlanUncharged(..)
+            | BulkPaymentTask::PlanOne(_) => TaskKind::Planning,
+            BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_) => TaskKind::Run,
+            BulkPaymentTask::Review(_) | BulkPaymentTask::Stop => return stop,
+        };
+        let started = StartedTask {
+            run,
+            stop: stop.clone(),
+        };
+        if let Some(replaced) = self.0.insert(kind, started) {
+            replaced.stop.request_stop();
+        }
+        stop
+    }
+
+    pub fn stop(&self, run: DialogRunNumber) {
+        for task in self.0.values().filter(|task| task.run == run) {
+            task.stop.request_stop();
+        }
+    }
+
+    pub fn stop_all(&self) {
+        for task in self.0.values() {
+            task.stop.request_stop();
+        }
     }
 }
 

@@ -34,8 +34,11 @@ pub fn queue_provider_look_up(model: &mut Model, ids: Vec<RecordId>, now: Now) -
 
 /// Looks up the payments whose retry has finished, once no other lookup runs. Only that shows how often it has charged.
 pub fn count_charges_of_finished_retries(model: &mut Model, now: Now) {
+    // A run needs the provider's rate limit for itself.
+    let dialog = model.plan_dialog_if_open();
+    let is_running = dialog.is_some_and(|plan| plan.active_bulk_run_number().is_some());
     let data = &mut model.data;
-    if data.retry_requests.to_count.is_empty() || data.look_up.is_some() {
+    if data.retry_requests.to_count.is_empty() || data.look_up.is_some() || is_running {
         return;
     }
     let ids = std::mem::take(&mut data.retry_requests.to_count);
