@@ -32,6 +32,16 @@ impl Place {
         self
     }
 
+    /// Returns a second machine with the same variables and configuration.
+    pub fn copy(&self) -> Self {
+        let configuration = std::fs::read_to_string(self.path().join("unstuck.toml")).unwrap();
+        let place = Self {
+            variables: self.variables.clone(),
+            ..Self::new()
+        };
+        place.file("unstuck.toml", &configuration)
+    }
+
     pub fn path(&self) -> &Path {
         self.folder.path()
     }

@@ -98,6 +98,10 @@ pub enum Mishap {
     Declined,
     Crashes,
     ChargesTwice,
+    /// The provider replays the 500 that it has stored for the key.
+    GetsStoredError,
+    /// The charge is a debit that takes days.
+    StaysPending,
 }
 
 #[derive(Clone)]
@@ -115,11 +119,15 @@ impl Backend {
     }
 
     fn charge(&self, id: &str, name: &str, order: &str, age: i64) {
+        self.add_intent(id, name, order, age, "succeeded");
+    }
+
+    fn add_intent(&self, id: &str, name: &str, order: &str, age: i64, status: &str) {
         let metadata =
             json!({"payment_id": format!("pay_{name}"), "order_id": format!("ord_{order}")});
         let fields = json!({"created": seconds_ago(age), "metadata": metadata});
         self.stripe
-            .add(with_fields(intent(id, 2_500, "succeeded"), &fields));
+            .add(with_fields(intent(id, 2_500, status), &fields));
     }
 
     async fn finish(&self, name: &str, status: &str, code: u16) {
@@ -136,6 +144,17 @@ impl Backend {
         let mishap = self.mishaps.lock().unwrap().get(name).copied();
         if mishap == Some(Mishap::Crashes) {
             return (500, json!({}));
+        }
+        if matches!(mishap, Some(Mishap::GetsStoredError | Mishap::StaysPending)) {
+            let lease = "UPDATE requests SET stage = 'calling', leased_until = now()";
+            self.sql(&format!("{lease} WHERE key = '{name}'")).await;
+        }
+        if mishap == Some(Mishap::GetsStoredError) {
+            return (503, json!({}));
+        }
+        if mishap == Some(Mishap::StaysPending) {
+            self.add_intent(name, name, name, 0, "processing");
+            return (200, json!({}));
         }
         self.charge(name, name, name, 0);
         if mishap == Some(Mishap::ChargesTwice) {
@@ -203,6 +222,13 @@ impl KeyedService {
 
     pub async fn sql(&self, script: &str) {
         self.backend.sql(script).await;
+    }
+
+    pub fn approver(&self) -> Place {
+        let machine = self.place.copy();
+        machine
+            .with("UNSTUCK_DATABASE_URL", &self.approver_url)
+            .with("UNSTUCK_OPERATOR", "lee")
     }
 
     pub async fn connect_as_owner(&self) -> PgConnection {
@@ -310,16 +336,8 @@ impl KeyedService {
             asked.code == 1 && self.take_retried().is_empty(),
             "{asked:?}"
         );
-        let mut approving = self.place.command(&[
-            "resume",
-            "--approve",
-            plan["plan"].as_str().unwrap(),
-            "--act",
-        ]);
-        approving
-            .env("UNSTUCK_DATABASE_URL", &self.approver_url)
-            .env("UNSTUCK_OPERATOR", "lee");
-        let approved = Ran::from(approving.output().unwrap());
+        let id = plan["plan"].as_str().unwrap();
+        let approved = self.approver().run(&["resume", "--approve", id, "--act"]);
         assert_eq!(approved.code, 0, "{asked:?} {approved:?}");
     }
 }

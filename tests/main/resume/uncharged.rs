@@ -1,5 +1,7 @@
 //! `resume --all --step`: the two ways to end records that have no charge.
 
+use payments::ids::RecordId;
+use payments::terms::OtherPurchases;
 use serde_json::Value;
 
 use crate::support::keyed_service::{FENCED, KeyedService, Mishap, RETRIED, SENT, UNSENT};
@@ -168,7 +170,7 @@ async fn the_service_retries_only_orders_that_still_wait_as_they_were_planned() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_stops_after_its_first_retry_or_three_in_a_row_without_a_result() {
+async fn a_run_stops_after_three_retries_in_a_row_that_do_not_reach_the_provider() {
     let service = KeyedService::start(RETRIED).await;
     service.strand(&["a", "b", "c", "d", "e", "f"], SENT).await;
     for name in ["a", "c", "d", "e"] {
@@ -177,13 +179,135 @@ async fn a_run_stops_after_its_first_retry_or_three_in_a_row_without_a_result() 
     let plan = service.plan("hand_back");
     service.approve(&plan);
     assert_eq!(service.apply(&plan).code, 1);
-    assert_eq!(service.take_retried(), ["a"]);
-    assert_eq!(service.apply(&plan).code, 1);
-    assert_eq!(service.take_retried(), ["b", "c", "d", "e"]);
+    assert_eq!(service.take_retried(), ["a", "b", "c", "d", "e"]);
 
     let again = service.plan("hand_back");
     assert_eq!(planned(&again), ["f"]);
     assert_left_out(&again, "a", "the last attempt is so recent");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unsent_records_go_first_and_stored_errors_or_pending_debits_stop_nothing() {
+    let service = KeyedService::start(RETRIED).await;
+    let (errors, debits) = (["e1", "e2", "e3"], ["p1", "p2", "p3"]);
+    service.strand(&[errors, debits].concat(), SENT).await;
+    service.strand(&["z"], SENT).await;
+    service.strand(&["unsent"], UNSENT).await;
+    for (error, debit) in errors.into_iter().zip(debits) {
+        service.set_mishap(error, Mishap::GetsStoredError);
+        service.set_mishap(debit, Mishap::StaysPending);
+    }
+    let plan = service.plan("hand_back");
+    service.approve(&plan);
+    let ran = service.apply(&plan);
+    assert_eq!(
+        service.take_retried(),
+        ["unsent", "e1", "e2", "e3", "p1", "p2", "p3", "z"]
+    );
+    assert!(
+        ran.output.contains("replays it") && !ran.output.contains("COMMAND FAILED"),
+        "{ran:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_group_leaves_out_payers_whose_other_purchase_may_have_been_charged() {
+    // A key, then its payer's other payment: its status, its charge, its age, and whether the key is retried.
+    #[rustfmt::skip]
+    let cases = [
+        ("paidLater",      "paid",    "'pi_x1'", "10 min",  false),
+        ("paidJustBefore", "paid",    "'pi_x2'", "90 min",  false),
+        ("paidLongBefore", "paid",    "'pi_x3'", "2 hours", true),
+        ("openLongBefore", "pending", "NULL",    "9 days",  false),
+        ("timedOutLater",  "failed",  "NULL",    "10 min",  false),
+        ("declinedLater",  "failed",  "'pi_x4'", "10 min",  true),
+    ];
+    let service = KeyedService::start(RETRIED).await;
+    for (key, status, charge, age, _) in cases {
+        service.strand(&[key], SENT).await;
+        service
+            .sql(&format!(
+                "INSERT INTO orders VALUES ('other_{key}', 'pending', 900, upper('{key}@example.com'));
+                 INSERT INTO payments VALUES ('other_{key}', 'other_{key}', 'shop', 'other_{key}', 900, 'EUR', '{status}', {charge}, now() - interval '{age}')"
+            ))
+            .await;
+    }
+    service.strand(&["guest"], SENT).await;
+    service
+        .sql("UPDATE orders SET email = NULL WHERE id = 'ord_guest'")
+        .await;
+
+    let store = store::postgres::PgStore::new(service.store_options(str::to_owned));
+    let search = async |key: &str| {
+        let read = store
+            .load_record_with_history(&RecordId::new("shop", key))
+            .await;
+        let record = read.unwrap().unwrap().detail.record;
+        store.other_purchases(&[&record]).await.unwrap().remove(0)
+    };
+    for (key, .., is_retried) in cases {
+        let found = OtherPurchases::Found(format!("payment other_{key}"));
+        let wanted = if is_retried {
+            OtherPurchases::None
+        } else {
+            found
+        };
+        assert_eq!(search(key).await, wanted, "{key}");
+    }
+    assert_eq!(search("guest").await, OtherPurchases::PayerNotKnown);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_customer_who_buys_again_after_the_approval_is_not_charged() {
+    let service = KeyedService::start(RETRIED).await;
+    service.strand(&["a", "b", "cheaper", "guest"], SENT).await;
+    service
+        .sql(
+            "UPDATE orders SET total = 1200 WHERE id = 'ord_cheaper';
+             UPDATE orders SET email = NULL WHERE id = 'ord_guest'",
+        )
+        .await;
+    let plan = service.plan("hand_back");
+    assert_left_out(&plan, "cheaper", "The order's total is EUR 12.00");
+    let obstacle = "SELECT unstuck.total_obstacle(unstuck.target_of('shop', 'cheaper', NULL))";
+    assert!(service.texts(obstacle).await[0].contains("a total of 1200"));
+    service.apply(&plan);
+    let id = plan["plan"].as_str().unwrap();
+    let review = service
+        .approver()
+        .run(&["resume", "--approve", id, "--act"]);
+    assert!(
+        review
+            .output
+            .starts_with("The payer of 1 record is NOT KNOWN"),
+        "{review:?}"
+    );
+
+    service.pay("again", "again").await;
+    service
+        .sql("UPDATE orders SET email = 'b@example.com' WHERE id = 'ord_again'")
+        .await;
+    let ran = service.apply(&plan);
+    assert_eq!(service.take_retried(), ["a", "guest"], "{ran:?}");
+    assert!(
+        ran.output
+            .contains("bought the same again with payment pay_again"),
+        "{ran:?}"
+    );
+
+    assert_left_out(
+        &service.plan("hand_back"),
+        "b",
+        "can be marked as not charged after",
+    );
+    let alone = service.json(&["resume", "shop", "b", "--step", "hand_back", "--act"]);
+    assert_eq!(planned(&alone), ["b"]);
+    assert!(
+        alone["steps"][0]["warning"]
+            .to_string()
+            .contains("pay_again"),
+        "{alone:#}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
