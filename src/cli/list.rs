@@ -129,7 +129,7 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
 }
 
 /// Fails if the list of stuck or unknown payments was cut off at the row limit.
-pub(super) fn fail_if_truncated(list: &UnresolvedRecordList) -> Result<(), Failure> {
+fn fail_if_truncated(list: &UnresolvedRecordList) -> Result<(), Failure> {
     if list.is_cut_off {
         let why =
             format!("only the oldest {MAX_BACKLOG_ROWS} rows were read, and there may be more");

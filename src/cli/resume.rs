@@ -2,7 +2,7 @@
 
 mod apply;
 mod approve;
-mod candidates;
+mod comparison;
 mod json;
 mod page;
 mod plan;

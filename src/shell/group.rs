@@ -1,17 +1,19 @@
 //! Runs the console's work on a group of payments, and reports each batch to the dialog.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-use console::effect::{BulkPaymentTask, DialogRunNumber, ReviewSubject};
+use console::effect::{BulkPaymentTask, DialogRunNumber, ProofAttempt, ReviewSubject};
 use console::msg::{BulkTaskResponse, Msg, PaymentLookUpResult, PlanDialogResponse};
 use engine::clock;
 use engine::executor::LookupStorage;
-use engine::group::{ApplyPlanJob, BulkApprovalJob, PlanningJob, ProofPause};
+use engine::group::{
+    ApplyPlanJob, BacklogJob, BulkApprovalJob, BulkProposals, Comparison, Need, PlanningJob,
+};
 use engine::session::{OperatorSession, RecordLookupResult, is_provider_unreachable};
 use engine::worker::{Worker, as_action};
 use guard::approval::ApprovalRequest;
@@ -19,10 +21,13 @@ use guard::saved_plan::{
     ApprovalReview, ApprovalReviewDecision, BulkTaskProgress, ConfirmedPlan, DraftPlan,
     ProposedRecoveryStep,
 };
-use guard::uncharged::Chosen;
+use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::next_step::{NamedStep, UnchargedStep};
+use payments::next_step::NamedStep;
+
+/// The run reads each charge again, so a plan may rest on saved evidence.
+const PLAN_STORAGE: LookupStorage = LookupStorage::Memory;
 
 /// The number of payments that are planned between two updates of the progress bar.
 const PLANNING_BATCH_SIZE: usize = 100;
@@ -69,7 +74,8 @@ impl GroupTasks {
         let kind = match task {
             BulkPaymentTask::LookUp(_) => TaskKind::Lookup,
             BulkPaymentTask::Plan(_)
-            | BulkPaymentTask::PlanUncharged(..)
+            | BulkPaymentTask::PlanAll(_)
+            | BulkPaymentTask::PlanUncharged(_)
             | BulkPaymentTask::PlanOne(_) => TaskKind::Planning,
             BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_) => TaskKind::Run,
             BulkPaymentTask::Review(_) | BulkPaymentTask::Stop => return stop,
@@ -129,10 +135,9 @@ impl BulkPaymentTaskRunner {
         let session = worker.session().await?;
         match task {
             BulkPaymentTask::LookUp(ids) => Ok(self.look_up_payments(&session, &ids).await),
-            BulkPaymentTask::Plan(ids) => Ok(self.plan_resumes(&session, &ids, None).await),
-            BulkPaymentTask::PlanUncharged(step, ids) => {
-                Ok(self.plan_resumes(&session, &ids, Some(step)).await)
-            }
+            BulkPaymentTask::Plan(ids) => Ok(self.plan_chosen(&session, &ids).await),
+            BulkPaymentTask::PlanAll(snapshot) => self.plan_all(&session, &snapshot).await,
+            BulkPaymentTask::PlanUncharged(attempt) => self.plan_uncharged(&session, attempt).await,
             BulkPaymentTask::PlanOne(id) => Ok(self.plan_one_resume(&session, id).await),
             BulkPaymentTask::Review(subject) => load_approval_requests(&session, &subject).await,
             BulkPaymentTask::Apply(plan) => self.apply_plan(&session, &plan).await,
@@ -149,8 +154,8 @@ impl BulkPaymentTaskRunner {
         session: &OperatorSession,
         ids: &[RecordId],
     ) -> BulkTaskResponse {
-        let mut planning =
-            PlanningJob::new(session, ids, self.storage).with_batch_size(LOOKUP_BATCH_SIZE);
+        let mut planning = PlanningJob::new(session, ids, self.storage);
+        planning.set_batch_size(LOOKUP_BATCH_SIZE);
         let mut progress = BulkTaskProgress::with_total(ids.len());
         while !self.stop.is_stop_requested() {
             let elapsed = clock::stopwatch();
@@ -170,50 +175,67 @@ impl BulkPaymentTaskRunner {
         BulkTaskResponse::Ended
     }
 
-    async fn plan_resumes(
-        &self,
-        session: &OperatorSession,
-        ids: &[RecordId],
-        step: Option<UnchargedStep>,
-    ) -> BulkTaskResponse {
-        // The run reads each charge again, so the plan may rest on saved evidence.
-        let mut planning = PlanningJob::new(session, ids, LookupStorage::Memory)
-            .asking_for(step.map(NamedStep::Uncharged), Chosen::InGroup)
-            .with_batch_size(PLANNING_BATCH_SIZE);
-        let mut progress = BulkTaskProgress::with_total(ids.len());
-        while !self.stop.is_stop_requested() {
-            let elapsed = clock::stopwatch();
-            let Some(batch) = Box::pin(planning.next_batch()).await else {
-                if let Some(pause) = planning.next_round() {
-                    progress = BulkTaskProgress::with_total(pause.records);
-                    self.count_down(pause).await;
-                    continue;
-                }
-                let bulk = planning.into_proposals(None).await;
-                let mut draft = draw_plan(session, &bulk.steps, bulk.gaps);
-                draft.plan = draft.plan.leaving_out(bulk.left_out);
-                return BulkTaskResponse::Planned(Box::new(draft));
-            };
-            progress.record_completed_batch(batch.len(), elapsed());
-            self.send_to_console(BulkTaskResponse::Batch(progress, Vec::new()))
-                .await;
+    async fn plan_chosen(&self, session: &OperatorSession, ids: &[RecordId]) -> BulkTaskResponse {
+        let mut planning = PlanningJob::new(session, ids, PLAN_STORAGE);
+        if self.look_up_all(&mut planning, ids.len()).await.is_break() {
+            return BulkTaskResponse::Ended;
         }
-        BulkTaskResponse::Ended
+        planned(session, planning.into_proposals(None).await)
     }
 
-    async fn count_down(&self, pause: ProofPause) {
-        let until = pause.length.after(clock::now().0);
-        self.send_to_console(BulkTaskResponse::Pausing {
-            records: pause.records,
-            until,
-        })
-        .await;
-        for _ in 0..pause.length.0 {
-            if self.stop.is_stop_requested() {
-                return;
-            }
-            clock::sleep_for(Duration::from_secs(1)).await;
+    async fn plan_all(
+        &self,
+        session: &OperatorSession,
+        snapshot: &Snapshot,
+    ) -> Result<BulkTaskResponse, StoreError> {
+        let mut job = Box::pin(BacklogJob::start(session, None, PLAN_STORAGE)).await?;
+        job.set_comparison(Comparison::of(snapshot));
+        if self.look_up_backlog(&mut job).await.is_break() {
+            return Ok(BulkTaskResponse::Ended);
         }
+        Ok(planned(session, Box::pin(job.finish()).await.0))
+    }
+
+    async fn plan_uncharged(
+        &self,
+        session: &OperatorSession,
+        attempt: ProofAttempt,
+    ) -> Result<BulkTaskResponse, StoreError> {
+        let step = Some(NamedStep::Uncharged(attempt.step));
+        let mut job = Box::pin(BacklogJob::start(session, step, self.storage)).await?;
+        if self.look_up_backlog(&mut job).await.is_break() {
+            return Ok(BulkTaskResponse::Ended);
+        }
+        if let Some(pause) = job.planning.pause_after(attempt.pauses_made) {
+            return Ok(BulkTaskResponse::Pausing {
+                records: pause.records,
+                until: pause.length.after(clock::now().0),
+            });
+        }
+        Ok(planned(session, Box::pin(job.finish()).await.0))
+    }
+
+    /// Breaks if the operator has cancelled. The job has its comparison from the start, if it needs one.
+    async fn look_up_backlog(&self, job: &mut BacklogJob<'_>) -> ControlFlow<()> {
+        while let Need::Lookups(count) = job.advance() {
+            self.look_up_all(&mut job.planning, count).await?;
+        }
+        ControlFlow::Continue(())
+    }
+
+    async fn look_up_all(&self, planning: &mut PlanningJob<'_>, count: usize) -> ControlFlow<()> {
+        planning.set_batch_size(PLANNING_BATCH_SIZE);
+        let mut progress = BulkTaskProgress::with_total(count);
+        while !self.stop.is_stop_requested() {
+            self.send_to_console(BulkTaskResponse::Batch(progress, Vec::new()))
+                .await;
+            let elapsed = clock::stopwatch();
+            let Some(batch) = Box::pin(planning.next_batch()).await else {
+                return ControlFlow::Continue(());
+            };
+            progress.record_completed_batch(batch.len(), elapsed());
+        }
+        ControlFlow::Break(())
     }
 
     /// Plans a payment that the operator has named. Its lookup is stored, because it takes two to prove that nothing
@@ -301,6 +323,12 @@ impl BulkPaymentTaskRunner {
             self.stop.request_stop();
         }
     }
+}
+
+fn planned(session: &OperatorSession, bulk: BulkProposals) -> BulkTaskResponse {
+    let mut draft = draw_plan(session, &bulk.steps, bulk.gaps);
+    draft.plan = draft.plan.leaving_out(bulk.left_out);
+    BulkTaskResponse::Planned(Box::new(draft))
 }
 
 fn draw_plan(

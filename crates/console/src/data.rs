@@ -34,6 +34,7 @@ pub mod lesson;
 pub mod lookup;
 pub mod marks;
 pub mod open_payments;
+pub mod proof;
 pub mod retry_requests;
 pub mod signals;
 pub mod team;
@@ -118,6 +119,7 @@ pub struct ConsoleData {
     /// The results of provider lookups that the database did not store. They are kept in memory for this session.
     pub session_evidence: BTreeMap<RecordId, Vec<Evidence>>,
     pub look_up: Option<RunningProviderLookUp>,
+    pub proof: Option<proof::ProofCountdown>,
     /// The payments of the refund sheets that this console has written.
     pub on_sheets: BTreeSet<RecordId>,
     /// What this console's last incident report said, and the database's time when it was written.
@@ -146,6 +148,7 @@ impl ConsoleData {
             retry_requests: RetryRequests::default(),
             session_evidence: BTreeMap::new(),
             look_up: None,
+            proof: None,
             on_sheets: BTreeSet::new(),
             report: None,
             traffic: Traffic::default(),

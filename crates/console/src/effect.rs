@@ -80,10 +80,12 @@ pub enum RefundPurpose {
 pub enum BulkPaymentTask {
     /// Look up these records at the provider, as planning does, but make no plan.
     LookUp(Vec<RecordId>),
-    /// Look up these records at the provider and make one plan for them.
+    /// Look up the records that the operator has chosen, and make one plan for them.
     Plan(Vec<RecordId>),
-    /// Prove that these records have no charge, and plan this step for them.
-    PlanUncharged(UnchargedStep, Vec<RecordId>),
+    /// Make the plan of `unstuck resume --all`. The snapshot has the console's comparison with the providers.
+    PlanAll(Box<Snapshot>),
+    /// Make the plan of `unstuck resume --all --step`, or find out how long its proof has to wait.
+    PlanUncharged(ProofAttempt),
     /// Look up one record and plan its resume, which may be a step that a plan for many leaves out.
     PlanOne(RecordId),
     /// Read approval requests.
@@ -92,6 +94,22 @@ pub enum BulkPaymentTask {
     Decide(Box<ApprovalReviewDecision>),
     /// Stops the running bulk task once it has processed its current batch of payments.
     Stop,
+}
+
+/// A step for the records without a charge, and how many countdowns have gone before its plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ProofAttempt {
+    pub step: UnchargedStep,
+    pub pauses_made: usize,
+}
+
+impl ProofAttempt {
+    pub fn first(step: UnchargedStep) -> Self {
+        Self {
+            step,
+            pauses_made: 0,
+        }
+    }
 }
 
 /// The approval requests that are read and decided together.
@@ -198,7 +216,8 @@ impl Effect {
                 _,
                 BulkPaymentTask::LookUp(_)
                 | BulkPaymentTask::Plan(_)
-                | BulkPaymentTask::PlanUncharged(..)
+                | BulkPaymentTask::PlanAll(_)
+                | BulkPaymentTask::PlanUncharged(_)
                 | BulkPaymentTask::PlanOne(_)
                 | BulkPaymentTask::Review(_)
                 | BulkPaymentTask::Stop,

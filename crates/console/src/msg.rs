@@ -96,7 +96,7 @@ pub enum BulkTaskResponse {
     Sent(usize),
     /// A batch of provider lookups has ended. The console keeps their results for its pages.
     LookedUp(BulkTaskProgress, Vec<PaymentLookUpResult>),
-    /// These records show no charge, and the lookups that confirm it are made at `until`.
+    /// These records show no charge, and the lookups that confirm it can be made from `until`. The task has ended.
     Pausing {
         records: usize,
         until: Instant,

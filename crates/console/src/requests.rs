@@ -1,13 +1,13 @@
 //! The requests that a screen or dialog returns. They are plain data, which `update/apply.rs`
 //! applies.
 
-use crate::effect::{Effect, RefundScope, ReviewSubject};
+use crate::data::proof::ProofCountdown;
+use crate::effect::{Effect, ProofAttempt, RefundScope, ReviewSubject};
 use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
 use crate::notice::{Notice, NoticeTopic};
 use crate::texts::EXPORT_IN_PROGRESS_NOTICE;
 use guard::action::RequestedAction;
 use payments::ids::{ApprovalId, RecordId};
-use payments::next_step::UnchargedStep;
 use payments::time::Now;
 
 #[derive(Debug, Default)]
@@ -47,8 +47,12 @@ pub enum DialogToOpen {
     LookUp(Vec<RecordId>),
     /// Open the bulk plan dialog, which makes one plan for all of these records that can be resumed.
     Group(Vec<RecordId>),
-    /// The same dialog for a step that ends records without a charge.
-    Uncharged(UnchargedStep, Vec<RecordId>),
+    /// The same dialog for all payments.
+    All,
+    /// The same dialog for a step that ends all records without a charge.
+    Uncharged(ProofAttempt),
+    /// Closes the dialog, and counts down on the Overview.
+    Countdown(ProofCountdown),
     /// The form that escalates these records.
     Escalate(Vec<RecordId>),
     Review(ReviewSubject),

@@ -16,7 +16,7 @@ use crate::msg::{
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::notice::Notice;
 use crate::notice::NoticeTopic;
-use crate::requests::UiRequests;
+use crate::requests::{DialogToOpen, UiRequests};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -89,6 +89,9 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
         }
         Msg::Wake if model.pending_tab.is_some_and(|tab| tab.is_due(now)) => {
             return pending_tab::apply_pending_tab_switch(model);
+        }
+        Msg::Wake if let Some(attempt) = model.take_due_proof(now) => {
+            return DialogToOpen::Uncharged(attempt).into();
         }
         Msg::Wake => {
             return model.update_plan_dialog(|plan, data| plan.on_time_passed(data, now));

@@ -24,6 +24,7 @@ use crate::ui::{Canvas, Line, StyleRole};
 use crate::update::line::input_line_completions;
 use monitor::store_error::StoreError;
 use payments::environment::EnvironmentKind;
+use payments::next_step::NextStep;
 use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{Now, format_duration, format_duration_for_prose, format_time_of_day};
 
@@ -171,8 +172,7 @@ fn is_shown_in_footer(model: &Model, command: Command) -> bool {
             if command == Command::Row(RowCommand::FinishAll) =>
         {
             model.data.unresolved_records().is_empty()
-                && model.data.correction_candidates().is_empty()
-                && model.data.rowless_operations().is_empty()
+                && model.data.checklist().count(NextStep::fits_bulk_plan) == 0
         }
         // Letters start the search there.
         ConsolePage::Screen(ScreenId::SUPPORT_TICKET)

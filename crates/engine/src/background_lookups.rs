@@ -3,7 +3,7 @@
 
 use crate::ask_provider::EvidenceFreshness;
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use payments::next_step::NextStep;
@@ -13,6 +13,7 @@ use crate::account::ProviderAccountContext;
 use crate::clock;
 use crate::lookup::look_up_idempotency_records;
 use guard::payment_state::PaymentState;
+use monitor::backlog::made_during_incident;
 use monitor::cause::{unresolved_record_list_indexes, unresolved_records_by_index};
 use monitor::lookup_summary::{BackgroundProviderLookups, PaymentLookupSummary};
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
@@ -22,7 +23,6 @@ use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{RecordId, Version};
 use payments::live::LiveReconciliationStatus;
 use payments::policy::OperatorContext;
-use payments::query::TimeWindow;
 use payments::record::Record;
 use payments::time::{Instant, Seconds, age};
 use store::postgres::PgStore;
@@ -41,11 +41,6 @@ const MAX_REPEAT_LOOK_UP_DELAY: Seconds = Seconds(6 * 3_600);
 /// duration.
 const PAUSE_TO_BATCH_DURATION_RATIO: u32 = 10;
 
-/// The maximum age of a stuck payment that still counts towards the current incident. `INCIDENT_TIME_MARGIN` is how
-/// long before its oldest stuck payment an incident may have begun.
-const MAX_INCIDENT_AGE: Seconds = Seconds(86_400);
-const MARGIN_AROUND_INCIDENT_PERIOD: Seconds = Seconds(900);
-
 /// The pause when no provider lookup is due, or after a database error.
 const IDLE_SLEEP_DURATION: Duration = Duration::from_secs(5);
 
@@ -55,9 +50,6 @@ pub struct LookupTask {
     wanted: watch::Sender<Vec<Target>>,
     results: watch::Receiver<Arc<BackgroundProviderLookups>>,
     store: Arc<PgStore>,
-    /// The period of the incident, from the creation time of the oldest payment that was seen stuck to that of the
-    /// newest.
-    incident: Mutex<Option<TimeWindow>>,
 }
 
 impl LookupTask {
@@ -83,7 +75,6 @@ impl LookupTask {
             wanted,
             results,
             store,
-            incident: Mutex::default(),
         }
     }
 
@@ -101,33 +92,14 @@ impl LookupTask {
             let positions =
                 unresolved_record_list_indexes(snapshot, self.store.policy().stuck_after);
             let mut open = unresolved_records_by_index(snapshot, &positions);
-            let incident = self.extend_incident_window(&open, snapshot.db_now);
             // A shop always has abandoned checkouts, so only those of the incident are looked up.
-            open.extend(snapshot.details.set_aside.iter().filter(|record| {
-                incident.is_some_and(|TimeWindow { from, to }| {
-                    (MARGIN_AROUND_INCIDENT_PERIOD.before(from)
-                        ..=MARGIN_AROUND_INCIDENT_PERIOD.after(to))
-                        .contains(&record.created_at)
-                })
-            }));
+            let set_aside = &snapshot.details.set_aside;
+            open.extend(made_during_incident(set_aside, &open, snapshot.db_now));
             let open = targets(open, snapshot);
             self.wanted
                 .send_if_modified(|wanted| std::mem::replace(wanted, open) != *wanted);
         }
         snapshot.survey = Some(Arc::clone(&self.results.borrow()));
-    }
-
-    /// Extends the incident's time window to cover these stuck payments, and returns the window.
-    fn extend_incident_window(&self, stuck: &[&Record], now: Instant) -> Option<TimeWindow> {
-        let mut incident = self.incident.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = incident.iter().flat_map(|known| [known.from, known.to]);
-        let times = stuck.iter().map(|record| record.created_at).chain(known);
-        let recent: Vec<Instant> = times
-            .filter(|at| MAX_INCIDENT_AGE.after(*at) > now)
-            .collect();
-        let ends = recent.iter().min().zip(recent.iter().max());
-        *incident = ends.map(|(&from, &to)| TimeWindow { from, to });
-        *incident
     }
 }
 

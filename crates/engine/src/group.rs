@@ -6,6 +6,7 @@
 
 mod applying;
 mod approving;
+mod backlog;
 mod canary;
 mod left_out;
 mod planning;
@@ -19,6 +20,7 @@ pub use applying::{
     WAIT_FOR_QUEUE,
 };
 pub use approving::BulkApprovalJob;
+pub use backlog::{BacklogJob, BacklogNotes, Comparison, MAX_ABANDONED_TO_ASK_ABOUT, Need};
 pub use planning::{BulkProposals, PlanningJob, ProofPause};
 
 /// The number of payments of a bulk plan that are resumed or approved in one batch.

@@ -7,7 +7,6 @@ use crate::ask_provider::EvidenceFreshness;
 use crate::batches::{Batches, Remedy};
 use crate::clock;
 use crate::executor::{LookupStorage, find_stored_lookup};
-use crate::live::{Reconciler, ReconciliationRunMode};
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
 use crate::rowless;
 use guard::action::RequestedAction;
@@ -16,7 +15,6 @@ use guard::plan::{Armed, OperatorInput, StepRefusal, plan_requested_action};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{PlanOrigin, PlanStepResult, PlanStepStatus};
 use guard::server::DatabaseServerInfo;
-use monitor::backlog::UnresolvedPaymentBacklog;
 use monitor::store_error::StoreError;
 use payments::balance::is_offline_payment_method;
 use payments::evidence::{Evidence, LookupOutcome};
@@ -30,9 +28,6 @@ use triage::search_term::SearchTerm;
 
 /// The number of provider lookups that are stored in one database round trip.
 const LOOK_UP_STORE_BATCH_SIZE: usize = 100;
-
-/// Up to this many abandoned payments are part of a plan over all payments, which may mark them as failed.
-pub const MAX_ABANDONED_TO_ASK_ABOUT: usize = 50;
 
 /// The database, the payment providers and the operator with which a plan is made and carried out.
 pub struct OperatorSession {
@@ -99,38 +94,6 @@ impl OperatorSession {
             server,
             interrupted: watch::Sender::new(false),
             providers,
-        })
-    }
-
-    /// Reads the payments that a plan over all of them asks about, and returns how many were left out as abandoned.
-    pub async fn read_payments_to_resume(
-        &self,
-    ) -> Result<(UnresolvedPaymentBacklog, usize), StoreError> {
-        let count = |backlog: &UnresolvedPaymentBacklog| {
-            backlog.unknown.value().map(|list| list.records.len())
-        };
-        let all = self.store.read_backlog().await?;
-        let Some(open) = count(&all).filter(|open| *open > MAX_ABANDONED_TO_ASK_ABOUT) else {
-            return Ok((all, 0));
-        };
-        let mut has_compared = false;
-        for account in &self.providers {
-            account.ensure_state_loaded().await;
-            if account.may_know_abandoned(open, MAX_ABANDONED_TO_ASK_ABOUT)
-                && account.unselected_databases.is_empty()
-            {
-                let reconciler = Reconciler::new(Arc::clone(account), ReconciliationRunMode::Once);
-                Box::pin(reconciler.set_aside_payments_without_money(clock::now().0)).await;
-                has_compared = true;
-            }
-        }
-        if !has_compared {
-            return Ok((all, 0));
-        }
-        let rest = self.store.read_backlog().await?;
-        Ok(match count(&rest).map(|left| open.saturating_sub(left)) {
-            Some(abandoned) if abandoned > MAX_ABANDONED_TO_ASK_ABOUT => (rest, abandoned),
-            Some(_) | None => (all, 0),
         })
     }
 

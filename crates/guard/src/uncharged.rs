@@ -13,6 +13,9 @@ use payments::recovery::{Decision, RecoveryStep, step_once_proven};
 use payments::terms::{OtherPurchases, ResumeExecutor};
 use payments::time::{self, Instant, Seconds};
 
+/// The database counts the gap of a proof from the time when its first lookup was stored, which may be this much later.
+const STORING_TIME: Seconds = Seconds(30);
+
 /// Whether the operator has named the record, or has asked for all that allow a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Chosen {
@@ -246,7 +249,16 @@ impl RecordWithHistory {
             .not_found_gap
             .max(demanded.unwrap_or_default());
         let now = self.at.max(self.newest_provider_look_up()?.started_at);
-        (look_again <= pause.after(now)).then_some(pause)
+        if look_again > pause.after(now) {
+            return None;
+        }
+        // An earlier lookup has already served a part of the wait.
+        let served = context
+            .policy
+            .not_found_gap
+            .0
+            .saturating_sub(time::time_until(look_again, now).0);
+        Some(Seconds(pause.0 - served.saturating_sub(STORING_TIME.0)))
     }
 }
 

@@ -12,6 +12,12 @@ use payments::time::{Instant, Seconds};
 /// The maximum number of rows that are read for each list of unresolved payments.
 pub const MAX_BACKLOG_ROWS: usize = 100_000;
 
+/// An older stuck payment is not part of the present incident.
+const MAX_INCIDENT_AGE: Seconds = Seconds(86_400);
+
+/// An incident may have begun this long before its oldest stuck payment, and ended as long after its newest.
+const INCIDENT_MARGIN: Seconds = Seconds(900);
+
 /// The stuck records and the payments with an unknown outcome, read at the same moment. Each list
 /// is sorted oldest first and has no duplicates.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,7 +65,7 @@ impl UnresolvedRecordList {
 
 /// Returns true if an unfinished payment has an unknown outcome, and is not merely recent or still
 /// being processed.
-fn has_unknown_outcome(record: &Record, stuck_after: Seconds, now: Instant) -> bool {
+pub fn has_unknown_outcome(record: &Record, stuck_after: Seconds, now: Instant) -> bool {
     let lease = &record.lease;
     let held_by_person = lease.holder.as_ref().is_some_and(Holder::is_operator);
     let worker_until = lease.until.filter(|_| !held_by_person);
@@ -74,4 +80,22 @@ fn has_unknown_outcome(record: &Record, stuck_after: Seconds, now: Instant) -> b
             stuck_after.after(last_active.max(record.created_at)) < now
         }
     }
+}
+
+/// Returns those of `records` that were made in the period of the `stuck` ones.
+pub fn made_during_incident<'r>(
+    records: &'r [Record],
+    stuck: &[&Record],
+    now: Instant,
+) -> Vec<&'r Record> {
+    let times = stuck.iter().map(|record| record.created_at);
+    let recent = times.filter(|at| MAX_INCIDENT_AGE.after(*at) > now);
+    let (Some(first), Some(last)) = (recent.clone().min(), recent.max()) else {
+        return Vec::new();
+    };
+    let period = INCIDENT_MARGIN.before(first)..=INCIDENT_MARGIN.after(last);
+    let during = records
+        .iter()
+        .filter(|record| period.contains(&record.created_at));
+    during.collect()
 }

@@ -8,6 +8,12 @@ use monitor::store_error::StoreError;
 use payments::record::Record;
 
 impl PgStore {
+    /// Whether a comparison has said which open payments put no money at risk, so that the lists leave those out.
+    pub fn sets_payments_aside(&self) -> bool {
+        let state = lock_ignoring_poison(&self.shared_state);
+        state.no_risk_payment_criteria().is_some()
+    }
+
     /// Reads the most recent of the open payments that put no money at risk, and returns them sorted oldest first.
     pub async fn open_payments_not_at_risk(&self) -> Result<Vec<Record>, StoreError> {
         let open_payments = lock_ignoring_poison(&self.shared_state).no_risk_payment_criteria();

@@ -1,13 +1,11 @@
 //! Plans resumes: finds the records, looks each one up, and saves the steps that can be carried out.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::ResumeArgs;
-use super::candidates::Candidates;
 use super::page::PlanPage;
 use super::plan_files::PlanFiles;
-use super::{json, progress, proof, results, rowless, watch};
-use crate::cli::list::fail_if_truncated;
+use super::{comparison, json, progress, proof, results, rowless, watch};
 use crate::cli::order_number::{self, IfSeveral};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::rehearse::last_result::LastRehearsalResult;
@@ -16,7 +14,7 @@ use console::data::WriteMode;
 use document::{Document, Text, Tone};
 use engine::clock;
 use engine::executor::LookupStorage;
-use engine::group::PlanningJob;
+use engine::group::{BacklogJob, BacklogNotes, Need, PlanningJob};
 use engine::rowless::RowlessCharge;
 use engine::session::{OperatorSession, RecordProcessingError};
 use guard::record_history::RecordWithHistory;
@@ -24,10 +22,9 @@ use guard::saved_plan::{ChargedLeftOut, LeftOut, PlanId, ProposedRecoveryStep, S
 use guard::server::unmapped_key_table_warning;
 use guard::uncharged::Chosen;
 use monitor::readiness::comparison::Occasion;
-use payments::answer::DatabaseQueryOutcome;
 use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
-use payments::next_step::{NamedStep, NextStep};
+use payments::next_step::{NamedStep, NextStep, ResumeKind};
 use payments::terms::Corrections;
 use payments::time::{Instant, Seconds, format_duration};
 use pgconnect::EnvVarReader;
@@ -35,8 +32,6 @@ use triage::search_term::SearchTerm;
 
 /// The word that takes the place of the idempotency scope when the user names a payment by its id.
 const KEYWORD_BEFORE_PAYMENT_ID: &str = "payment";
-
-const CORRECTIONS_FOLLOW: &str = "The next plan searches for payments that need a correction, so plan again when this one is done.";
 
 const NO_ENDPOINT: &str = "--step resend needs the endpoint's id. Set resend = \"we_…\" in [finish], and run unstuck install --apply.";
 
@@ -80,11 +75,9 @@ pub async fn run(
         keeping,
         step: args.step,
         gaps: Vec::new(),
-        unpaid: 0,
         left_out: LeftOut::default(),
         rowless: Vec::new(),
-        why_no_backlog: None,
-        caveat: None,
+        notes: BacklogNotes::default(),
     };
     let proposals = match named_payment(args, &session).await? {
         Some(id) => vec![
@@ -92,9 +85,6 @@ pub async fn run(
                 .plan_single_record(id, args.order.as_ref(), out)
                 .await?,
         ],
-        None if matches!(args.step, Some(NamedStep::Uncharged(_))) => {
-            planner.plan_requested_step(out).await?
-        }
         None => planner.plan_whole_backlog(settings, variable, out).await?,
     };
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
@@ -113,7 +103,7 @@ pub async fn run(
         let plan = PlanPage {
             proposals: &proposals,
             left_out: &planner.left_out,
-            unpaid: planner.unpaid,
+            unpaid: planner.notes.unpaid,
             saved: &saved,
             environment: &session.context.environment,
             now: clock::now().0,
@@ -129,7 +119,13 @@ pub async fn run(
         {
             page.add_paragraph("A lookup is stored only with --act.");
         }
-        if let Some(last) = &last_rehearsal {
+        // No rehearsal tries a retry, so its result says nothing about one.
+        let is_retry = |proposal: &ProposedRecoveryStep| {
+            proposal.planned.is_some() && proposal.step == NextStep::Resume(ResumeKind::LetRetry)
+        };
+        if let Some(last) = &last_rehearsal
+            && !proposals.iter().any(is_retry)
+        {
             last.add_to(&mut page);
         }
         let unmapped = key_stores
@@ -159,7 +155,7 @@ pub async fn run(
                 last_rehearsal.map(|last| last.to_json()).into(),
             );
             fields.insert("readiness".to_owned(), readiness.warnings().collect());
-            fields.insert("left_out".to_owned(), planner.unpaid.into());
+            fields.insert("left_out".to_owned(), planner.notes.unpaid.into());
             fields.insert(
                 "charged_left_out".to_owned(),
                 json::left_out_json(&planner.left_out.charged),
@@ -168,7 +164,7 @@ pub async fn run(
                 "charges_without_row".to_owned(),
                 planner.rowless.iter().map(rowless::to_json).collect(),
             );
-            fields.insert("caveat".to_owned(), planner.caveat.clone().into());
+            fields.insert("caveat".to_owned(), planner.notes.caveat.clone().into());
             fields.insert("unmapped_key_stores".to_owned(), key_stores.clone().into());
         }
         out.print_json(&plan);
@@ -282,21 +278,16 @@ struct ResumePlanner<'a> {
     /// A message for each thing that could not be determined during planning. If there is any, the recovery steps are
     /// still printed, but the command exits with code 3.
     gaps: Vec<String>,
-    /// The number of open payments that were not asked about, because they are known to have no money.
-    unpaid: usize,
     left_out: LeftOut,
     rowless: Vec<RowlessCharge>,
-    /// Why the mapping shows no open payments. Only charges without a row can then be found.
-    why_no_backlog: Option<String>,
-    /// Why more charged payments may be left out than were counted.
-    caveat: Option<String>,
+    notes: BacklogNotes,
 }
 
 impl ResumePlanner<'_> {
     fn page_without_payments(&self) -> Document {
         let mut page = Document::default();
         let is_all_clear =
-            self.step.is_none() && self.left_out.charged.is_empty() && self.caveat.is_none();
+            self.step.is_none() && self.left_out.charged.is_empty() && self.notes.caveat.is_none();
         if self.gaps.is_empty() && is_all_clear {
             page.add_title(Text::toned(Tone::Good, "There is nothing to resume."));
             if !self.session.providers.is_empty() {
@@ -318,16 +309,16 @@ impl ResumePlanner<'_> {
 
     fn add_caveats(&self, page: &mut Document) {
         rowless::add_to(page, &self.rowless);
-        if let Some(caveat) = &self.caveat {
+        if let Some(caveat) = &self.notes.caveat {
             page.add_paragraph(caveat);
         }
     }
 
     fn add_unpaid(&self, page: &mut Document) {
-        if self.unpaid > 0 {
+        if self.notes.unpaid > 0 {
             page.add_paragraph(format!(
                 "{} open payments were left out, because the provider's lists show that they are abandoned, declined or still processing.",
-                self.unpaid
+                self.notes.unpaid
             ));
         }
     }
@@ -401,75 +392,43 @@ impl ResumePlanner<'_> {
         Ok(record.map_or(typed, |candidate| candidate.id))
     }
 
-    async fn plan_requested_step(
-        &mut self,
-        out: &mut Out<'_>,
-    ) -> Result<Vec<ProposedRecoveryStep>, Failure> {
-        let ids = self.backlog_record_ids().await?;
-        if let Some(why) = &self.why_no_backlog {
-            return Err(Failure::for_undetermined_result(why));
-        }
-        let mut planning = PlanningJob::new(self.session, &ids, self.keeping)
-            .asking_for(self.step, Chosen::InGroup);
-        look_up_all(self.session, &mut planning, ids.len(), out).await;
-        complete_proofs(self.session, &mut planning, out).await;
-        let bulk = planning.into_proposals(None).await;
-        self.gaps.extend(bulk.gaps);
-        self.left_out = bulk.left_out;
-        Ok(bulk.steps)
-    }
-
     async fn plan_whole_backlog(
         &mut self,
         settings: &Settings,
         variable: EnvVarReader<'_>,
         out: &mut Out<'_>,
     ) -> Result<Vec<ProposedRecoveryStep>, Failure> {
-        let server = &self.session.server;
-        let mut ids = self.backlog_record_ids().await?;
-        // Only a comparison finds a charge without a row, and an empty plan looks like an all-clear.
-        let mut candidates = None;
-        if server.resend_endpoint.is_some() || ids.is_empty() {
-            let found = candidates.insert(Box::pin(Candidates::find(settings, variable)).await?);
-            if server.resend_endpoint.is_some() {
-                ids.append(&mut found.rowless);
+        let session = self.session;
+        let job = Box::pin(BacklogJob::start(session, self.step, self.keeping)).await;
+        let mut job = job.map_err(Failure::for_undetermined_result)?;
+        loop {
+            match job.advance() {
+                Need::Comparison => {
+                    job.set_comparison(Box::pin(comparison::compare(settings, variable)).await?);
+                }
+                Need::Lookups(count) => look_up_all(session, &mut job.planning, count, out).await,
+                Need::Nothing => break,
             }
         }
-        let mut planning = PlanningJob::new(self.session, &ids, self.keeping)
-            .asking_for(self.step, Chosen::InGroup);
-        look_up_all(self.session, &mut planning, ids.len(), out).await;
-        let mut finished = Vec::new();
-        if server.allows_corrections && planning.has_ordinary_steps() {
-            self.caveat = Some(CORRECTIONS_FOLLOW.to_owned());
-        } else if server.allows_corrections {
-            let found = match &mut candidates {
-                Some(found) => found,
-                none => none.insert(Box::pin(Candidates::find(settings, variable)).await?),
-            };
-            for id in &ids {
-                found.ids.remove(id);
-            }
-            self.gaps.extend(found.gap.take());
-            finished.extend(std::mem::take(&mut found.ids));
-            planning = planning.followed_by(&finished);
-            look_up_all(self.session, &mut planning, finished.len(), out).await;
-        }
-        if let Some(gap) = candidates.as_mut().and_then(|found| found.gap.take()) {
-            self.caveat = Some(gap);
-        }
-        let compared = candidates.map(|found| found.findings);
-        let bulk = planning.into_proposals(compared).await;
+        complete_proofs(session, &mut job.planning, out).await;
+        let bulk;
+        (bulk, self.notes) = Box::pin(job.finish()).await;
         self.gaps.extend(bulk.gaps);
         self.left_out = bulk.left_out;
-        self.rowless = engine::rowless::with_orders(&self.session.store, bulk.rowless).await?;
-        Box::pin(engine::rowless::add_payers(
-            &self.session.providers,
-            &mut self.rowless,
-        ))
-        .await;
+        let ends_uncharged = matches!(self.step, Some(NamedStep::Uncharged(_)));
+        if !ends_uncharged {
+            self.rowless = engine::rowless::with_orders(&session.store, bulk.rowless).await?;
+            Box::pin(engine::rowless::add_payers(
+                &session.providers,
+                &mut self.rowless,
+            ))
+            .await;
+        }
         // A shop whose handler inserts the rows has no open ones. Any other may only lack their mapping.
-        let is_compared = server.resend_endpoint.is_some() && self.caveat.is_none();
-        if let Some(why) = &self.why_no_backlog
+        let is_compared = session.server.resend_endpoint.is_some()
+            && self.notes.caveat.is_none()
+            && !ends_uncharged;
+        if let Some(why) = &self.notes.why_no_backlog
             && !is_compared
             && bulk.steps.is_empty()
             && self.rowless.is_empty()
@@ -477,39 +436,6 @@ impl ResumePlanner<'_> {
             return Err(Failure::for_undetermined_result(why));
         }
         Ok(bulk.steps)
-    }
-
-    /// Returns the id of every record that is stuck or has an unknown outcome, without duplicates.
-    async fn backlog_record_ids(&mut self) -> Result<Vec<RecordId>, Failure> {
-        let backlog = Box::pin(self.session.read_payments_to_resume()).await;
-        let (backlog, unpaid) = backlog.map_err(Failure::for_undetermined_result)?;
-        self.unpaid = unpaid;
-        if let (DatabaseQueryOutcome::Off { why }, DatabaseQueryOutcome::Off { .. }) =
-            (&backlog.stuck, &backlog.unknown)
-        {
-            self.why_no_backlog = Some(why.clone());
-        }
-        let mut ids = Vec::new();
-        for answer in [backlog.stuck, backlog.unknown] {
-            match answer {
-                DatabaseQueryOutcome::Known { value: list, .. } => {
-                    self.gaps
-                        .extend(fail_if_truncated(&list).err().map(|cut| cut.why));
-                    let records = list
-                        .records
-                        .iter()
-                        .filter(|one| !self.session.is_offline_payment(one));
-                    ids.extend(records.map(|record| record.id.clone()));
-                }
-                DatabaseQueryOutcome::NotKnown { why } => {
-                    return Err(Failure::for_undetermined_result(why));
-                }
-                DatabaseQueryOutcome::Off { .. } => {}
-            }
-        }
-        let mut seen = BTreeSet::new();
-        ids.retain(|id| seen.insert(id.clone()));
-        Ok(ids)
     }
 
     /// Proposes the next recovery step for a single idempotency record. It fails only if the record cannot be read.

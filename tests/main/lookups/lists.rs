@@ -134,7 +134,8 @@ async fn listing_is_weighed_against_all_batches_of_a_plan() {
         .map(|number| RecordId::new("payment", number.to_string()))
         .collect();
 
-    let mut planning = PlanningJob::new(&session, &ids, LookupStorage::Memory).with_batch_size(10);
+    let mut planning = PlanningJob::new(&session, &ids, LookupStorage::Memory);
+    planning.set_batch_size(10);
     let mut answered = Vec::new();
     while let Some(batch) = Box::pin(planning.next_batch()).await {
         for (id, result) in batch {

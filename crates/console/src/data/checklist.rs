@@ -26,6 +26,7 @@ impl NextSteps for ConsoleData {
     ) -> LineKey {
         let step = match known.map(|known| known.next) {
             _ if self.is_left_to_service(&record.id) => NextStep::Wait,
+            Some(NextStep::Resume(_)) if !self.is_in_backlog(record) => NextStep::Wait,
             Some(step) if step.fits_bulk_plan() => step,
             _ if self.is_escalated(&record.id) => return LineKey::escalated(subject),
             Some(step) if known.is_some_and(|known| known.in_group.is_some()) => step,
@@ -54,10 +55,13 @@ impl NextSteps for ConsoleData {
         let known = self
             .snapshot()
             .and_then(|snapshot| snapshot.survey.as_ref()?.newest_result(id));
+        let listed = self.latest_poll.find_listed_record(id);
+        let is_recent = listed.is_some_and(|record| !self.is_in_backlog(record));
         // A lookup from before the refund is being repeated.
         let step = match known.filter(|known| known.state != PaymentState::ChargedTwice) {
             _ if first.kind == FindingKind::ChargedTwice => NextStep::Refund,
             _ if self.is_left_to_service(id) => NextStep::Wait,
+            Some(known) if is_recent && matches!(known.next, NextStep::Resume(_)) => NextStep::Wait,
             Some(known)
                 if known.next.fits_bulk_plan() || (is_resent && known.next == NextStep::Wait) =>
             {

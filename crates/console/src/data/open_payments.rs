@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use super::ConsoleData;
 use guard::approval::ApprovalState;
 use guard::payment_state::PaymentState;
+use monitor::backlog::has_unknown_outcome;
 use monitor::cause::Cause;
 use monitor::incident::{LineKey, NextSteps as _};
 use monitor::lookup_summary::PaymentLookupSummary;
-use monitor::snapshot::{Signal, Snapshot};
+use monitor::snapshot::Signal;
 use payments::ids::{OrderId, RecordId};
 use payments::names::PaymentDisplayInfo;
 use payments::next_step::NextStep;
@@ -177,55 +178,23 @@ impl ConsoleData {
             .collect()
     }
 
-    /// Returns the payments for one bulk resume plan: all stuck ones, and the declined ones that can be marked as
-    /// failed. When none of them has an ordinary step, the payments that may need a correction follow.
-    pub fn ids_for_bulk_resume(&self) -> Vec<RecordId> {
-        let mut declined = self.risk_free_open_payments();
-        declined.retain(|record| self.is_bulk_resumable(record));
-        let open = [self.unresolved_records(), declined].concat();
-        let has_ordinary_step = |record: &&Record| {
-            self.state_and_step(record)
-                .is_some_and(|known| known.next.goes_before_corrections())
+    /// Whether a plan for all payments would look at this open one now. Until then the service may finish it by itself.
+    pub(crate) fn is_in_backlog(&self, record: &Record) -> bool {
+        let Some(snapshot) = self.snapshot() else {
+            return false;
         };
-        let mut ids: Vec<RecordId> = open.iter().map(|record| record.id.clone()).collect();
-        ids.extend(self.rowless_operations());
-        if !open.iter().any(has_ordinary_step) {
-            let mut more = self.correction_candidates();
-            more.retain(|id| !ids.contains(id));
-            ids.extend(more);
-        }
-        ids
+        let mut stuck = snapshot.stuck.value().into_iter().flatten();
+        has_unknown_outcome(
+            record,
+            self.setup.context.policy.stuck_after,
+            snapshot.db_now,
+        ) || stuck.any(|other| other.id == record.id)
     }
 
     pub(crate) fn resends_webhooks(&self) -> bool {
         self.server
             .as_ref()
             .is_some_and(|server| server.resend_endpoint.is_some())
-    }
-
-    /// Returns the charges without a row that a plan looks up, if webhooks are resent.
-    pub fn rowless_operations(&self) -> Vec<RecordId> {
-        match self.snapshot() {
-            Some(snapshot) if self.resends_webhooks() => snapshot.rowless_operations(),
-            Some(_) | None => Vec::new(),
-        }
-    }
-
-    /// Returns the payments that may need a correction and that nobody is handling, if corrections are on.
-    pub fn correction_candidates(&self) -> Vec<RecordId> {
-        let snapshot = self.snapshot().filter(|_| self.allows_corrections());
-        let candidates = snapshot
-            .into_iter()
-            .flat_map(Snapshot::correction_candidates);
-        // The other listed payments are stuck, and so part of every plan, or are still in flight.
-        let at_rest = self.risk_free_open_payments();
-        let is_at_rest = |id: &RecordId| {
-            self.latest_poll.find_listed_record(id).is_none()
-                || at_rest.iter().any(|record| record.id == *id)
-        };
-        candidates
-            .filter(|id| is_at_rest(id) && !self.is_escalated(id))
-            .collect()
     }
 
     pub(crate) fn is_bulk_resumable(&self, record: &Record) -> bool {

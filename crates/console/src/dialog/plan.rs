@@ -51,9 +51,9 @@ pub enum PlanSubject {
 
 impl PlanDialog {
     /// Opens the first page, and requests what it shows.
-    pub fn start(&mut self) -> UiRequests {
+    pub fn start(&mut self, data: &ConsoleData) -> UiRequests {
         match &mut self.subject {
-            PlanSubject::Resume(resume) => resume.draw_plan(&mut self.steps),
+            PlanSubject::Resume(resume) => resume.draw_plan(&mut self.steps, data),
             PlanSubject::Review(review) => review.read(&self.steps),
             PlanSubject::One(one) => one.start(&mut self.steps),
         }

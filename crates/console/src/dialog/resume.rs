@@ -10,7 +10,8 @@ use super::review::decided_request;
 use super::steps::{DialogPhase, DialogWizardState, StopRequest, refusal_needing_new_plan};
 use crate::data::ApproverConsoleAvailability;
 use crate::data::ConsoleData;
-use crate::effect::{BulkPaymentTask, Effect, ReviewSubject, Simulation};
+use crate::data::proof::ProofCountdown;
+use crate::effect::{BulkPaymentTask, Effect, ProofAttempt, ReviewSubject, Simulation};
 use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
 use crate::msg::BulkTaskResponse;
 use crate::navigation::{ConsolePage, ScreenId};
@@ -20,12 +21,9 @@ use guard::action::RequestedAction;
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::plan::{ConfirmationPhrase, PLAN_EXPIRED_MESSAGE, StepRefusal, plan_requested_action};
 use guard::plan_line::PlanLine;
-use guard::saved_plan::{
-    BulkTaskProgress, DraftPlan, PlanStepReport, PlanStepStatus, SavedPlanStep,
-};
+use guard::saved_plan::{DraftPlan, PlanStepReport, PlanStepStatus, SavedPlanStep};
 use payments::ids::{RecordId, ResumeId};
-use payments::next_step::UnchargedStep;
-use payments::time::{Instant, Now};
+use payments::time::Now;
 
 mod awaiting;
 mod running;
@@ -42,9 +40,12 @@ const MAX_UNATTENDED_REDRAWS: u8 = 5;
 pub enum Selection {
     /// A payment that she has named. Only this allows break-glass.
     One(RecordId),
+    /// The payments that she has marked, or that a list shows.
     Many(Vec<RecordId>),
-    /// Records without a charge, and the step that she has chosen for them.
-    Uncharged(UnchargedStep, Vec<RecordId>),
+    /// The payments of `unstuck resume --all`.
+    All,
+    /// All records without a charge that allow the step which she has chosen.
+    Uncharged(ProofAttempt),
 }
 
 /// What confirming the plan does.
@@ -83,8 +84,6 @@ pub struct ResumeDialog {
     /// The reason why the plan on screen replaces an earlier one.
     redrawn: Option<&'static str>,
     unattended_redraws: u8,
-    /// The time of the next lookups of a proof.
-    next_lookup: Option<Instant>,
 }
 
 impl ResumeDialog {
@@ -98,19 +97,26 @@ impl ResumeDialog {
             awaiting: None,
             redrawn: None,
             unattended_redraws: 0,
-            next_lookup: None,
         }
     }
 
     /// Forgets the plan and has a new one drawn. The form keeps its reason and ticket.
-    pub(super) fn draw_plan(&mut self, steps: &mut DialogWizardState) -> UiRequests {
-        let (task, count) = match &self.selection {
-            Selection::One(id) => (BulkPaymentTask::PlanOne(id.clone()), 1),
-            Selection::Many(ids) => (BulkPaymentTask::Plan(ids.clone()), ids.len()),
-            Selection::Uncharged(step, ids) => (
-                BulkPaymentTask::PlanUncharged(*step, ids.clone()),
-                ids.len(),
-            ),
+    pub(super) fn draw_plan(
+        &mut self,
+        steps: &mut DialogWizardState,
+        data: &ConsoleData,
+    ) -> UiRequests {
+        let (task, count) = match (&self.selection, data.snapshot()) {
+            (Selection::One(id), _) => (BulkPaymentTask::PlanOne(id.clone()), 1),
+            (Selection::Many(ids), _) => (BulkPaymentTask::Plan(ids.clone()), ids.len()),
+            (Selection::All, Some(snapshot)) => {
+                (BulkPaymentTask::PlanAll(Box::new(snapshot.clone())), 0)
+            }
+            (Selection::All, None) => {
+                steps.show_refusal(refusal_needing_new_plan("There is no data yet."));
+                return UiRequests::none();
+            }
+            (Selection::Uncharged(attempt), _) => (BulkPaymentTask::PlanUncharged(*attempt), 0),
         };
         *self = Self {
             unattended_redraws: self.unattended_redraws,
@@ -132,7 +138,7 @@ impl ResumeDialog {
             let why = why.map_or_else(|| blocked.clone(), |why| format!("{why} {blocked}"));
             return UiRequests::show_caution_notice(why, now);
         }
-        let out = self.draw_plan(steps);
+        let out = self.draw_plan(steps, data);
         self.redrawn = why;
         out
     }
@@ -157,7 +163,7 @@ impl ResumeDialog {
     pub(super) fn named(&self) -> Option<&RecordId> {
         match &self.selection {
             Selection::One(id) => Some(id),
-            Selection::Many(_) | Selection::Uncharged(..) => None,
+            Selection::Many(_) | Selection::All | Selection::Uncharged(_) => None,
         }
     }
 
@@ -239,7 +245,7 @@ impl ResumeDialog {
             (Command::App(AppCommand::Quit), DialogPhase::Awaiting) => {
                 let again = match self.selection {
                     Selection::One(_) => "resume the payment again",
-                    Selection::Many(_) => "press F on tab 1",
+                    Selection::Many(_) | Selection::All => "press F on tab 1",
                     Selection::Uncharged(..) => "open its line on tab 1",
                 };
                 let notice = format!(
@@ -261,15 +267,15 @@ impl ResumeDialog {
                 DialogToOpen::Menu(self.named()?.clone()).into()
             }
             (Command::Guard(PlanDialogCommand::OtherStep), DialogPhase::Plan) => {
-                let Selection::Uncharged(step, _) = &mut self.selection else {
+                let Selection::Uncharged(attempt) = &mut self.selection else {
                     return None;
                 };
                 if let Some(why) = data.action_planning_blocked_reason(RequestedAction::Resume, now)
                 {
                     return Some(UiRequests::show_caution_notice(why, now));
                 }
-                *step = step.other();
-                self.draw_plan(steps)
+                *attempt = ProofAttempt::first(attempt.step.other());
+                self.draw_plan(steps, data)
             }
             (Command::Guard(PlanDialogCommand::Again), _) => self.plan_the_rest(steps, data, now),
             (Command::Guard(PlanDialogCommand::TakeBack), _) => match self.waiting_request() {
@@ -303,11 +309,8 @@ impl ResumeDialog {
         data: &ConsoleData,
         now: Now,
     ) -> UiRequests {
-        if let Selection::Many(ids) | Selection::Uncharged(_, ids) = &mut self.selection {
-            let unlisted = [data.correction_candidates(), data.rowless_operations()].concat();
-            ids.retain(|id| {
-                data.latest_poll.find_listed_record(id).is_some() || unlisted.contains(id)
-            });
+        if let Selection::Many(ids) = &mut self.selection {
+            ids.retain(|id| data.row_of(id).is_some());
             if ids.is_empty() {
                 return UiRequests::info_notice("None of these payments is left.", now)
                     .with_close_dialog_request();
@@ -464,8 +467,15 @@ impl ResumeDialog {
                 self.batches.progress = progress;
             }
             (BulkTaskResponse::Pausing { records, until }, DialogPhase::Preparing, _) => {
-                self.batches.progress = BulkTaskProgress::with_total(records);
-                self.next_lookup = Some(until);
+                if let Selection::Uncharged(mut next) = self.selection {
+                    next.pauses_made += 1;
+                    let countdown = ProofCountdown {
+                        next,
+                        records,
+                        until,
+                    };
+                    return DialogToOpen::Countdown(countdown).into();
+                }
             }
             (BulkTaskResponse::Planned(draft), DialogPhase::Preparing, _) => {
                 self.show_plan(draft, steps, data, now);
@@ -537,6 +547,10 @@ impl ResumeDialog {
                 FieldName::Ticket,
                 request.ticket.as_deref().unwrap_or_default(),
             );
+        }
+        // A later plan in this dialog may need a proof of its own.
+        if let Selection::Uncharged(attempt) = &mut self.selection {
+            attempt.pauses_made = 0;
         }
         self.phrase = has_steps.then(|| draft.plan.confirmation_phrase(&data.setup.context));
         self.intent = ordinary_intent(&draft);

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
 use crate::data::open_payments::OverviewPaymentGroup;
-use crate::effect::{Effect, RefundScope};
+use crate::effect::{Effect, ProofAttempt, RefundScope};
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState, position_after_motion};
@@ -234,7 +234,7 @@ impl Screen for OverviewScreenState {
                     }
                 }
             }
-            (RowCommand::FinishAll, _) => DialogToOpen::Group(data.ids_for_bulk_resume()).into(),
+            (RowCommand::FinishAll, _) => DialogToOpen::All.into(),
             _ => return None,
         })
     }
@@ -253,7 +253,9 @@ fn open_line(data: &ConsoleData, key: LineKey, now: Now) -> UiRequests {
             cause: None,
         })
         .into(),
-        _ if let Some(step) = key.step.uncharged() => DialogToOpen::Uncharged(step, all.ids).into(),
+        _ if let Some(step) = key.step.uncharged() => {
+            DialogToOpen::Uncharged(ProofAttempt::first(step)).into()
+        }
         [only] => UiRequests::navigate_to(ConsolePage::Purchase(only.clone(), ScreenId::OVERVIEW)),
         [] => UiRequests::info_notice(
             "These are listed when the others are done. unstuck list prints them all.",

@@ -14,7 +14,7 @@ use crate::dialog::resume::{ResumeDialog, Selection};
 use crate::dialog::review::ReviewDialog;
 use crate::dialog::simple_action::SingleRecordDialog;
 use crate::dialog::steps::DialogWizardState;
-use crate::effect::{Effect, ReviewSubject, SupportScreenRequest};
+use crate::effect::{Effect, ProofAttempt, ReviewSubject, SupportScreenRequest};
 use crate::keys::field::TextInputField;
 use crate::list::KeepRowsInPlace;
 use crate::model::{LineInput, LineInputPurpose, Model};
@@ -241,9 +241,17 @@ impl Model {
                 return overview::request_incident_report(&self.data, now)
                     .with_close_dialog_request();
             }
-            DialogToOpen::Uncharged(step, ids) => {
-                return self.open_resume(Selection::Uncharged(step, ids), now);
+            DialogToOpen::Uncharged(_) if let Some(countdown) = self.data.proof => {
+                return UiRequests::info_notice(countdown.sentence(now), now);
             }
+            DialogToOpen::Uncharged(attempt) => {
+                return self.open_resume(Selection::Uncharged(attempt), now);
+            }
+            DialogToOpen::Countdown(countdown) => {
+                (self.dialog, self.data.proof) = (None, Some(countdown));
+                self.refresh_visible_screen(KeepRowsInPlace::Yes);
+            }
+            DialogToOpen::All => return self.open_resume(Selection::All, now),
             DialogToOpen::Group(ids) => return self.open_resume(Selection::Many(ids), now),
             DialogToOpen::Review(subject) => {
                 let review = PlanSubject::Review(Box::new(ReviewDialog::new(subject)));
@@ -287,6 +295,21 @@ impl Model {
         }
     }
 
+    /// Ends a countdown that is over, as soon as its plan would interrupt nothing that the operator reads or types.
+    pub(super) fn take_due_proof(&mut self, now: Now) -> Option<ProofAttempt> {
+        let blocked = self
+            .data
+            .action_planning_blocked_reason(RequestedAction::Resume, now);
+        if !self.has_no_dialog_or_prompt() || blocked.is_some() {
+            return None;
+        }
+        let countdown = self
+            .data
+            .proof
+            .take_if(|countdown| countdown.is_over(now))?;
+        Some(countdown.next)
+    }
+
     fn open_resume(&mut self, selection: Selection, now: Now) -> UiRequests {
         if let Some(why) = self
             .data
@@ -313,7 +336,7 @@ impl Model {
             steps.form.suggest(FieldName::Reason, &self.last_reason);
         }
         let mut dialog = PlanDialog { steps, subject };
-        let out = dialog.start();
+        let out = dialog.start(&self.data);
         self.dialog = Some(Dialog::Plan(Box::new(dialog)));
         out
     }

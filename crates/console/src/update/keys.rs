@@ -123,6 +123,13 @@ fn handle_row_command_ignored_by_screen(
     now: Now,
 ) -> UiRequests {
     let message = match asked {
+        RowCommand::Back
+            if model.place == ConsolePage::Screen(ScreenId::OVERVIEW)
+                && model.data.proof.is_some() =>
+        {
+            model.data.proof = None;
+            "The countdown is cancelled. Its first lookups still count for the next plan."
+        }
         RowCommand::Back => {
             return lookup::stop_bulk_look_up(model)
                 .unwrap_or_else(|| close_record_page(model, now));

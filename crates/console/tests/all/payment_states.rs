@@ -192,12 +192,6 @@ fn a_line_of_the_checklist_opens_its_payments_or_the_page_of_the_only_one() {
 }
 
 #[test]
-fn the_plan_includes_a_final_decline_and_no_payment_that_can_still_be_paid() {
-    let planned = console().model.data.ids_for_bulk_resume();
-    assert_eq!(planned, [1, 2, 3, 4, 5].map(|number| payment(number).id));
-}
-
-#[test]
 fn a_payment_is_found_by_its_order_number() {
     console()
         .keys("2/r103<Enter>")
@@ -419,7 +413,11 @@ fn records_without_a_charge_are_planned_from_their_own_line() {
     console.shows("resume 4: let the service retry");
     console
         .keys("<Enter>")
-        .shows("Resume · let the service retry");
-    console.shows("The confirming lookup follows in");
+        .shows("The confirming lookup follows in")
+        .shows("wait for the plan to let the service retry");
+    assert!(console.model.dialog.is_none(), "the dashboard stays");
+    console
+        .keys("<Esc>")
+        .shows("resume 4: let the service retry");
     assert_eq!(console.acts, 0);
 }

@@ -84,26 +84,22 @@ impl<'a> PlanningJob<'a> {
 
     /// Sets how many payments are looked up in one batch. With smaller batches a progress bar moves sooner, but the
     /// database is asked more often.
-    #[must_use]
-    pub fn with_batch_size(self, at_once: usize) -> Self {
-        Self { at_once, ..self }
+    pub fn set_batch_size(&mut self, at_once: usize) {
+        self.at_once = at_once;
     }
 
     /// Whether the payments that were looked up so far give a plan that leaves corrections out.
-    pub fn has_ordinary_steps(&self) -> bool {
+    pub(super) fn has_ordinary_steps(&self) -> bool {
         let mut selected = select_bulk_steps(self.proposals.clone(), None)
             .steps
             .into_iter();
         selected.any(|step| step.goes_before_corrections())
     }
 
-    /// Goes on with more payments, after all earlier ones were looked up.
-    #[must_use]
-    pub fn followed_by(self, ids: &[RecordId]) -> Self {
-        Self {
-            ids: ids.to_vec(),
-            ..self
-        }
+    /// Goes on with more payments, after all earlier ones were looked up. Returns their number.
+    pub fn queue(&mut self, ids: Vec<RecordId>) -> usize {
+        self.ids = ids;
+        self.ids.len()
     }
 
     /// Allows this step, if one is given. A step without a charge is planned alone, and its lookups are stored as its proof.
@@ -127,21 +123,34 @@ impl<'a> PlanningJob<'a> {
         }
     }
 
-    /// Queues the records whose proof needs another lookup, once all batches are done. The caller has to wait for the
-    /// returned pause before the next batch.
-    pub fn next_round(&mut self) -> Option<ProofPause> {
-        let proving = self.proving.as_mut()?;
-        if proving.unproven.is_empty() || proving.pauses_made == MAX_PAUSES {
+    /// Returns the wait that the proofs need once all batches are done, if so many pauses have gone before.
+    pub fn pause_after(&self, pauses_made: usize) -> Option<ProofPause> {
+        let proving = self.proving.as_ref()?;
+        let records = proving.unproven.len();
+        let mut ready = self.proposals.iter().filter(|step| step.planned.is_some());
+        // A few records do not hold up the others, and none holds up an approval, which soon expires.
+        if records <= ready.clone().count()
+            || ready.any(ProposedRecoveryStep::has_open_request)
+            || pauses_made >= MAX_PAUSES
+        {
             return None;
         }
+        Some(ProofPause {
+            length: proving.pause,
+            records,
+        })
+    }
+
+    /// Queues the records whose proof needs another lookup. The caller has to wait for the returned pause before the next batch.
+    pub fn next_round(&mut self) -> Option<ProofPause> {
+        let pause = self.pause_after(self.proving.as_ref()?.pauses_made)?;
+        let proving = self.proving.as_mut()?;
         proving.pauses_made += 1;
+        proving.pause = Seconds(0);
         self.ids = std::mem::take(&mut proving.unproven);
         self.proposals
             .retain(|proposal| !self.ids.contains(&proposal.record.id));
-        Some(ProofPause {
-            length: proving.pause,
-            records: self.ids.len(),
-        })
+        Some(pause)
     }
 
     /// Returns the payments that were looked up and will not be part of the plan.
@@ -165,7 +174,7 @@ impl<'a> PlanningJob<'a> {
             && let Some(pause) = record.pause_for_proof(context)
         {
             proving.unproven.push(record.detail.record.id.clone());
-            proving.pause = pause;
+            proving.pause = proving.pause.max(pause);
         }
         let mut proposal = ProposedRecoveryStep::new(record, lookup, context, clock::now());
         if let Err(obstacle) = checked {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use payments::next_step::StepInPlan;
+use payments::next_step::{ResumeKind, StepInPlan};
 use serde::{Deserialize, Serialize};
 
 use super::{LeftOut, ProposedRecoveryStep};
@@ -173,6 +173,10 @@ impl Subtotal {
             None => subtotal.unpriced += 1,
         }
         Some(subtotal)
+    }
+
+    pub fn is_retry(&self) -> bool {
+        self.step == StepInPlan::Resume(ResumeKind::LetRetry)
     }
 
     /// Returns the label of this subtotal, which names its payment state if it has one, and otherwise its recovery

@@ -89,25 +89,23 @@ pub fn evaluate_no_charge_proof<'e>(
         let why = "NOT FOUND, but the last attempt is so recent that a charge may still appear.";
         return not_yet(why.to_owned(), settled.max(next));
     }
-    let agrees = |earlier: &&Evidence| {
-        let apart = time::age(earlier.started_at, latest.started_at);
-        earlier.started_at > settled
-            && (gap..=policy.not_found_gap_max).contains(&apart)
-            && is_strongly_consistent_not_found(earlier)
+    let counts = |lookup: &&Evidence| {
+        lookup.started_at > settled
+            && time::age(lookup.started_at, latest.started_at) <= policy.not_found_gap_max
+            && is_strongly_consistent_not_found(lookup)
     };
-    let Some(first) = known
-        .filter(agrees)
-        .min_by_key(|earlier| earlier.started_at)
-    else {
+    let oldest = known.filter(counts).min_by_key(|lookup| lookup.started_at);
+    let first = oldest.unwrap_or(latest);
+    if time::age(first.started_at, latest.started_at) < gap {
         return not_yet(
             format!(
                 "NOT FOUND once. A second lookup {} later has to confirm that there is no \
                  charge.",
                 time::format_duration(gap)
             ),
-            next,
+            gap.after(first.started_at),
         );
-    };
+    }
     NoChargeVerdict::Proven { first, latest }
 }
 

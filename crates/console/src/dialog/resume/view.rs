@@ -23,8 +23,8 @@ impl ResumeDialog {
     pub(in crate::dialog) fn outline(&self, data: &ConsoleData) -> Outline {
         let title = match &self.selection {
             Selection::One(id) => format!("Resume · {}", data.payment_display_label(id)),
-            Selection::Many(_) => "Resume payments".to_owned(),
-            Selection::Uncharged(step, _) => format!("Resume · {}", step.kind().label()),
+            Selection::Many(_) | Selection::All => "Resume payments".to_owned(),
+            Selection::Uncharged(attempt) => format!("Resume · {}", attempt.step.kind().label()),
         };
         let waits = self
             .draft
@@ -58,7 +58,7 @@ impl ResumeDialog {
         now: Now,
     ) -> Vec<Line> {
         match (&steps.phase, &self.draft, &self.phrase) {
-            (DialogPhase::Preparing, ..) => self.preparing_page(now),
+            (DialogPhase::Preparing, ..) => self.preparing_page(),
             (DialogPhase::Plan, Some(draft), _) => self.plan_page(draft, data, now),
             (DialogPhase::Reason, Some(draft), _) => [
                 self.form_heading(draft),
@@ -97,23 +97,13 @@ impl ResumeDialog {
             .map(|why| Line::new(StyleRole::Info, format!(" i {why} This is a new plan.")))
     }
 
-    fn preparing_page(&self, now: Now) -> Vec<Line> {
+    fn preparing_page(&self) -> Vec<Line> {
         let mut lines = Vec::from_iter(self.redrawn_line());
         match self.named() {
             Some(_) => lines.push(Line::plain("Asking the provider about this payment.")),
-            None if let Some(at) = self.next_lookup.filter(|at| *at > now.0) => lines.extend([
-                Line::plain(format!(
-                    "{} without a charge so far. One lookup is not proof.",
-                    self.batches.progress.all
-                )),
-                Line::new(
-                    StyleRole::Info,
-                    format!(
-                        "The confirming lookup follows in {}.",
-                        format_duration(time_until(at, now.0))
-                    ),
-                ),
-            ]),
+            None if self.batches.progress.all == 0 => {
+                lines.push(Line::plain("Reading the open payments."));
+            }
             None => lines.extend([
                 Line::plain("Asking the provider about each payment."),
                 Line::new(StyleRole::Info, self.batches.progress.to_string()),
@@ -171,17 +161,20 @@ impl ResumeDialog {
             None if draft.plan.steps().is_empty() => {}
             None => lines.extend(many_step_lines(draft)),
         }
-        if let Selection::Uncharged(step, _) = self.selection {
+        if let Selection::Uncharged(attempt) = self.selection {
             lines.push(Line::new(StyleRole::Key, "o").append_plain(format!(
                 " plans the other step instead: {}.",
-                step.other().kind().label()
+                attempt.step.other().kind().label()
             )));
         }
         lines.extend(document_lines(|page| {
             plan::add_reasons_left_out(page, summary);
         }));
         lines.extend(truncated_list_lines(&draft.gaps, StyleRole::Unknown));
-        lines.extend(setup_notes::configuration_caveat_lines(data));
+        lines.extend(setup_notes::configuration_caveat_lines(
+            data,
+            &summary.planned,
+        ));
         lines
     }
 
@@ -228,8 +221,11 @@ impl ResumeDialog {
                 step.step.label(),
                 data.payment_display_label(&step.id)
             ),
-            None if let Selection::Uncharged(step, _) = self.selection => {
-                format!("{} ({count} payments, {money})", step.kind().label())
+            None if let Selection::Uncharged(attempt) = self.selection => {
+                format!(
+                    "{} ({count} payments, {money})",
+                    attempt.step.kind().label()
+                )
             }
             None => format!("resume {count} payments ({money})"),
         };

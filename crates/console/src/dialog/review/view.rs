@@ -129,7 +129,10 @@ impl ReviewDialog {
                 plan::add_reasons_left_out(page, stated);
             }));
         }
-        lines.extend(setup_notes::configuration_caveat_lines(data));
+        lines.extend(setup_notes::configuration_caveat_lines(
+            data,
+            &review.subtotals(),
+        ));
         lines
     }
 

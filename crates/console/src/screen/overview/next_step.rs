@@ -80,6 +80,7 @@ pub fn suggest_next_action(data: &ConsoleData, list: &Incident) -> Option<Sugges
     follow_plans(data, snapshot, list)
         .or_else(|| own_advice.map(|alarm| SuggestedAction::elsewhere(alarm.next.clone())))
         .or_else(|| first_own_step(data, list))
+        .or_else(|| wait_for_proof(data))
         .or_else(|| write_report(data, snapshot, list))
         .or_else(other_alarm)
         .or_else(|| wait(data, list))
@@ -250,7 +251,17 @@ fn resume(
     (count > 0).then(|| SuggestedAction::press("F", what, plan_note(data)))
 }
 
+fn wait_for_proof(data: &ConsoleData) -> Option<SuggestedAction> {
+    let step = data.proof?.next.step.kind().label();
+    Some(SuggestedAction::elsewhere(format!(
+        "wait for the plan to {step}"
+    )))
+}
+
 fn end_uncharged(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
+    if data.proof.is_some() {
+        return None;
+    }
     let (key, all) = list.with_step(|step| step.uncharged().is_some()).next()?;
     let what = format!("resume {}: {}", all.count, key.step.label());
     Some(SuggestedAction {

@@ -123,6 +123,10 @@ pub fn rows(
         let item = (step.item.as_ref()).filter(|item| !matches!(item, OverviewLinkTarget::Line(_)));
         story.add_labelled_line("Next", step.to_styled_line(), item);
     }
+    if let Some(countdown) = data.proof {
+        let line = Line::new(StyleRole::Info, countdown.sentence(now));
+        story.add_labelled_line("", line, None);
+    }
     story.add_runbook_lines(data, assessment);
     if let Some(mut done) = snapshot.details.work.sentence(at) {
         // The log counts a decision as done when it is stored, which is before the service has carried it out.

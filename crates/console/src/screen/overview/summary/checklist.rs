@@ -154,6 +154,9 @@ fn step_words(
                 },
             )
         }
+        NextStep::Resume(kind) if !kind.records_a_charge() && data.proof.is_some() => {
+            ("", key.step.label())
+        }
         NextStep::Resume(kind) if !kind.records_a_charge() => ("Enter", key.step.label()),
         NextStep::Resume(_) | NextStep::Correct(_) => ("F", key.step.label()),
         NextStep::Refund if data.is_on_written_sheet(&all.ids) => ("Enter", "on the refund sheet"),

@@ -18,13 +18,15 @@ use super::{Console, consented, name};
 impl Console {
     pub(super) fn run_task(&mut self, run: DialogRunNumber, task: BulkPaymentTask) {
         let responses = match task {
-            BulkPaymentTask::Plan(ids) => {
-                let mut proposals: Vec<_> = ids
-                    .iter()
-                    .filter_map(|id| Some(self.propose(id)?.0))
+            BulkPaymentTask::Plan(ids) => vec![self.plan(&ids)],
+            BulkPaymentTask::PlanAll(snapshot) => {
+                let mut seen = std::collections::HashSet::new();
+                let mut ids: Vec<_> = snapshot
+                    .listed_records()
+                    .map(|record| record.id.clone())
                     .collect();
-                exclude_unbatchable_steps(&mut proposals, None);
-                vec![self.draft(&proposals)]
+                ids.retain(|id| seen.insert(id.clone()));
+                vec![self.plan(&ids)]
             }
             BulkPaymentTask::PlanOne(id) => {
                 let (proposal, report) = self.propose(&id).expect("a record");
@@ -51,8 +53,8 @@ impl Console {
                         .collect(),
                 )
             }
-            BulkPaymentTask::PlanUncharged(_, ids) => vec![BulkTaskResponse::Pausing {
-                records: ids.len(),
+            BulkPaymentTask::PlanUncharged(_) => vec![BulkTaskResponse::Pausing {
+                records: self.model.data.unresolved_records().len(),
                 until: payments::time::Seconds(300).after(self.now.0),
             }],
             BulkPaymentTask::Apply(_) | BulkPaymentTask::LookUp(_) | BulkPaymentTask::Stop => {
@@ -62,6 +64,15 @@ impl Console {
         for msg in responses {
             self.send(Msg::Guard(run, PlanDialogResponse::Group(msg)));
         }
+    }
+
+    fn plan(&mut self, ids: &[RecordId]) -> BulkTaskResponse {
+        let mut proposals: Vec<_> = ids
+            .iter()
+            .filter_map(|id| Some(self.propose(id)?.0))
+            .collect();
+        exclude_unbatchable_steps(&mut proposals, None);
+        self.draft(&proposals)
     }
 
     fn propose(&mut self, id: &RecordId) -> Option<(ProposedRecoveryStep, PaymentLookUpResult)> {
