@@ -21,6 +21,7 @@ mod deep {
     mod lab;
     mod manual;
     mod no_deletion;
+    mod obedient;
     mod outage;
     mod outage_banner;
     mod own_service;

@@ -19,6 +19,7 @@ mod main {
     mod lookups;
     mod mapped;
     mod no_deletion;
+    mod obedient;
     mod own_rules;
     mod postgres;
     mod presets;

@@ -10,6 +10,7 @@ pub mod database_watch;
 pub mod decisions;
 pub mod demo;
 pub mod emulator;
+pub mod example_services;
 pub mod generic_provider;
 pub mod http;
 pub mod keyed_service;
@@ -18,6 +19,7 @@ pub mod kill;
 pub mod launch;
 #[path = "../crates/console/tests/all/support.rs"]
 pub mod model;
+pub mod obedient;
 pub mod orders;
 pub mod people;
 pub mod pty;

@@ -142,6 +142,19 @@ impl Provider {
         self.account().charges.push(charge.declined());
     }
 
+    /// Adds the charge that a service's request made so many minutes ago.
+    pub fn add(&self, id: &str, request: ChargeRequest, status: ChargeStatus, minutes_ago: i64) {
+        let charge = Charge {
+            order_id: request.order_id,
+            created_at: Some(clock::now().0 - TimeDelta::minutes(minutes_ago)),
+            ..Charge::succeeded(id, request.idempotency_key, request.amount)
+        };
+        self.account().charges.push(match status {
+            ChargeStatus::Declined => charge.declined(),
+            ChargeStatus::Succeeded | ChargeStatus::Refunded => Charge { status, ..charge },
+        });
+    }
+
     /// Refunds every charge after this many more lookups by the key.
     pub fn refund_after(&self, key: &str, look_ups: usize) {
         self.account().refund_after = Some((provider_key(SCOPE, key), look_ups));

@@ -8,7 +8,7 @@ mod gateway;
 mod mixed_shop;
 pub mod obeying;
 pub mod shop;
-mod staff;
+pub mod staff;
 mod tables;
 pub mod twins;
 

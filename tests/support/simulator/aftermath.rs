@@ -124,7 +124,7 @@ impl Aftermath {
             mollie.section().replace("'KEY'", "'MOLLIE_KEY'"),
             shop.mapping(),
         ];
-        let staff = Staff::install(&mut ground, &described(&shop.mapping()), |url| {
+        let staff = Staff::install(&mut ground.database, &described(&shop.mapping()), |url| {
             machine(&stripe, url, &sections.join("\n")).with("MOLLIE_KEY", "test_1")
         })
         .await;

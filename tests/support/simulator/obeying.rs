@@ -7,6 +7,7 @@ use super::shop::{ChargeState, Provider, Shop, Story};
 use super::staff::{ENVIRONMENT, Staff};
 use super::{attempt_named, findings_in, machine, printed, tables};
 use crate::support::acting::described;
+use crate::support::obedient::{ObedientOperator, Outside, service_rows};
 use crate::support::store::{Ground, Tables};
 
 const MOST_ROUNDS: usize = 8;
@@ -18,28 +19,60 @@ struct Incident {
     staff: Staff,
     /// The names of the attempts for which a refund was sent, once for each time.
     refunds_sent: Vec<String>,
+    sheets_written: usize,
 }
 
 /// Panics unless, in the end, every customer has paid what is due and `check` and the report say so.
 pub async fn obey_until_the_incident_ends(shop: Shop) {
     let mut incident = Box::pin(Incident::begin(shop)).await;
     assert_eq!(incident.staff.operator.run(&["check"]).code, 2);
-    for round in 0..MOST_ROUNDS {
-        let before = incident.progress().await;
-        incident.staff.apply(&incident.staff.plan_all());
-        let findings = incident.send_refunds(round);
-        for finding in findings_in(&findings) {
-            incident.settle_by_hand(finding).await;
-        }
-        incident.gateway.show(&incident.shop);
-        if incident.progress().await == before {
-            break;
-        }
-    }
+    incident.obey_commands().await;
     incident.assert_ended().await;
 }
 
+/// Panics unless obeying the console leaves the rows that obeying the commands leaves in a twin of the shop.
+pub async fn obey_the_console(shop: Shop) {
+    println!("{}", shop.name());
+    let mut twin = Box::pin(Incident::begin(shop.clone())).await;
+    twin.obey_commands().await;
+    let rows = service_rows(&mut twin.ground.other().await).await;
+
+    let mut incident = Box::pin(Incident::begin(shop)).await;
+    let owner = incident.ground.other().await;
+    let mut operator = ObedientOperator::sit_down(&incident.staff.operator, owner);
+    let approver = incident.staff.approver.copy();
+    let outside = async || incident.work_outside_the_product().await;
+    operator
+        .obey_until_rows_are(&rows, &approver, outside)
+        .await;
+}
+
 impl Incident {
+    async fn obey_commands(&mut self) {
+        for _ in 0..MOST_ROUNDS {
+            let before = self.progress().await;
+            self.staff.apply(&self.staff.plan_all());
+            self.work_outside_the_product().await;
+            if self.progress().await == before {
+                break;
+            }
+        }
+    }
+
+    /// Does what people do at the provider and in the application.
+    async fn work_outside_the_product(&mut self) -> Outside {
+        let before = self.progress().await;
+        let findings = self.send_refunds();
+        for finding in findings_in(&findings) {
+            self.settle_by_hand(finding).await;
+        }
+        self.gateway.show(&self.shop);
+        if self.progress().await == before {
+            return Outside::NothingToDo;
+        }
+        Outside::Worked
+    }
+
     async fn begin(shop: Shop) -> Self {
         let mut ground = Ground::new(Tables::Plain).await;
         ground.run(&tables::script(&shop)).await;
@@ -48,7 +81,7 @@ impl Incident {
         let configuration = format!("{ENVIRONMENT}\n{}\n{schema}", gateway.section());
         let mut mapping = described(&schema);
         mapping.set_default_provider(&format!("{:?}", shop.provider).to_lowercase());
-        let staff = Staff::install(&mut ground, &mapping, |url| {
+        let staff = Staff::install(&mut ground.database, &mapping, |url| {
             machine(&gateway, url, &configuration)
         })
         .await;
@@ -58,6 +91,7 @@ impl Incident {
             gateway,
             staff,
             refunds_sent: Vec::new(),
+            sheets_written: 0,
         }
     }
 
@@ -68,8 +102,9 @@ impl Incident {
     }
 
     /// Sends exactly the refunds of the sheet, and returns the findings. Afterwards the refunds that were pending end.
-    fn send_refunds(&mut self, round: usize) -> Value {
-        let file = format!("refunds-{round}.csv");
+    fn send_refunds(&mut self) -> Value {
+        self.sheets_written += 1;
+        let file = format!("refunds-{}.csv", self.sheets_written);
         let findings = printed(
             &self.staff.operator,
             &["findings", "--json", "--refunds", &file],

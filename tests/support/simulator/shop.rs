@@ -346,6 +346,14 @@ impl Shop {
         }
     }
 
+    /// Returns the shops from this seed on in which something went wrong, and whose provider answers.
+    pub fn with_incidents(first_seed: u64) -> impl Iterator<Item = Self> {
+        (first_seed..).map(Self::draw).filter(|shop| {
+            let mut stories = shop.orders.iter().map(|order| order.story);
+            shop.weather != Weather::Outage && stories.any(|story| story.exit_code() != 0)
+        })
+    }
+
     /// Returns a shop in fine weather that has every story at once.
     pub fn with_every_story(provider: Provider, seed: u64) -> Self {
         let stories = [HEALTHY.as_slice(), TROUBLED.as_slice()].concat();

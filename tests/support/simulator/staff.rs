@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ::demo::cluster::TemporaryDatabase;
 use mapping::Mapping;
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
@@ -10,7 +11,7 @@ use store::options::StoreOptions;
 
 use super::{items, printed};
 use crate::support::command::Place;
-use crate::support::store::{Ground, demo};
+use crate::support::store::demo;
 
 /// The beginning of their configuration.
 pub const ENVIRONMENT: &str = "[environments.demo]\nkind = 'demo'\nschema = 'shop'\n[policy]\nplan_life = '1h'\ncompare_every = '1s'";
@@ -34,11 +35,11 @@ pub struct Staff {
 impl Staff {
     /// Installs schema `unstuck`. `machine` sets up a machine for the address of a database.
     pub async fn install(
-        ground: &mut Ground,
+        database: &mut TemporaryDatabase,
         mapping: &Mapping,
         machine: impl Fn(&str) -> Place,
     ) -> Self {
-        let owner = StoreOptions::new(ground.database.admin_options());
+        let owner = StoreOptions::new(database.admin_options());
         let script = Box::pin(install::generate_install_script(
             Some(mapping),
             &owner,
@@ -53,8 +54,8 @@ impl Staff {
         .await
         .unwrap();
         let mut person = async |name: &str, role: &str| {
-            let login = ground.database.create_login(name, &[role]).await.unwrap();
-            let url = ground.database.login_options(&login).to_url_lossy();
+            let login = database.create_login(name, &[role]).await.unwrap();
+            let url = database.login_options(&login).to_url_lossy();
             machine(url.as_str()).with("UNSTUCK_OPERATOR", name)
         };
         Self {

@@ -1,0 +1,49 @@
+//! An operator who does only what the console says ends an incident as the commands do. The deep tier has more incidents.
+
+use crate::support::example_services::example;
+use crate::support::keyed_service::{FENCED, KeyedService, Mishap, RETRIED, SENT, UNSENT};
+use crate::support::obedient::{ObedientOperator, Outside, obey_commands, service_rows};
+use crate::support::simulator::obeying::obey_the_console;
+use crate::support::simulator::shop::Shop;
+
+/// Workers died before, during and after their calls, and one customer has ordered again.
+async fn service_with_killed_workers() -> KeyedService {
+    let service = KeyedService::start(&format!("{FENCED}\n{RETRIED}")).await;
+    service.strand(&["unsent", "repeated"], UNSENT).await;
+    service
+        .strand(&["a", "b", "declined", "charged"], SENT)
+        .await;
+    service.charge("charged", "charged");
+    service.set_mishap("declined", Mishap::Declined);
+    service.pay("again", "again").await;
+    service
+        .sql("UPDATE orders SET email = 'repeated@example.com' WHERE id = 'ord_again'")
+        .await;
+    service
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_marks_and_retries_until_the_report_is_closed() {
+    let twin = service_with_killed_workers().await;
+    obey_commands(&twin.place, &twin.approver());
+    let rows = service_rows(&mut twin.connect_as_owner().await).await;
+
+    let service = service_with_killed_workers().await;
+    let (approver, owner) = (service.approver(), service.connect_as_owner().await);
+    let mut operator = ObedientOperator::sit_down(&service.place, owner);
+    operator
+        .obey_until_rows_are(&rows, &approver, async || Outside::NothingToDo)
+        .await;
+    operator.obey_until_closed(&approver).await;
+    assert_eq!(service.take_retried(), ["a", "b", "declined"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_ends_an_incident_of_an_example_service() {
+    example("key-on-payment").end_incident().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_ends_an_incident_of_a_simulated_shop() {
+    obey_the_console(Shop::with_incidents(0).next().unwrap()).await;
+}
