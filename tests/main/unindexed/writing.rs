@@ -1,12 +1,14 @@
 //! Resumes that share a transaction keep every check.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use sqlx::Executor as _;
 
 use super::service;
 use crate::support::keyed_service::{KeyedService, SENT};
 
 const KEYS: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
+
+const FURTHER_LOCKS: &str = include_str!("../../../crates/store/src/act/further_locks.sql");
 
 async fn plan(service: &KeyedService) -> Value {
     service.strand(&KEYS, SENT).await;
@@ -32,7 +34,8 @@ async fn before_the_batch(service: &KeyedService, sql: &str) {
             "CREATE TABLE written (key text, transaction bigint DEFAULT txid_current());
              CREATE FUNCTION note() RETURNS trigger SECURITY DEFINER SET search_path = public LANGUAGE plpgsql AS
                $$BEGIN INSERT INTO written VALUES (NEW.key); RETURN NEW; END$$;
-             CREATE TRIGGER note AFTER UPDATE OF status ON payments FOR EACH ROW EXECUTE FUNCTION note();
+             CREATE TRIGGER note AFTER INSERT ON unstuck.action_log FOR EACH ROW
+               WHEN (NEW.entry = 'outcome' AND NEW.action = 'adopt' AND NEW.result = 'done') EXECUTE FUNCTION note();
              CREATE FUNCTION interfere() RETURNS trigger SECURITY DEFINER SET search_path = public LANGUAGE plpgsql AS
                $$BEGIN {sql}; RETURN NEW; END$$;
              CREATE TRIGGER interfere AFTER INSERT ON unstuck.action_log FOR EACH ROW
@@ -102,6 +105,93 @@ async fn a_constraint_that_fails_at_the_commit_stops_only_its_payment() {
         .await;
     let ran = service.apply(&plan);
     assert_eq!(paid_together(&service).await.concat(), "abdef", "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_trigger_that_appears_during_the_run_gives_each_resume_its_own_transaction() {
+    let service = service().await;
+    let plan = plan(&service).await;
+    // A session holds one such lock for its transaction, and one for each subtransaction that is open.
+    service
+        .sql(
+            "CREATE TABLE depths (open bigint);
+             CREATE FUNCTION measure() RETURNS trigger SECURITY DEFINER SET search_path = public LANGUAGE plpgsql AS
+               $$BEGIN INSERT INTO depths SELECT count(*) - 1 FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'transactionid';
+               RETURN NEW; END$$;
+             REVOKE ALL ON FUNCTION measure FROM PUBLIC",
+        )
+        .await;
+    let migration =
+        "CREATE TRIGGER measure AFTER UPDATE ON orders FOR EACH ROW EXECUTE FUNCTION measure()";
+    before_the_batch(&service, migration).await;
+    let ran = service.apply(&plan);
+    assert_eq!(paid_together(&service).await, KEYS, "{ran:?}");
+
+    let depth = service.texts("SELECT max(open)::text FROM depths").await;
+    // A shared transaction takes one more for each resume, in which it locks the rows.
+    let subtransactions = depth[0].parse::<usize>().unwrap() + 1;
+    assert!(
+        subtransactions * store::MAX_SHARED_RESUMES <= 64,
+        "{depth:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn triggers_of_partitions_rules_foreign_keys_and_defaults_may_take_further_locks() {
+    let service = KeyedService::start("").await;
+    service
+        .sql(
+            "CREATE TABLE accounts (id int PRIMARY KEY);
+             CREATE TABLE entries (order_id text REFERENCES orders, account int, number int, note int REFERENCES accounts) PARTITION BY LIST (account);
+             CREATE TABLE some_entries PARTITION OF entries DEFAULT PARTITION BY LIST (number);
+             CREATE TABLE few_entries PARTITION OF some_entries DEFAULT;
+             CREATE FUNCTION book() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+             CREATE FUNCTION next_number() RETURNS int LANGUAGE sql AS 'SELECT id FROM accounts FOR UPDATE'",
+        )
+        .await;
+    let statements = json!([
+        {"qualified": "orders", "privilege": "UPDATE", "columns": ["status"]},
+        {"qualified": "entries", "privilege": "INSERT", "columns": ["order_id", "account"]},
+    ]);
+    let mut owner = service.connect_as_owner().await;
+    for (migration, expected) in [
+        ("SELECT 1", false),
+        (
+            "CREATE TRIGGER book AFTER UPDATE ON accounts FOR EACH ROW EXECUTE FUNCTION book()",
+            false,
+        ),
+        (
+            "ALTER TABLE entries ALTER number SET DEFAULT random() * 9",
+            false,
+        ),
+        (
+            "CREATE TRIGGER book AFTER INSERT ON few_entries FOR EACH ROW EXECUTE FUNCTION book()",
+            true,
+        ),
+        (
+            "CREATE TRIGGER book AFTER UPDATE ON orders EXECUTE FUNCTION book()",
+            true,
+        ),
+        (
+            "CREATE RULE book AS ON UPDATE TO orders DO ALSO UPDATE accounts SET id = id",
+            true,
+        ),
+        (
+            "ALTER TABLE entries ADD FOREIGN KEY (account) REFERENCES accounts",
+            true,
+        ),
+        (
+            "ALTER TABLE entries ALTER number SET DEFAULT next_number()",
+            true,
+        ),
+    ] {
+        owner.execute("BEGIN").await.unwrap();
+        owner.execute(migration).await.unwrap();
+        let query = sqlx::query_scalar(FURTHER_LOCKS).bind(&statements);
+        let found: bool = query.fetch_one(&mut owner).await.unwrap();
+        assert_eq!(found, expected, "{migration}");
+        owner.execute("ROLLBACK").await.unwrap();
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -68,6 +68,7 @@ const OWN_FILES: &[&str] = &[
     include_str!("../../../crates/discover/src/sample/shards.sql"),
     include_str!("../../../crates/store/src/poll/rules/proof.sql"),
     include_str!("../../../crates/store/src/locker.sql"),
+    include_str!("../../../crates/store/src/act/further_locks.sql"),
     include_str!("../../../crates/store/src/key_stores.sql"),
     include_str!("../../../crates/mapping/src/hidden_tables.sql"),
     include_str!("../../../crates/discover/src/sample/names.sql"),

@@ -263,8 +263,8 @@ impl<'a> ApplyPlanJob<'a> {
         }
         if self.rest.len() == self.plan.steps().len() {
             if self.session.store.scans_for_charges() {
-                // A short transaction after the canary would cost as much as a full one.
-                return 1 + MAX_SHARED_RESUMES;
+                // Each batch and each transaction costs a scan, so the canary is followed by two full transactions.
+                return 1 + 2 * MAX_SHARED_RESUMES;
             }
             return FIRST_BATCH_SIZE;
         }

@@ -3,14 +3,20 @@
 
 use std::collections::BTreeMap;
 
+use mapping::readiness::writes::table_uses;
+use monitor::store_error::StoreError;
 use pgconnect::DatabaseSession;
 use serde_json::{Value, json};
 
 use super::call::{GuardedCallError, GuardedCallOutcome, GuardedCallResponse, send_call_batch};
 use crate::postgres::PgStore;
+use crate::reading::{SqlParameter, StatementRequest, expect_single_row};
 
-/// The most resumes of one transaction, which holds the rows of all until it ends.
-pub const MAX_SHARED_RESUMES: usize = 25;
+/// The most resumes of one transaction. Each takes four subtransactions, and PostgreSQL caches 64 for a session. Beyond
+/// that, every other session has to look them up in `pg_subtrans`, which slows the live service down.
+pub const MAX_SHARED_RESUMES: usize = 15;
+
+const FURTHER_LOCKS_SQL: &str = include_str!("further_locks.sql");
 
 const RESUME_FUNCTIONS: [&str; 4] = ["do_adopt", "do_fail", "do_reverse", "do_not_charged"];
 
@@ -34,7 +40,8 @@ pub(super) async fn resume_together(
     let mut is_lost = false;
     for shared in calls.chunks(MAX_SHARED_RESUMES) {
         let mut made = BTreeMap::new();
-        if !is_lost {
+        // A resume alone is always right, so that is also the way if the catalogue cannot be read.
+        if !is_lost && matches!(may_take_further_locks(store).await, Ok(false)) {
             made = send_shared(store, line, shared).await;
         }
         for (position, call) in shared.iter().enumerate() {
@@ -50,6 +57,19 @@ pub(super) async fn resume_together(
         }
     }
     answers
+}
+
+/// Whether a write may lock further rows, as a trigger that lowers a stock does. A shared transaction would collect
+/// those of many payments in an order that the service never uses, and so deadlock with its live payments.
+///
+/// The answer is not kept, because a migration can add a trigger at any time.
+async fn may_take_further_locks(store: &PgStore) -> Result<bool, StoreError> {
+    let bound = store.get_or_inspect_database().await?;
+    let statements = SqlParameter::json(&table_uses(&bound.schema));
+    let request = StatementRequest::catalogue_query(FURTHER_LOCKS_SQL, &[statements]);
+    let reading = store.fetch_alone(store.options.read_within, "looking for triggers", request);
+    let (rows, _) = Box::pin(reading).await?;
+    expect_single_row(rows)
 }
 
 /// Returns the answers of the calls that were made or may have been, by their position.
