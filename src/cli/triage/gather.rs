@@ -58,7 +58,8 @@ pub(super) fn with_lookup_in_terminal(args: &TriageArgs, all: &[Settings]) -> Tr
 }
 
 fn question<'a>(args: &'a TriageArgs, what: &'a str) -> Question<'a> {
-    let is_person = !args.form.json && (args.lookup || std::io::stdout().is_terminal());
+    // Scripts rely on the exit code, so in a pipe it is the same for text and for JSON.
+    let is_person = !args.form.json && std::io::stdout().is_terminal();
     Question {
         what,
         scope: args.scope.as_deref(),

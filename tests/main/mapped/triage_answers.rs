@@ -224,14 +224,25 @@ fn printed_command(list: &str) -> Vec<&str> {
     line.split("   ").next().unwrap().split(' ').collect()
 }
 
+/// Returns what a person in a terminal sees for this search.
+fn on_screen(place: &Place, what: &str) -> String {
+    let launch = place.in_terminal(&["triage", what, "--verbose"]);
+    let mut pty = launch.size(200, 100).start();
+    tokio::task::block_in_place(|| pty.wait_exit());
+    pty.screen()
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn an_address_with_one_order_is_answered_with_a_lookup_and_listed_for_a_script() {
+async fn an_address_with_one_order_is_answered_in_a_terminal_and_listed_for_a_script() {
     let (mut ground, _stripe, place) = shop().await;
     ground
         .run("INSERT INTO shop.payments VALUES (17, 3, 'stripe', 2000, 'failed', NULL, now() - interval '41 minutes')")
         .await;
-    let answered = place.run(&["triage", "c@example.org", "--lookup"]);
-    assert!(answered.output.contains("pi_other"), "{answered:?}");
+    let answered = on_screen(&place, "c@example.org");
+    assert!(answered.contains("pi_other"), "{answered}");
+
+    let piped = place.run(&["triage", "c@example.org", "--lookup"]);
+    assert_eq!(piped.code, 1, "{piped:?}");
 
     let listed = place.run(&["triage", "c@example.org", "--lookup", "--json"]);
     let answer: Value = listed.json();
@@ -279,15 +290,12 @@ async fn an_address_that_only_the_provider_has_leads_to_its_order() {
     stripe.change("pi_unstored", &json!({"customer": "cus_eve"}));
     stripe.change("pi_stray", &json!({"customer": "cus_steve"}));
 
-    let answered = place.run(&["triage", "eve+shop@example.net", "--lookup"]);
+    let answered = on_screen(&place, "eve+shop@example.net");
     assert!(
-        answered.output.contains("KQ7E") && answered.output.contains("pi_unstored"),
-        "{answered:?}"
+        answered.contains("KQ7E") && answered.contains("pi_unstored"),
+        "{answered}"
     );
-    assert!(
-        !format!("{answered:?}").contains("pi_stray"),
-        "{answered:?}"
-    );
+    assert!(!answered.contains("pi_stray"), "{answered}");
 
     stripe.set_fault(Some(Fault::NoSearch));
     let untied = place.run(&["triage", "steve+shop@example.net", "--lookup"]);
@@ -355,9 +363,14 @@ async fn four_bare_digits_are_a_card_before_they_are_a_row_id() {
         text.replace("provider_ref =", "card_last4 = \"last4\"\nprovider_ref ="),
     )
     .unwrap();
-    let listed = place.run(&["triage", "4242", "--lookup"]);
-    assert!(listed.complained.contains("2 candidates"), "{listed:?}");
-    assert_eq!(printed_command(&listed.complained)[1], "KQ7C");
+    let listed = on_screen(&place, "4242");
+    assert!(listed.contains("2 candidates"), "{listed}");
+    assert!(listed.find("KQ7C") < listed.find("KQ7F"), "{listed}");
+    let piped = place.run(&["triage", "4242", "--lookup"]);
+    assert!(
+        piped.code == 0 && piped.output.contains("KQ7F"),
+        "{piped:?}"
+    );
     let script: Value = place.run(&["triage", "4242", "--json"]).json();
     assert_eq!(script["order_code"], "KQ7F", "{script:#}");
 }
