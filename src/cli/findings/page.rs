@@ -63,10 +63,16 @@ fn add_each_finding(
     orders: &[Option<OrderId>],
 ) {
     for (finding, order) in database.snapshot.open_findings().zip(orders) {
-        let order = order.as_ref().map(|id| format!(" Order {id}."));
-        let description = FindingToAcknowledge::from(finding).description;
+        let mut sentences = vec![FindingToAcknowledge::from(finding).description];
+        if let Some(number) = order
+            && finding.order.as_ref() != Some(number)
+        {
+            sentences.push(format!("Order number {number}"));
+        }
+        // Scripts read the order's id from the end of the line.
+        sentences.extend(finding.order.iter().map(|id| format!("Order {id}")));
         let rule = Text::strong(Tone::Plain, finding.kind.rule_id()) + " ";
-        page.add_item(rule, format!("{description}.{}", order.unwrap_or_default()));
+        page.add_item(rule, sentences.join(". ") + ".");
         if let Some(link) = &finding.dashboard {
             page.add_item("   ", Text::faint(link));
         }
