@@ -1,6 +1,7 @@
 //! Finds the payment that an order number stands for, in `show` and `resume`.
 
 use super::out::Failure;
+use payments::command_line::CommandLine;
 use payments::ids::RecordId;
 use payments::record::RecordStatus;
 use store::postgres::PgStore;
@@ -67,6 +68,7 @@ pub async fn find_payment(
 
 pub fn not_found(number: &str) -> Failure {
     Failure::problem_or_refusal(format!(
-        "No payment has the order number {number}. To search for other ids and spellings, run unstuck triage {number}"
+        "No payment has the order number {number}. To search for other ids and spellings, run {}",
+        CommandLine::triage(number)
     ))
 }

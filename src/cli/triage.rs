@@ -146,11 +146,6 @@ pub async fn run(
         .unanswered
         .iter()
         .for_each(|message| out.print_error(message));
-    let place = if all.len() > 1 {
-        format!(" -e {}", settings.environment_name())
-    } else {
-        String::new()
-    };
     if all.len() > 1 && (args.refunds.is_some() || args.others) {
         out.print_error(&format!(
             "Other affected orders are searched for only in {}. For each other database, run \
@@ -168,7 +163,8 @@ pub async fn run(
             let extras =
                 ExtraTriageOutput::load_with_customer_payments(args, &gathered, unreachable, out)
                     .await;
-            let link = gathered.masked_command() + &place;
+            let environment = (all.len() > 1).then(|| settings.environment_name());
+            let link = gathered.masked_command(environment);
             print_verdict(args, &gathered.case, &extras, language, &link, out)?
         }
     };

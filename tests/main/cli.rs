@@ -8,6 +8,7 @@ mod database;
 mod metrics;
 mod order_ids;
 mod output;
+mod printed_commands;
 mod privileges;
 mod reconcile;
 mod replay;

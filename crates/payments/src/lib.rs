@@ -7,6 +7,7 @@ pub mod answer;
 pub mod application;
 pub mod balance;
 pub mod calibration;
+pub mod command_line;
 pub mod environment;
 pub mod evidence;
 pub mod fault;

@@ -9,7 +9,6 @@
 pub mod bundle;
 pub mod candidates;
 pub mod case;
-pub mod command;
 pub mod inquiry;
 pub mod lanes;
 pub mod matched_order;

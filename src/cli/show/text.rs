@@ -4,13 +4,13 @@ use document::record::{add_lookups, describe_lease, text_or_placeholder};
 use document::{Document, Text, Tone, purchase};
 use guard::action;
 use guard::record_history::RecordWithHistory;
+use payments::command_line::CommandLine;
 use payments::money::Money;
 use payments::record::RecordStatus;
 use payments::recovery::{Decision, RecoveryStep};
 use payments::time::{self, Instant, format_timestamp};
 use payments::timeline::TimelineEntry;
 use triage::case::SupportCase;
-use triage::command::quoted;
 use triage::page::summary::PurchaseSummary;
 use triage::reply::{ReplyLanguage, customer_reply_text};
 use triage::verdict::{SupportCaseVerdict, SupportNextStep};
@@ -55,9 +55,8 @@ pub fn build_record_details_page(
         page.add_blank_line();
         page.add_labelled_value("Next", &next);
         if record.status != RecordStatus::Done {
-            let words = [record.id.scope.as_str(), record.id.key.as_str()];
-            let words = words.map(quoted).join(" ");
-            page.add_labelled_value("", Text::command(format!("unstuck resume {words}")));
+            let command = CommandLine::resume(&record.id);
+            page.add_labelled_value("", Text::command(command.to_string()));
         }
     });
     page.add_verbose_hint("for the lookups and the timeline");

@@ -2,8 +2,8 @@
 
 use super::find::Lookup;
 use document::{Document, Text, Tone};
+use payments::command_line::CommandLine;
 use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch};
-use triage::command::TriageCommand;
 use triage::matched_order::MatchedOrder;
 use triage::search_result::SearchRemark;
 use triage::search_term::unused_terms_message;
@@ -77,10 +77,10 @@ impl Choices {
     }
 
     /// Returns the command that answers this order and no other. An order number does so only if no other row has it.
-    fn command_for(&self, order: &MatchedOrder) -> TriageCommand {
+    fn command_for(&self, order: &MatchedOrder) -> CommandLine {
         let best = &order.best;
         if best.is_charge_without_row() {
-            return TriageCommand::for_text(best.id.key.as_str()).with_lookup();
+            return CommandLine::triage(best.id.key.as_str()).with_lookup();
         }
         let code = best.names.order_code.as_ref();
         let sharing = self
@@ -89,9 +89,9 @@ impl Choices {
             .filter(|other| other.best.order_number() == code);
         let command = match code {
             Some(code) if !best.has_idempotency_record() && sharing.count() == 1 => {
-                TriageCommand::for_text(code.as_str())
+                CommandLine::triage(code.as_str())
             }
-            Some(_) | None => TriageCommand::for_record(&best.id),
+            Some(_) | None => CommandLine::triage_record(&best.id),
         };
         match self.lookup {
             Lookup::On => command.with_lookup(),

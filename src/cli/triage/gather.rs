@@ -12,13 +12,13 @@ use config::settings::Settings;
 use engine::account::ProviderAccountContext;
 use engine::inquiry::{SupportCaseData, look_up_support_case_payments};
 use engine::payer::list_charges_of_payer;
+use payments::command_line::CommandLine;
 use payments::ids::RecordId;
 use payments::mask::SensitiveDataMasker;
 use payments::policy::OperatorContext;
 use pgconnect::EnvVarReader;
 use store::postgres::PgStore;
 use triage::case::{Charge, ProviderLookupSummary, SupportCase};
-use triage::command::TriageCommand;
 use triage::inquiry::summarise_provider_lookups;
 use triage::verdict::{SupportCaseVerdict, decide_support_case_verdict};
 
@@ -26,7 +26,7 @@ use triage::verdict::{SupportCaseVerdict, decide_support_case_verdict};
 pub(super) struct TriagedSupportCase {
     pub id: RecordId,
     /// The command that reproduces this verdict.
-    command: TriageCommand,
+    command: CommandLine,
     pub case: SupportCase,
     pub triage: SupportCaseVerdict,
     pub store: Arc<PgStore>,
@@ -39,10 +39,15 @@ pub(super) struct TriagedSupportCase {
 }
 
 impl TriagedSupportCase {
-    /// Returns the command that reproduces the verdict, with personal data masked.
-    pub(super) fn masked_command(&self) -> String {
+    /// Returns the command that reproduces the verdict, with personal data masked. `environment` chooses among several
+    /// databases.
+    pub(super) fn masked_command(&self, environment: Option<&str>) -> String {
+        let mut command = self.command.clone();
+        if let Some(name) = environment {
+            command = command.option("-e", name);
+        }
         SensitiveDataMasker::default()
-            .mask_personal_data_in_id(&self.command.to_string())
+            .mask_personal_data_in_id(&command.to_string())
             .into_owned()
     }
 }
@@ -121,7 +126,7 @@ pub(super) async fn find_and_triage_case(
                 let name = found.charge.provider_ref.as_str();
                 return Ok(TriagedSupportCase {
                     id: RecordId::new(found.provider.as_str(), name),
-                    command: TriageCommand::for_text(name).with_lookup(),
+                    command: CommandLine::triage(name).with_lookup(),
                     triage: decide_support_case_verdict(&case),
                     case,
                     store,
@@ -171,11 +176,11 @@ pub(super) async fn find_and_triage_case(
         // Without the zone, the reply names its day in UTC and says so.
         case.zone = store.shop_time_zone(at).await.unwrap_or_default();
     }
-    let command = TriageCommand::for_record(&id);
+    let command = CommandLine::triage_record(&id);
     Ok(TriagedSupportCase {
         command: match id.as_charge() {
             Some(charge) if store.rowless_charge(&id).is_some() => {
-                TriageCommand::for_text(charge.as_str()).with_lookup()
+                CommandLine::triage(charge.as_str()).with_lookup()
             }
             Some(_) | None if asks => command.with_lookup(),
             Some(_) | None => command,

@@ -11,6 +11,7 @@ use crate::plan_line::PlanLine;
 use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use crate::uncharged::Obstacle;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
+use payments::command_line::CommandLine;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{OrderId, ProviderRef, Tenant};
 use payments::money::Money;
@@ -412,8 +413,8 @@ pub fn exclude_unbatchable_steps(
             .as_ref()
             .filter(|charge| charges.get(*charge) > Some(&1));
         if proposal.is_acknowledged && proposal.step.resume_kind().is_some() {
-            let id = &proposal.record.id;
-            proposal.exclude(format!("The purchase was acknowledged, so it may have been settled by hand. If not, plan it alone with unstuck resume {} {}", id.scope, id.key));
+            let resume = CommandLine::resume(&proposal.record.id);
+            proposal.exclude(format!("The purchase was acknowledged, so it may have been settled by hand. If not, plan it alone with {resume}"));
         } else if let Some((order, _)) = shared_order {
             proposal
                 .exclude_as_conflict(&format!("Another record of order {order} was charged too."));

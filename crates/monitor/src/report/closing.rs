@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use payments::balance::FindingKind;
+use payments::command_line::CommandLine;
 use payments::ids::{OrderId, RecordId};
 use payments::live::{
     LiveReconciliationStatus, LiveReconciliationSummary, MoneyRule, PurchaseName,
@@ -175,7 +176,10 @@ impl IncidentReport {
                 continue;
             }
             let next = match violation_name(violation) {
-                Some(name) => format!("Correct it, or run unstuck acknowledge {name}."),
+                Some(name) => format!(
+                    "Correct it, or run {}.",
+                    CommandLine::new("acknowledge").operand(name)
+                ),
                 None => report.rule.next.clone(),
             };
             self.add_problem(

@@ -2,6 +2,7 @@
 
 use super::{STRIPE_RETRIES_FOR, format_retry_end};
 use crate::balance::{OrderState, PaymentRowState};
+use crate::command_line::CommandLine;
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::ids::{ProviderRef, RecordId};
 use crate::live::{ChargeRowMatch, OrderWithoutPayment, RowMatchStrength};
@@ -73,9 +74,10 @@ impl UndeliveredEvent {
         let fact = format!("Stripe has not delivered {} of {}", self.id, self.object);
         let settled = match purchase {
             PurchaseOfEvent::Accounted => return None,
-            PurchaseOfEvent::Unserved(RecordId { scope, key }) => {
+            PurchaseOfEvent::Unserved(id) => {
+                let resume = CommandLine::resume(id);
                 return Some(format!(
-                    "{fact}, and no paid row records that charge. Run unstuck resume {scope} {key}. To plan or acknowledge all such \
+                    "{fact}, and no paid row records that charge. Run {resume}. To plan or acknowledge all such \
                      charges, set compare_back = \"30d\" in [policy]."
                 ));
             }

@@ -7,6 +7,7 @@ use super::{
     refuse_if_calibration_failed,
 };
 use crate::balance::{FindingKind, HOLD_EXPIRY_WARNING, Role};
+use crate::command_line::CommandLine;
 use crate::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, ObservedCharge};
 use crate::payment::PaymentStatus;
 use crate::record::MAX_SIBLING_PAYMENTS;
@@ -400,12 +401,11 @@ impl<'a> LookupWithCharges<'a> {
             ));
         }
         (needs_order && detail.record.order.is_none()).then(|| {
-            let id = &detail.record.id;
+            let resume = CommandLine::resume(&detail.record.id).option("--order", "ORDER");
             Decision::refuse(
                 TableRow::PaidWithDoubt,
                 format!("{name} is this record's charge, but neither the record nor the charge names the order."),
-                format!("Specify the order with unstuck resume {} {} --order ORDER, or let the \
-                 client retry.", id.scope, id.key),
+                format!("Specify the order with {resume}, or let the client retry."),
             )
         })
     }

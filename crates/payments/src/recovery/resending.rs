@@ -10,6 +10,7 @@ use crate::application::{
     ChargeEvents, EndpointState, EventSearch, ResendCommand, STRIPE_KEEPS_EVENTS_FOR,
     SecondDelivery,
 };
+use crate::command_line::CommandLine;
 use crate::evidence::ObservedCharge;
 use crate::terms::OrderPaymentModel;
 use crate::time::Seconds;
@@ -77,7 +78,10 @@ impl RecoveryInputs<'_> {
             | RecoveryStep::Correct { .. } => Decision::refuse(
                 decision.row,
                 "This charge holds no money that is still to be recorded.",
-                format!("See unstuck triage {} --lookup.", self.detail.record.id.key),
+                format!(
+                    "See {}.",
+                    CommandLine::triage(self.detail.record.id.key.as_str()).with_lookup()
+                ),
             ),
         }
     }
@@ -163,7 +167,10 @@ impl RecoveryInputs<'_> {
         if !charge.details.stored_by.is_empty() || (is_paid_once && has_open_row) {
             return Some(refuse(
                 format!("{name} has or may have a payment row."),
-                format!("Resume that payment instead. unstuck triage {name} --lookup shows it."),
+                format!(
+                    "Resume that payment instead. {} shows it.",
+                    CommandLine::triage(name.as_str()).with_lookup()
+                ),
             ));
         }
         if is_paid_once && terms.step_facts.is_order_paid == Some(true) {

@@ -5,11 +5,11 @@ use super::judge::SupportCaseWithVerdict;
 use crate::effect::ExportFile;
 use crate::screen::ticket::Identity;
 use document::ticket::build_support_verdict_page;
+use payments::command_line::CommandLine;
 use payments::mask::SensitiveDataMasker;
 use payments::text::safe_text;
 use payments::time::{Instant, Now};
 use triage::bundle::case_to_masked_json;
-use triage::command::TriageCommand;
 use triage::lanes::CaseTimeline;
 use triage::page::svg::render_timeline_svg;
 use triage::reply::{self, ReplyLanguage};
@@ -21,8 +21,8 @@ const MAX_FILE_NAME_PART_CHARS: usize = 40;
 /// Returns the shell command that opens this support case again.
 fn reopen_case_command(answered: &SupportCaseWithVerdict) -> String {
     let command = answered.id.as_charge().map_or_else(
-        || TriageCommand::for_record(&answered.id),
-        |charge| TriageCommand::for_text(charge.as_str()),
+        || CommandLine::triage_record(&answered.id),
+        |charge| CommandLine::triage(charge.as_str()),
     );
     let link = command.with_lookup().to_string();
     SensitiveDataMasker::default()
