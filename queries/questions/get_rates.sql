@@ -5,6 +5,7 @@
 -- the start of the oldest writing transaction, but at most thirty seconds ago, so that one long
 -- batch cannot freeze the panel. A later poll reads the rest, and nothing is counted twice. A row
 -- dated in the future by a wrong clock does not delay the others.
+-- The responses to GET and HEAD have a row of their own. A replacement may leave `is_read` out.
 -- roles: api_requests
 WITH horizon AS (
 -- if distributed
@@ -17,7 +18,7 @@ WITH horizon AS (
 -- end
 ),
 batch AS (
-  SELECT r.id, r.at, r.status, r.is_replayed IS TRUE AS replayed
+  SELECT r.id, r.at, r.status, r.is_replayed IS TRUE AS replayed, (lower(r.method) IN ('get', 'head')) IS TRUE AS is_read
   FROM api_requests r
   WHERE r.id > $1::bigint
   ORDER BY r.id
@@ -29,7 +30,7 @@ edge AS (
   WHERE b.at > h.at AND b.at <= now()
 ),
 settled AS (
-  SELECT b.id, b.at, b.status, b.replayed
+  SELECT b.id, b.at, b.status, b.replayed, b.is_read
   FROM batch b, edge e
   WHERE e.id IS NULL OR b.id < e.id
 )
@@ -42,8 +43,9 @@ SELECT
   count(*) FILTER (WHERE s.replayed) AS replayed,
   count(*) FILTER (WHERE NOT s.replayed AND s.status = 503) AS unavailable,
   count(*) FILTER (WHERE NOT s.replayed AND s.status >= 500 AND s.status <> 503) AS failed,
-  (SELECT max(m.id)::bigint FROM settled m) AS next_id
+  (SELECT max(m.id)::bigint FROM settled m) AS next_id,
+  s.is_read
 FROM settled s
-GROUP BY date_trunc('minute', s.at)
-ORDER BY minute
+GROUP BY date_trunc('minute', s.at), s.is_read
+ORDER BY minute, s.is_read
 LIMIT 1000

@@ -3,6 +3,8 @@
 //! The limits are fixed or configured. They are never learned from earlier responses, because a long incident would
 //! become its own baseline.
 
+use std::borrow::Cow;
+
 use crate::alarm::AlarmThresholds;
 use payments::rates::{ResponseCounts, ResponseCountsPerMinute, start_of_minute};
 use payments::time::{Instant, Seconds};
@@ -57,6 +59,11 @@ impl ErrorStatus {
         counts.per_mille_of_requests(self.count_in(counts))
     }
 
+    fn has_normal(self, normals: &AlarmThresholds) -> bool {
+        normals.contains_key(self.code())
+            || (self == Self::ServerError && normals.contains_key("503"))
+    }
+
     pub(crate) fn has_high_share(
         self,
         mut counts: ResponseCounts,
@@ -74,7 +81,8 @@ impl ErrorStatus {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The variants are ordered from good to bad.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RateVerdict {
     Good,
     /// The share is high, but so few errors may be chance.
@@ -124,7 +132,7 @@ impl ResponseSample {
         sample
     }
 
-    pub fn verdict(&self, status: ErrorStatus, normals: &AlarmThresholds) -> RateVerdict {
+    fn verdict(&self, status: ErrorStatus, normals: &AlarmThresholds) -> RateVerdict {
         if !status.has_high_share(self.counts, normals) {
             RateVerdict::Good
         } else if status.count_in(self.counts) < MIN_ERRORS {
@@ -133,27 +141,110 @@ impl ResponseSample {
             RateVerdict::High
         }
     }
+}
 
-    /// Returns a sentence without its full stop if there are errors among too few responses to judge them.
-    pub fn describe_too_few(&self, normals: &AlarmThresholds) -> Option<String> {
-        let all = self.counts.requests;
-        if all >= QUIET_SAMPLE_SIZE {
-            return None;
+/// The requests among which a share is taken.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Methods {
+    All,
+    /// GET and HEAD are left out.
+    WithoutReads,
+}
+
+/// The rate of one status, as its alarm and the screens judge it.
+#[derive(Debug, Clone)]
+pub struct JudgedRate<'r> {
+    pub status: ErrorStatus,
+    pub methods: Methods,
+    pub minutes: Cow<'r, ResponseCountsPerMinute>,
+    pub sample: ResponseSample,
+    pub verdict: RateVerdict,
+}
+
+impl<'r> JudgedRate<'r> {
+    /// Leaves GET and HEAD out, because a site's pages would keep the share low while every payment is refused.
+    pub fn new(
+        status: ErrorStatus,
+        rates: &'r ResponseCountsPerMinute,
+        normals: &AlarmThresholds,
+        now: Instant,
+    ) -> Self {
+        let all = Self::among(status, Methods::All, Cow::Borrowed(rates), normals, now);
+        // A line of `[normal]` is a share of all responses.
+        if status.has_normal(normals) {
+            return all;
         }
-        let status = ErrorStatus::ALL
-            .into_iter()
-            .find(|status| self.verdict(*status, normals) == RateVerdict::TooFew)?;
-        let (code, errors) = (status.code(), status.count_in(self.counts));
-        Some(format!(
-            "Too few responses to judge the rate of {code}: {errors} of {all}"
-        ))
+        let Some(writes) = rates.without_reads() else {
+            return all;
+        };
+        let writes = Self::among(
+            status,
+            Methods::WithoutReads,
+            Cow::Owned(writes),
+            normals,
+            now,
+        );
+        // While every page fails, nobody gets as far as paying, so the other requests look healthy or are missing.
+        if writes.sample.counts.requests == 0 || all.verdict > writes.verdict {
+            return all;
+        }
+        writes
+    }
+
+    fn among(
+        status: ErrorStatus,
+        methods: Methods,
+        minutes: Cow<'r, ResponseCountsPerMinute>,
+        normals: &AlarmThresholds,
+        now: Instant,
+    ) -> Self {
+        let sample = ResponseSample::new(&minutes, now);
+        Self {
+            status,
+            methods,
+            minutes,
+            sample,
+            verdict: sample.verdict(status, normals),
+        }
+    }
+
+    pub fn count(&self) -> u64 {
+        self.status.count_in(self.sample.counts)
+    }
+
+    /// Returns the share in tenths of a percent, or `None` if there were no responses at all.
+    pub fn share(&self) -> Option<u64> {
+        self.status.share_of(self.sample.counts)
     }
 
     /// Returns the words that follow a share, such as `in 5 min`.
     pub fn describe_extent(&self) -> String {
-        match self.extent {
+        let extent = match self.sample.extent {
             Extent::FiveMinutes => "in 5 min".to_owned(),
-            Extent::LastResponses => format!("of the last {}", self.counts.requests),
+            Extent::LastResponses => format!("of the last {}", self.sample.counts.requests),
+        };
+        match self.methods {
+            Methods::All => extent,
+            Methods::WithoutReads => extent + " without GET and HEAD",
         }
     }
+}
+
+/// Returns a sentence without its full stop if there are errors among too few responses to judge them.
+pub fn describe_too_few(
+    rates: &ResponseCountsPerMinute,
+    normals: &AlarmThresholds,
+    now: Instant,
+) -> Option<String> {
+    for status in ErrorStatus::ALL {
+        let rate = JudgedRate::new(status, rates, normals, now);
+        let all = rate.sample.counts.requests;
+        if rate.verdict == RateVerdict::TooFew && all < QUIET_SAMPLE_SIZE {
+            let (code, errors) = (status.code(), rate.count());
+            return Some(format!(
+                "Too few responses to judge the rate of {code}: {errors} of {all}"
+            ));
+        }
+    }
+    None
 }

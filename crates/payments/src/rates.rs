@@ -90,6 +90,11 @@ impl ResponseCounts {
     }
 }
 
+/// Whether a request with this method only reads, like those for a site's pages.
+pub fn is_read_method(method: &str) -> bool {
+    method.eq_ignore_ascii_case("GET") || method.eq_ignore_ascii_case("HEAD")
+}
+
 /// The access log or Prometheus server that the counts were read from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HttpResponseCountOrigin {
@@ -138,12 +143,26 @@ pub struct ResponseCountsPerMinute {
     /// The external source of the HTTP response counts, or `None` if they come from a database table.
     #[serde(default)]
     pub origin: Option<HttpResponseCountOrigin>,
+    /// The part of the counts that answered GET and HEAD, if there is one.
+    #[serde(default)]
+    reads: Option<Box<Self>>,
 }
 
 /// The start of the minute that contains `instant`.
 pub fn start_of_minute(instant: Instant) -> Instant {
     let start = instant.timestamp().div_euclid(60).saturating_mul(60);
     Instant::from_timestamp(start, 0).unwrap_or(instant)
+}
+
+fn subtract_series(
+    all: &BTreeMap<Instant, ResponseCounts>,
+    part: &BTreeMap<Instant, ResponseCounts>,
+) -> BTreeMap<Instant, ResponseCounts> {
+    let mut rest = all.clone();
+    for (at, counts) in &mut rest {
+        *counts = counts.subtract_counts(part.get(at).copied().unwrap_or_default());
+    }
+    rest
 }
 
 impl ResponseCountsPerMinute {
@@ -171,6 +190,34 @@ impl ResponseCountsPerMinute {
             }
         }
         rates
+    }
+
+    /// Says which of the counts of [`Self::from_per_second_counts`] answered GET and HEAD.
+    pub fn set_reads(
+        &mut self,
+        reads: impl IntoIterator<Item = (Instant, ResponseCounts)>,
+        now: Instant,
+    ) {
+        let reads = Self::from_per_second_counts(reads, now);
+        self.reads = (!reads.minutes.is_empty()).then(|| Box::new(reads));
+    }
+
+    /// Says that counts which were given to [`Self::add`] answered GET and HEAD.
+    pub fn mark_as_reads(&mut self, minute: Instant, counts: ResponseCounts, now: Instant) {
+        self.reads.get_or_insert_default().add(minute, counts, now);
+    }
+
+    /// Returns the counts without GET and HEAD, or `None` if the source has shown no such request.
+    pub fn without_reads(&self) -> Option<Self> {
+        let reads = self.reads.as_ref()?;
+        Some(Self {
+            minutes: subtract_series(&self.minutes, &reads.minutes),
+            seconds: subtract_series(&self.seconds, &reads.seconds),
+            known_since: self.known_since,
+            read_until: self.read_until,
+            origin: self.origin.clone(),
+            reads: None,
+        })
     }
 
     /// Returns the HTTP response counts of the last five minutes, or `None` while a part of them is still unread.

@@ -6,7 +6,7 @@ use monitor::snapshot::RejectedClient;
 use payments::ids::{Key, Scope};
 use payments::rates::{
     HttpResponseCountOrigin, LogLineCounts, ResponseCounts, ResponseCountsPerMinute,
-    start_of_minute,
+    is_read_method, start_of_minute,
 };
 use payments::time::{self, Instant, Seconds};
 
@@ -89,6 +89,8 @@ impl LineStatistics {
 pub struct LogResponseCounter {
     options: LogOptions,
     seconds: BTreeMap<Instant, ResponseCounts>,
+    /// The part of `seconds` that answered GET and HEAD.
+    reads: BTreeMap<Instant, ResponseCounts>,
     offenders: BTreeMap<Instant, RefusalTally>,
     lines: BTreeMap<Instant, LineStatistics>,
     /// The counts of log lines that have no timestamp of their own. They are given the time of the next logged
@@ -179,6 +181,10 @@ impl LogResponseCounter {
         };
         let sum = self.seconds.entry(at).or_default();
         *sum = sum.add_counts(counts);
+        if response.method.as_deref().is_some_and(is_read_method) {
+            let sum = self.reads.entry(at).or_default();
+            *sum = sum.add_counts(counts);
+        }
         if counts.conflict + counts.mismatch > 0 && at >= REJECTED_CLIENTS_WINDOW.before(now) {
             self.record_rejected_client(response, counts);
         }
@@ -214,6 +220,7 @@ impl LogResponseCounter {
     /// window.
     pub fn drop_expired_counts(&mut self, now: Instant) {
         self.seconds = self.seconds.split_off(&RESPONSE_COUNT_WINDOW.before(now));
+        self.reads = self.reads.split_off(&RESPONSE_COUNT_WINDOW.before(now));
         self.lines = self
             .lines
             .split_off(&start_of_minute(RESPONSE_COUNT_WINDOW.before(now)));
@@ -241,6 +248,7 @@ impl LogResponseCounter {
         let first = self.check_log_is_usable(&lines, now)?;
         let seconds = self.seconds.iter().map(|(at, counts)| (*at, *counts));
         let mut rates = ResponseCountsPerMinute::from_per_second_counts(seconds, now);
+        rates.set_reads(self.reads.iter().map(|(at, counts)| (*at, *counts)), now);
         let earliest = self.seconds.keys().next().copied().unwrap_or(first);
         rates.known_since = Some(first.min(earliest));
         rates.origin = Some(HttpResponseCountOrigin {

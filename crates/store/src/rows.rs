@@ -60,7 +60,6 @@ rows! {
     BookedRefund { row, at }
     Environment { name, kind }
     ResponseCounts { requests, ok, conflict, mismatch, replayed, unavailable, failed }
-    RequestsPerMinuteRow { minute, counts, next_id }
     ChangeEvent { at, kind, what, who }
     ProviderHealth { provider, calls, timeouts, errors, p95_ms, unknown }
     RecoveryWorkerStatus { last_at, last_what, next_at }

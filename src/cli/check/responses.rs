@@ -2,7 +2,7 @@
 
 use monitor::alarm::AlarmThresholds;
 use monitor::checking::FirstRead;
-use monitor::responses::{ErrorStatus, ResponseSample};
+use monitor::responses::{ErrorStatus, describe_too_few};
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::rates::{HttpResponseCountOrigin, RecentResponseCounts};
@@ -143,12 +143,12 @@ pub(super) fn describe_unjudged_rates(
     snapshot: &Snapshot,
     normals: &AlarmThresholds,
 ) -> Option<String> {
-    let sample = ResponseSample::new(snapshot.rates.value()?, snapshot.db_now);
+    let rates = snapshot.rates.value()?;
     if snapshot.checking.contains(&FirstRead::Responses) {
         return Some(
             "The rates cover only a part of the responses, because the others are not read yet"
                 .to_owned(),
         );
     }
-    sample.describe_too_few(normals)
+    describe_too_few(rates, normals, snapshot.db_now)
 }

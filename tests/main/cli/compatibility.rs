@@ -53,6 +53,11 @@ async fn a_query_file_replaces_the_built_in_one_or_is_named_in_a_warning() {
             "q/reference/rules/i02_done_has_answer.sql",
             "SELECT 'shop' AS scope, 'my-key' AS key WHERE $1::timestamptz IS NOT NULL AND $2::jsonb IS NOT NULL",
         )
+        .file(
+            "q/reference/get_rates.sql",
+            "SELECT now() AS minute, n AS requests, n AS ok, n AS conflict, n AS mismatch, n AS replayed, n AS unavailable,
+               n AS failed, $1::bigint AS next_id FROM (VALUES (0::bigint)) AS counts (n) LIMIT $2::bigint",
+        )
         .file("q/reference/get_stuck.sql", "SELECT 'k'::text AS key")
         .file("q/reference/get_unknown.sql", "DELETE FROM payments")
         .file("q/reference/get_log.sql", "SELECT pg_sleep(1)")

@@ -112,6 +112,46 @@ async fn check_counts_five_minutes_of_a_table() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pages_do_not_hide_refused_payments_in_a_log_or_a_table() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground
+        .run(
+            "CREATE TABLE pays (id int PRIMARY KEY, state text, made timestamptz);
+             CREATE TABLE hits (id serial PRIMARY KEY, verb text, code int, at timestamptz DEFAULT now() - interval '50 s');
+             INSERT INTO hits (verb, code) SELECT 'GET', 200 FROM generate_series(1, 970);
+             INSERT INTO hits (verb, code) SELECT 'POST', 409 FROM generate_series(1, 30);
+             GRANT SELECT ON pays, hits TO PUBLIC",
+        )
+        .await;
+    let time = Seconds(50).before(clock::now().0).to_rfc3339();
+    let lines = |method: &str, status: u16, count: usize| {
+        format!("time={time} method={method} path=/ status={status}\n").repeat(count)
+    };
+    let log = lines("GET", 200, 900) + &lines("HEAD", 200, 70) + &lines("POST", 409, 30);
+    let payments = "[schemas.shop.tables.payments]\nfrom = 'pays'\nid = 'id'\nstatus = 'state'\n\
+                    open = ['open']\nsucceeded = ['paid']\ncreated_at = 'made'\n";
+    let table = "[schemas.shop.tables.api_requests]\nfrom = 'hits'\nid = 'id'\nat = 'at'\n\
+                 status = 'code'\nmethod = 'verb'\n";
+    for source in [table, "[responses]\nfile = 'site.log'\n"] {
+        let check = |normal: &str| {
+            let place = place_with(&ground, &format!("{payments}{source}{normal}"));
+            check_json(&place.file("site.log", &log))
+        };
+        let warned = check("");
+        assert_has(
+            &warned.to_string(),
+            &[
+                "409, 100.0% in 5 min without GET and HEAD",
+                "set 409 = 40 in [normal]",
+            ],
+        );
+        assert_eq!(warned["responses"]["all"], 1_000, "{warned:#}");
+        let accepted = check("[normal]\n409 = 40\n").to_string();
+        assert!(!accepted.contains("still in use"), "{accepted}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_command_is_read_whether_it_ends_or_not() {
     let ground = Ground::new(Tables::Installed).await;
     let ending = place_with(&ground, "[responses]\ncommand = ['cat', 'access.log']");

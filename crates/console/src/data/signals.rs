@@ -7,7 +7,7 @@ use super::ConsoleData;
 use guard::payment_state::PaymentState;
 use monitor::alarm::{self, Level};
 use monitor::checking::FirstRead;
-use monitor::responses::{ErrorStatus, ResponseSample};
+use monitor::responses::{ErrorStatus, JudgedRate};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::money::{ExactOrCappedCount, Totals};
@@ -219,8 +219,8 @@ impl ConsoleData {
         };
     }
 
-    /// Returns the responses that are judged, with the level of the worse status.
-    pub(crate) fn response_signal(&self) -> Reading<ResponseSample> {
+    /// Returns the rates of 409 and of 422, with the level of the worse one.
+    pub(crate) fn response_signal(&self) -> Reading<[JudgedRate<'_>; 2]> {
         let Some(snapshot) = self.snapshot() else {
             return self.reading_without_snapshot();
         };
@@ -234,7 +234,10 @@ impl ConsoleData {
             }
             DatabaseQueryOutcome::NotKnown { .. } => Reading::NotKnown,
             DatabaseQueryOutcome::Known { value, .. } => {
-                Reading::Known(level, ResponseSample::new(value, snapshot.db_now))
+                let rates = ErrorStatus::REFUSALS.map(|status| {
+                    JudgedRate::new(status, value, &self.setup.normals, snapshot.db_now)
+                });
+                Reading::Known(level, rates)
             }
         }
     }

@@ -15,7 +15,7 @@ use crate::ui::widgets::rows::draw_unavailable_reason;
 use crate::ui::{Canvas, Line, StyleRole};
 use monitor::alarm::{Level, format_tenths_as_percent};
 use monitor::cause;
-use monitor::responses::ErrorStatus;
+use monitor::responses::{ErrorStatus, JudgedRate, Methods};
 use monitor::snapshot::{ChangeEvent, Snapshot};
 use monitor::traffic::MinuteCount;
 use payments::rates::start_of_minute;
@@ -134,7 +134,7 @@ fn mean_bar(counts: &[MinuteCount], stuck: u64, minutes: u64) -> Bar {
     }
 }
 
-/// Draws the share of one status among all responses.
+/// Draws the share of one status among the responses by which it is judged.
 pub fn draw_rate(
     data: &ConsoleData,
     snapshot: &Snapshot,
@@ -142,11 +142,18 @@ pub fn draw_rate(
     canvas: &mut Canvas<'_>,
     area: Rect,
 ) {
-    let note = Line::new(StyleRole::Dim, "share of responses");
+    let rate = snapshot
+        .rates
+        .value()
+        .map(|rates| JudgedRate::new(status, rates, &data.setup.normals, snapshot.db_now));
+    let note = match rate.as_ref().map(|rate| rate.methods) {
+        Some(Methods::WithoutReads) => "without GET and HEAD",
+        Some(Methods::All) | None => "share of responses",
+    };
     let inside = Panel::new(status.title())
-        .with_note(note)
+        .with_note(Line::new(StyleRole::Dim, note))
         .draw(canvas, area);
-    let Some(rates) = snapshot.rates.value() else {
+    let Some(JudgedRate { minutes: rates, .. }) = &rate else {
         return draw_unavailable_reason(
             canvas,
             inside,

@@ -29,7 +29,7 @@ use payments::rates::HttpResponseCountOrigin;
 use payments::rates::ResponseCountsPerMinute;
 use payments::rule::{RuleReport, RuleViolation};
 use payments::time::{
-    Now, age, format_duration, format_duration_for_prose, format_hh_mm_dated_unless_today,
+    Instant, Now, age, format_duration, format_duration_for_prose, format_hh_mm_dated_unless_today,
 };
 
 const CONFLICTS_TAB_INFO: ScreenInfo = ScreenInfo {
@@ -133,23 +133,19 @@ impl Screen for ConflictsScreenState {
                 "the rates",
                 snapshot.rates.missing_value_reason().unwrap_or_default(),
             ),
-            Some(rates) => {
-                let sum = rates
-                    .sum_within_window(ResponseCountsPerMinute::RECENT_WINDOW, snapshot.db_now);
-                let share = |part: u64| {
-                    sum.per_mille_of_requests(part)
-                        .map_or_else(|| "none".into(), |s| format!("{}.{}%", s / 10, s % 10))
-                };
-                Line::plain(format!(
-                    " Last 5 min: {} responses · 409: {} ({}) · 422: {} ({})",
-                    sum.requests,
-                    sum.conflict,
-                    share(sum.conflict),
-                    sum.mismatch,
-                    share(sum.mismatch)
-                ))
-            }
+            Some(rates) => recent_counts_line("Last 5 min", rates, snapshot.db_now),
         }];
+        if let Some(writes) = snapshot
+            .rates
+            .value()
+            .and_then(ResponseCountsPerMinute::without_reads)
+        {
+            lines.push(recent_counts_line(
+                "Without GET and HEAD",
+                &writes,
+                snapshot.db_now,
+            ));
+        }
         lines.extend(response_counts_source(snapshot).map(response_counts_source_line));
         lines.push(match refused_identical_retries(snapshot).count() {
             0 => Line::new(
@@ -233,6 +229,22 @@ fn response_counts_setup_hint(why: &str) -> [Line; 3] {
 
 fn response_counts_source(snapshot: &Snapshot) -> Option<&HttpResponseCountOrigin> {
     snapshot.rates.value()?.origin.as_ref()
+}
+
+fn recent_counts_line(label: &str, rates: &ResponseCountsPerMinute, now: Instant) -> Line {
+    let sum = rates.sum_within_window(ResponseCountsPerMinute::RECENT_WINDOW, now);
+    let share = |part: u64| {
+        sum.per_mille_of_requests(part)
+            .map_or_else(|| "none".into(), |s| format!("{}.{}%", s / 10, s % 10))
+    };
+    Line::plain(format!(
+        " {label}: {} responses · 409: {} ({}) · 422: {} ({})",
+        sum.requests,
+        sum.conflict,
+        share(sum.conflict),
+        sum.mismatch,
+        share(sum.mismatch)
+    ))
 }
 
 /// Names the source of the HTTP response counts, and says how many lines of an access log could not be parsed.

@@ -90,6 +90,46 @@ fn a_quiet_shop_is_judged_over_its_last_twenty_responses() {
     assert_eq!(assess(&recovered).alarms, []);
 }
 
+/// A site with 30 pages and one payment in every second of the last hour.
+fn site(pages: impl Fn(u64) -> u16, payments: u16) -> Snapshot {
+    let reads = (0..3_600).map(|age| {
+        (
+            ago(age),
+            ResponseCounts::from_status_and_count(pages(age), 30),
+        )
+    });
+    let reads: Vec<_> = reads.collect();
+    let writes =
+        (0..3_600).map(|age| (ago(age), ResponseCounts::from_status_and_count(payments, 1)));
+    let mut rates =
+        ResponseCountsPerMinute::from_per_second_counts(writes.chain(reads.clone()), noon());
+    rates.set_reads(reads, noon());
+    rates.known_since = Some(ago(3_600));
+    Snapshot {
+        rates: DatabaseQueryOutcome::known(rates, noon()),
+        ..healthy()
+    }
+}
+
+#[test]
+fn pages_neither_hide_refused_payments_nor_count_against_healthy_ones() {
+    let refused = site(|_| 200, 409);
+    assert_eq!(assess(&refused).alarms.remove(0).key, "409");
+    assert_eq!(alarms_under(&refused, "409", 50), []);
+    let mut console = Console::showing(refused.clone());
+    console.shows("409   3.2%");
+    console.model.data.setup.normals.clear();
+    console.poll(refused);
+    console.shows("409  100.0%");
+    console
+        .keys("4")
+        .shows("Without GET and HEAD: 301 responses");
+    let few_fail = site(|age| if age % 50 == 0 { 500 } else { 200 }, 201);
+    assert_eq!(assess(&few_fail).alarms, []);
+    assert_eq!(assess(&site(|_| 500, 201)).alarms.remove(0).key, "5xx");
+    assert_eq!(alarms_under(&site(|_| 200, 503), "503", 50), []);
+}
+
 #[test]
 fn stuck_records_do_not_end_the_alarm_about_409() {
     let snapshot = Snapshot {

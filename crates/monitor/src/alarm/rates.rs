@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Alarm, AlarmThresholds, Consequence, Level};
-use crate::responses::{ErrorStatus, HOUR, RateVerdict, ResponseSample};
+use crate::responses::{ErrorStatus, HOUR, JudgedRate, Methods, RateVerdict, ResponseSample};
 use crate::snapshot::{REJECTED_CLIENTS_WINDOW, RejectedClient, Snapshot};
 use payments::ids::Scope;
 use payments::rates::ResponseCountsPerMinute;
@@ -11,8 +11,8 @@ use payments::time::{Instant, Seconds};
 
 /// One status, and all that its alarm is made from.
 struct Rate<'s> {
-    status: ErrorStatus,
-    sample: ResponseSample,
+    judged: JudgedRate<'s>,
+    /// The counts of all methods.
     minutes: &'s ResponseCountsPerMinute,
     clients: &'s [RejectedClient],
     normals: &'s AlarmThresholds,
@@ -26,8 +26,7 @@ pub(super) fn rate_alarm(
 ) -> Option<Alarm> {
     let minutes = snapshot.rates.value()?;
     let rate = Rate {
-        status,
-        sample: ResponseSample::new(minutes, snapshot.db_now),
+        judged: JudgedRate::new(status, minutes, normals, snapshot.db_now),
         minutes,
         clients: snapshot.offenders.value().map_or(&[], Vec::as_slice),
         normals,
@@ -38,31 +37,27 @@ pub(super) fn rate_alarm(
 
 impl Rate<'_> {
     fn alarm(&self) -> Option<Alarm> {
-        let is_high = self.sample.verdict(self.status, self.normals) == RateVerdict::High;
+        let is_high = self.judged.verdict == RateVerdict::High;
         let reused_key = self.describe_reused_key();
         if !is_high && reused_key.is_none() {
             return None;
         }
-        let code = self.status.code();
-        let count = self.status.count_in(self.sample.counts);
-        let share = self.status.share_of(self.sample.counts)?;
+        let code = self.judged.status.code();
+        let count = self.judged.count();
+        let share = self.judged.share()?;
         let since = self.start();
         let mut sentences = Vec::from_iter(reused_key.or_else(|| self.describe_main_client()));
         if since.is_some_and(|since| self.is_start_of_data(since)) {
             sentences.push("The rate is high as far back as it was read.".to_owned());
         }
         if is_high {
-            // A rate varies, so the line leaves room for a fifth more.
-            let accepted = (share + share / 5 + 1).next_multiple_of(10).min(1_000);
-            sentences.push(format!(
-                "If this rate is usual, set {code} = {accepted} in [normal]."
-            ));
+            sentences.push(self.describe_accepting_line());
         }
         let what = format!(
             "{count} requests {} ({code}, {} {})",
             self.fate(),
             format_tenths_as_percent(share),
-            self.sample.describe_extent()
+            self.judged.describe_extent()
         );
         Some(Alarm {
             count,
@@ -72,8 +67,22 @@ impl Rate<'_> {
         })
     }
 
+    fn describe_accepting_line(&self) -> String {
+        let status = self.judged.status;
+        let all = ResponseSample::new(self.minutes, self.now);
+        let share = status.share_of(all.counts).unwrap_or(0);
+        // A rate varies, so the line leaves room for a fifth more.
+        let accepted = (share + share / 5 + 1).next_multiple_of(10).min(1_000);
+        let basis = match self.judged.methods {
+            Methods::All => "",
+            Methods::WithoutReads => ", which counts GET and HEAD too",
+        };
+        let code = status.code();
+        format!("If this rate is usual, set {code} = {accepted} in [normal]{basis}.")
+    }
+
     fn fate(&self) -> &'static str {
-        match self.status {
+        match self.judged.status {
             ErrorStatus::Conflict => "refused because their key is still in use",
             ErrorStatus::Mismatch => "refused because their key was reused with another payload",
             ErrorStatus::ServerError => "failed with a server error",
@@ -81,7 +90,7 @@ impl Rate<'_> {
     }
 
     fn next_step(&self) -> &'static str {
-        match self.status {
+        match self.judged.status {
             ErrorStatus::Conflict => {
                 "Tab 4 shows which clients retry which keys. Do not touch records whose lease is still active."
             }
@@ -98,12 +107,12 @@ impl Rate<'_> {
     fn recent_clients(&self) -> impl Iterator<Item = &RejectedClient> {
         self.clients
             .iter()
-            .filter(|client| client.last_at >= self.sample.since)
+            .filter(|client| client.last_at >= self.judged.sample.since)
     }
 
     fn describe_reused_key(&self) -> Option<String> {
-        if self.status != ErrorStatus::Mismatch
-            || self.sample.counts.mismatch < RejectedClient::REUSED_KEY_MISMATCHES
+        if self.judged.status != ErrorStatus::Mismatch
+            || self.judged.sample.counts.mismatch < RejectedClient::REUSED_KEY_MISMATCHES
         {
             return None;
         }
@@ -122,21 +131,21 @@ impl Rate<'_> {
         let mut listed: u64 = 0;
         let mut by_name: BTreeMap<&Scope, u64> = BTreeMap::new();
         for client in self.clients {
-            listed = listed.saturating_add(client.count(self.status));
+            listed = listed.saturating_add(client.count(self.judged.status));
             if let Some(name) = client.name() {
                 let sum = by_name.entry(name).or_default();
-                *sum = sum.saturating_add(client.count(self.status));
+                *sum = sum.saturating_add(client.count(self.judged.status));
             }
         }
         // A replaced query may list only a part of the refusals.
         let counted = self
             .minutes
             .sum_within_window(REJECTED_CLIENTS_WINDOW, self.now);
-        let all = listed.max(self.status.count_in(counted));
+        let all = listed.max(self.judged.status.count_in(counted));
         let (name, count) = by_name.into_iter().max_by_key(|(_, count)| *count)?;
         let is_still_refused = self
             .recent_clients()
-            .any(|client| client.scope == *name && client.count(self.status) > 0);
+            .any(|client| client.scope == *name && client.count(self.judged.status) > 0);
         (is_still_refused && count > all / 2)
             .then(|| format!("Client {name} got {count} of the last {all}."))
     }
@@ -144,10 +153,10 @@ impl Rate<'_> {
     /// Returns the first minute of the newest run of minutes with a high share.
     fn start(&self) -> Option<Instant> {
         let mut start = None;
-        for (minute, counts) in self.minutes.iter().rev() {
-            if self.status.has_high_share(counts, self.normals) {
+        for (minute, counts) in self.judged.minutes.iter().rev() {
+            if self.judged.status.has_high_share(counts, self.normals) {
                 start = Some(minute);
-            } else if counts.requests > 0 && minute < self.sample.since {
+            } else if counts.requests > 0 && minute < self.judged.sample.since {
                 break;
             }
         }

@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use monitor::snapshot::RejectedClient;
 use payments::ids::Scope;
-use payments::rates::{HttpResponseCountOrigin, ResponseCounts, ResponseCountsPerMinute};
+use payments::rates::{
+    HttpResponseCountOrigin, ResponseCounts, ResponseCountsPerMinute, is_read_method,
+};
 use payments::time::{Instant, Seconds};
 use serde::Deserialize;
 
@@ -128,11 +130,15 @@ pub(super) fn count_responses_in_series(
     }
     let known_since = start_of_continuous_samples(&samples, query.values, now)?;
     let mut minutes = Vec::new();
+    let mut reads = Vec::new();
     let mut offenders = RefusalTally::default();
     for (series, samples) in all.iter().zip(&samples) {
         let status = query
             .key_in_use
             .status_code_for_counting(series.http_status_from_labels(query)?);
+        let is_read = series
+            .first_label_value(&METHOD_LABELS)
+            .is_some_and(is_read_method);
         let per_minute = match query.values {
             MetricValueKind::Counter => {
                 counter_increases_per_minute(samples, scraped.get(&series.scrape_target_labels()))
@@ -142,7 +148,11 @@ pub(super) fn count_responses_in_series(
         };
         for (end, count) in round_to_whole_counts(&per_minute) {
             let counts = ResponseCounts::from_status_and_count(status, count);
-            minutes.push((MINUTE_COUNT_TIMESTAMP_OFFSET.before(end), counts));
+            let at = MINUTE_COUNT_TIMESTAMP_OFFSET.before(end);
+            minutes.push((at, counts));
+            if is_read {
+                reads.push((at, counts));
+            }
             if counts.conflict.max(counts.mismatch) > 0 && end > REJECTED_CLIENTS_WINDOW.before(now)
             {
                 offenders.add(series.rejected_client_from_labels(counts, end));
@@ -150,6 +160,7 @@ pub(super) fn count_responses_in_series(
         }
     }
     let mut rates = ResponseCountsPerMinute::from_per_second_counts(minutes, now);
+    rates.set_reads(reads, now);
     rates.known_since = Some(known_since);
     rates.origin = Some(HttpResponseCountOrigin {
         name: name.to_owned(),

@@ -124,3 +124,16 @@ async fn another_status_for_a_key_in_use_counts_as_409() {
     let counts = count(MetricValueKind::Counter, &[locked]).await.unwrap();
     assert_eq!(recent(&counts), (5, 5, 0));
 }
+
+#[tokio::test]
+async fn the_series_of_get_and_head_can_be_left_out() {
+    let all = [("get", "200"), ("HEAD", "200"), ("POST", "409")].map(|(method, code)| {
+        let mut series = series("a", code, &[10., 30.], 0);
+        series["metric"]["method"] = method.into();
+        series
+    });
+    let mut counts = count(MetricValueKind::Counter, &all).await.unwrap();
+    assert_eq!(recent(&counts), (60, 20, 0));
+    counts.rates = counts.rates.without_reads().unwrap();
+    assert_eq!(recent(&counts), (20, 20, 0));
+}

@@ -70,7 +70,7 @@ impl RequestRateCache {
         };
         for line in lines {
             if line.minute >= tail.from {
-                self.rates.add(line.minute, line.counts, now);
+                add_line(&mut self.rates, line, now);
             }
             tail.after = tail.after.max(line.next_id);
         }
@@ -88,7 +88,7 @@ impl RequestRateCache {
             if line.minute >= tail.from {
                 reached = true;
             } else {
-                self.rates.add(line.minute, line.counts, now);
+                add_line(&mut self.rates, line, now);
             }
             next = next.max(line.next_id);
         }
@@ -98,6 +98,13 @@ impl RequestRateCache {
         } else {
             self.back_fill = RequestRateBackFillProgress::At { after: next, from };
         }
+    }
+}
+
+fn add_line(rates: &mut ResponseCountsPerMinute, line: &RequestsPerMinuteRow, now: Instant) {
+    rates.add(line.minute, line.counts, now);
+    if line.is_read {
+        rates.mark_as_reads(line.minute, line.counts, now);
     }
 }
 
@@ -270,6 +277,7 @@ mod tests {
                 ..ResponseCounts::default()
             },
             next_id,
+            is_read: false,
         }
     }
 

@@ -163,4 +163,17 @@ pub(crate) struct RequestsPerMinuteRow {
     pub(crate) counts: ResponseCounts,
     /// The request id to pass to the next `get_rates` query as its starting point.
     pub(crate) next_id: i64,
+    /// Whether these are the minute's responses to GET and HEAD.
+    pub(crate) is_read: bool,
+}
+
+impl Field for RequestsPerMinuteRow {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
+        Ok(Self {
+            minute: reader.get("minute")?,
+            counts: reader.get("counts")?,
+            next_id: reader.get("next_id")?,
+            is_read: reader.get_if_present("is_read")?.unwrap_or(false),
+        })
+    }
 }

@@ -9,7 +9,7 @@ use monitor::alarm::{Alarm, AlarmAssessment, Consequence, Level};
 use monitor::incident::{Incident, Queue, Subject};
 use monitor::outcomes::RecentOutcomes;
 use monitor::remark::Remark;
-use monitor::responses::ResponseSample;
+use monitor::responses::describe_too_few;
 use monitor::snapshot::{Signal, Snapshot};
 use monitor::trend::SignalCountHistory;
 use payments::money::Totals;
@@ -105,8 +105,7 @@ impl<'d> Headline<'d> {
             return Self::plain(Level::NotKnown, "Checking", reads);
         }
         if let Some(rates) = snapshot.rates.value()
-            && let Some(too_few) =
-                ResponseSample::new(rates, snapshot.db_now).describe_too_few(&data.setup.normals)
+            && let Some(too_few) = describe_too_few(rates, &data.setup.normals, snapshot.db_now)
         {
             return Self::plain(
                 Level::Ok,

@@ -5,7 +5,7 @@ use crate::screen::level::signed;
 use crate::ui::{Line, StyleRole};
 use monitor::alarm::{AlarmThresholds, Level, format_tenths_as_percent, signal_alarm_level};
 use monitor::checking::FirstRead;
-use monitor::responses::{ErrorStatus, RateVerdict, ResponseSample};
+use monitor::responses::{ErrorStatus, JudgedRate, RateVerdict};
 use monitor::snapshot::{ProviderHealth, Signal, Snapshot};
 use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
 use payments::time::{Seconds, age, format_duration_for_prose};
@@ -151,18 +151,18 @@ fn responses(data: &ConsoleData, snapshot: &Snapshot) -> Vec<Source<'static>> {
         Some(_) | None => Source::new(Level::NotKnown, "responses", "no whole minute read yet"),
     }];
     all.extend(server_errors(
-        ResponseSample::new(rates, snapshot.db_now),
+        &JudgedRate::new(ErrorStatus::ServerError, rates, normals, snapshot.db_now),
         normals,
     ));
     all
 }
 
-fn server_errors(sample: ResponseSample, normals: &AlarmThresholds) -> Option<Source<'static>> {
-    let (status, counts) = (ErrorStatus::ServerError, sample.counts);
-    let share = status.share_of(counts).filter(|share| *share > 0)?;
+fn server_errors(rate: &JudgedRate<'_>, normals: &AlarmThresholds) -> Option<Source<'static>> {
+    let counts = rate.sample.counts;
+    let share = rate.share().filter(|share| *share > 0)?;
     let unavailable = counts.per_mille_of_requests(counts.unavailable)?;
     let mut state = format!("{} are 5xx", format_tenths_as_percent(share));
-    let level = match sample.verdict(status, normals) {
+    let level = match rate.verdict {
         _ if normals
             .get("503")
             .is_some_and(|normal| unavailable > *normal) =>

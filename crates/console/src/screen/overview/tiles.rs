@@ -13,7 +13,7 @@ use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::spark::sparkline_text;
 use crate::ui::{Canvas, Line, StyleRole};
 use monitor::alarm::{Level, format_tenths_as_percent};
-use monitor::responses::{ErrorStatus, RateVerdict, ResponseSample};
+use monitor::responses::{ErrorStatus, JudgedRate, RateVerdict};
 use monitor::snapshot::Signal;
 use payments::money::Totals;
 use payments::rule::RuleState;
@@ -87,7 +87,7 @@ impl Tiles<'_> {
                 "409 / 422",
                 ScreenId::KEY_CONFLICTS,
                 data.response_signal(),
-                |_, sample| self.response_lines(sample, width),
+                |_, rates| self.response_lines(&rates, width),
             ),
             self.tile(
                 "Invariants",
@@ -180,41 +180,35 @@ impl Tiles<'_> {
         }
     }
 
-    fn response_lines(&self, sample: ResponseSample, width: usize) -> Vec<Line> {
-        if sample.counts.requests == 0 {
+    fn response_lines(&self, rates: &[JudgedRate<'_>; 2], width: usize) -> Vec<Line> {
+        let [conflicts, mismatches] = rates;
+        if conflicts.sample.counts.requests == 0 {
             return ["no responses", "to judge"]
                 .map(|text| Line::new(StyleRole::Dim, text))
                 .into();
         }
-        let mut lines =
-            Vec::from(ErrorStatus::REFUSALS.map(|status| self.share_line(status, sample, width)));
         let shown = if self.data.rate_level(ErrorStatus::Mismatch) == Level::Ok {
-            ErrorStatus::Conflict
+            conflicts
         } else {
-            ErrorStatus::Mismatch
+            mismatches
         };
-        if let Some(rates) = self
-            .data
-            .snapshot()
-            .and_then(|snapshot| snapshot.rates.value())
-        {
-            let axis = TimeAxis {
-                length: Seconds(1_800),
-                ..self.axis
-            };
-            let shares = axis.response_counts_by_bucket(rates, width, |minute| {
-                shown.share_of(minute).unwrap_or(0)
-            });
-            lines.push(self.trend(&shares, LEAST_TOP_SHARE, self.data.rate_level(shown)));
-        }
-        lines
+        let axis = TimeAxis {
+            length: Seconds(1_800),
+            ..self.axis
+        };
+        let shares = axis.response_counts_by_bucket(&shown.minutes, width, |minute| {
+            shown.status.share_of(minute).unwrap_or(0)
+        });
+        vec![
+            self.share_line(conflicts, width),
+            self.share_line(mismatches, width),
+            self.trend(&shares, LEAST_TOP_SHARE, self.data.rate_level(shown.status)),
+        ]
     }
 
-    fn share_line(&self, status: ErrorStatus, sample: ResponseSample, width: usize) -> Line {
-        let counts = sample.counts;
-        if self.data.rate_level(status) == Level::Ok
-            && sample.verdict(status, &self.data.setup.normals) == RateVerdict::TooFew
-        {
+    fn share_line(&self, rate: &JudgedRate<'_>, width: usize) -> Line {
+        let (status, counts) = (rate.status, rate.sample.counts);
+        if self.data.rate_level(status) == Level::Ok && rate.verdict == RateVerdict::TooFew {
             let text = format!(
                 "   {}  {} of {}",
                 status.code(),
