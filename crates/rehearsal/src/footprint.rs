@@ -4,6 +4,7 @@
 //! finish. Unfinished payments are the control: what they have too was written at the checkout.
 
 mod checkout_rows;
+mod common_row;
 mod delivery;
 mod names;
 mod next_statement;

@@ -201,6 +201,59 @@ async fn a_counter_is_found_by_its_time_or_by_its_transaction() {
     );
 }
 
+/// All payments are for the same campaign. No payment refers to the takings.
+const CAMPAIGN: &str = "
+    CREATE TABLE campaigns (id int PRIMARY KEY, raised int NOT NULL, updated_at timestamptz NOT NULL);
+    INSERT INTO campaigns VALUES (1, 0, now() - interval '90 days');
+    ALTER TABLE payments ADD campaign_id int NOT NULL DEFAULT 1 REFERENCES campaigns;
+    CREATE TABLE takings AS SELECT 0 AS cents";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_row_that_all_payments_share_is_suspect_if_the_newest_finish_wrote_it() {
+    let raise = "UPDATE campaigns SET raised = raised + 1";
+    let dated =
+        format!("COMMIT; {raise}, updated_at = (SELECT updated_at FROM payments WHERE id = ID)");
+    for (also, left_out) in [
+        ("NULL", json!([])),
+        (raise, json!(["public.campaigns"])),
+        (&dated, json!(["public.campaigns"])),
+        (
+            "UPDATE takings SET cents = cents + 1",
+            json!(["public.takings"]),
+        ),
+    ] {
+        let shop = start_shop(CAMPAIGN).await;
+        // Other work keeps the creation of the campaign apart from the first payment.
+        for _ in 0..4 {
+            shop.execute("SELECT pg_current_xact_id()").await;
+        }
+        for id in 1..=8 {
+            let also = also.replace("ID", &id.to_string());
+            shop.execute(&format!(
+                "DO $$ BEGIN {}; {also}; END $$",
+                touch_payment(id)
+            ))
+            .await;
+        }
+        assert_eq!(shop.rehearse(MAPPING).1["left_out"], left_out, "{also}");
+        let ran = shop.init();
+        assert_eq!(ran.code == 0, also == "NULL", "{ran:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_balance_that_has_changed_since_the_newest_finish_proves_nothing() {
+    let shop = start_shop(CAMPAIGN).await;
+    shop.execute("UPDATE campaigns SET raised = 500, updated_at = now()")
+        .await;
+    let (code, report) = shop.rehearse(MAPPING);
+    assert_eq!(
+        (code, &report["not_compared"]),
+        (3, &json!(["public.campaigns"])),
+        "{report}"
+    );
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tickets_without_a_time_are_told_from_the_lines_of_the_checkout() {
     let tickets =

@@ -75,6 +75,18 @@ impl Name {
         })
     }
 
+    /// Whether the value is the key of a row of this table. Without a foreign key, the table's name has to say so.
+    pub fn is_key_of(&self, table: &Table) -> bool {
+        let Some(key) = table.last_key() else {
+            return false;
+        };
+        if self.table.is_some() {
+            return self.is_held_by(table, key);
+        }
+        let word = word_of_table(table);
+        !word.is_empty() && self.word.ends_with(&word)
+    }
+
     pub fn is_held_in(&self, table: &Table) -> bool {
         let mut columns = table.columns.iter();
         columns.any(|column| self.is_held_by(table, column))
@@ -204,8 +216,11 @@ fn name_in_column(
     role: Option<&str>,
     value: String,
 ) -> Name {
-    let last_key = table.columns.iter().rfind(|column| column.is_key);
-    if last_key.is_some_and(|key| key.name() == column.name()) || role == Some("code") {
+    if table
+        .last_key()
+        .is_some_and(|key| key.name() == column.name())
+        || role == Some("code")
+    {
         return Name {
             value,
             subject: match part {

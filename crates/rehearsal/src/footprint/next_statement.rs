@@ -22,7 +22,7 @@ use crate::value::StoredTime;
 pub(super) const SOON_AFTER: RangeInclusive<i64> = 1..=64;
 
 /// The distances that count where less ties the row to the payment.
-const JUST_AFTER: RangeInclusive<i64> = 1..=3;
+pub(super) const JUST_AFTER: RangeInclusive<i64> = 1..=3;
 const JUST_BEFORE: RangeInclusive<i64> = -3..=-1;
 
 /// A transaction that wrote more rows of one table is a migration or a job.
@@ -97,12 +97,17 @@ impl NextStatementSearch {
     /// A table whose rows belong to one payment or order is left out, because their ids find those rows.
     fn applies_to(&self, table: &Table) -> bool {
         (self.parents.contains(&table.name) || refers_to(table, &self.parents))
-            && !refers_to(table, &self.own)
+            && !self.is_child(table)
+    }
+
+    /// Whether each row of the table belongs to one payment or order.
+    pub fn is_child(&self, table: &Table) -> bool {
+        refers_to(table, &self.own)
     }
 
     /// The transactions whose rows have to be read.
     pub fn transactions(&self, table: &Table) -> BTreeSet<i64> {
-        if !self.applies_to(table) && !refers_to(table, &self.own) {
+        if !self.applies_to(table) && !self.is_child(table) {
             return BTreeSet::new();
         }
         let writes = self.finishes.values().chain(&self.checkouts);
@@ -332,7 +337,7 @@ fn refers_to(table: &Table, parents: &BTreeSet<String>) -> bool {
         .any(|parent| parents.contains(parent))
 }
 
-fn is_counter(column: &Column) -> bool {
+pub(super) fn is_counter(column: &Column) -> bool {
     matches!(column.kind, Kind::Integer | Kind::Decimal) && !column.may_hold_ids()
 }
 

@@ -7,6 +7,7 @@ use payments::time::Instant;
 use serde_json::Value;
 
 use super::checkout_rows::CheckoutRows;
+use super::common_row::CommonRowSearch;
 use super::delivery::{WrittenRow, undo_delivery};
 use super::names::{Name, Subject, for_each_token};
 use super::next_statement::NextStatementSearch;
@@ -104,6 +105,16 @@ impl FootprintSearch {
         own.chain(near.iter().map(ToString::to_string)).collect()
     }
 
+    /// The keys of the rows that most payments refer to. They are of interest whenever they were written.
+    pub fn parent_keys(&self, table: &Table) -> Vec<String> {
+        let keys = self.common_rows(table).parent_keys();
+        keys.into_iter().map(str::to_owned).collect()
+    }
+
+    fn common_rows<'s>(&'s self, table: &'s Table) -> CommonRowSearch<'s> {
+        CommonRowSearch::new(table, &self.witnesses, &self.offsets)
+    }
+
     pub fn ids(&self) -> Vec<String> {
         self.by_value.keys().cloned().collect()
     }
@@ -174,9 +185,23 @@ impl FootprintSearch {
             .is_some_and(|since| reached(since) < ends.len().min(SEVERAL))
         {
             Some("its newest rows do not reach back to the sampled payments")
+        } else if self.common_rows(table).has_overwritten_sum(&read.rows)
+            && !self.is_written_by_trigger(table)
+        {
+            Some(
+                "it may hold a balance that paying raises, and its row has changed since the newest sampled payment",
+            )
         } else {
             None
         }
+    }
+
+    fn is_written_by_trigger(&self, table: &Table) -> bool {
+        let tables = self.found.tables.iter();
+        tables
+            .filter(|source| self.compared.iter().any(|name| source.is_named(name)))
+            .flat_map(|source| &source.triggers)
+            .any(|trigger| table.is_written_by(trigger))
     }
 
     pub fn finish(self) -> Footprint {
@@ -318,6 +343,11 @@ impl<'s> Traces<'s> {
             matches = self.search.next_statement.find(self.table, self.rows);
             "it seems, in a transaction next to the payment's".clone_into(&mut sign);
         }
+        if matches.is_empty() && step == RehearsedRecoveryStep::Adopt {
+            matches = self.common_to_all_finishes();
+            "it seems: payments share that row, and its last write was with this one"
+                .clone_into(&mut sign);
+        }
         Ok((!matches.is_empty()).then(|| Part {
             table: self.table.clone(),
             step,
@@ -325,6 +355,15 @@ impl<'s> Traces<'s> {
             rows: undo_delivery(self.table, self.written_rows(&matches)),
             sign,
         }))
+    }
+
+    fn common_to_all_finishes(&self) -> Matches {
+        let common = self.search.common_rows(self.table);
+        let parents = common.written_parents(self.rows);
+        if !parents.is_empty() || self.search.next_statement.is_child(self.table) {
+            return parents;
+        }
+        common.written_counters(self.rows)
     }
 
     fn change(&self, matches: &Matches) -> Change {

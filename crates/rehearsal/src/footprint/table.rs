@@ -109,6 +109,11 @@ impl Table {
         self.columns.iter().find(|column| column.name() == name)
     }
 
+    /// The last column of the primary key. Those before it usually name the tenant.
+    pub fn last_key(&self) -> Option<&Column> {
+        self.columns.iter().rfind(|column| column.is_key)
+    }
+
     /// The column that says when any row was written. Without one, a row's time proves nothing by its absence.
     pub fn clock(&self) -> Option<&Column> {
         let clocks = self.columns.iter().filter(|column| {

@@ -84,6 +84,7 @@ impl PgStore {
             SqlParameter::Texts(search.ids()),
             SqlParameter::Text(table.name.clone()),
             SqlParameter::Texts(search.provider_ids()),
+            SqlParameter::Texts(search.parent_keys(table)),
         ];
         #[expect(
             clippy::disallowed_methods,
@@ -98,7 +99,8 @@ impl PgStore {
     }
 }
 
-/// `$1` holds the periods, `$2` the transactions, `$3` the ids, `$4` the table's name and `$5` the provider's ids.
+/// `$1` holds the periods, `$2` the transactions, `$3` the ids, `$4` the table's name, `$5` the provider's ids and `$6` the
+/// keys of parent rows.
 fn traces_sql(table: &Table) -> String {
     let name = &table.name;
     let scans = scans(table);
@@ -127,6 +129,7 @@ fn traces_sql(table: &Table) -> String {
     let values: Vec<String> = table.columns.iter().map(bounded_value_sql).collect();
     format!(
         "WITH given AS MATERIALIZED (SELECT $1::text::tstzmultirange AS periods, $2::text[] AS transactions, $3::text[] AS ids, $5::text[] AS provider_ids, \
+         $6::text[] AS parent_keys, \
          pg_relation_size($4::text::regclass) / current_setting('block_size')::bigint AS pages) \
          SELECT jsonb_build_object('since', {since}, 'is_empty', NOT EXISTS (SELECT 1 FROM {name}), 'rows', (\
          SELECT coalesce(jsonb_agg(jsonb_build_object('xmin', t.unstuck_xmin, 'values', (SELECT to_jsonb(v.*) FROM (SELECT {}) v))), '[]') \
@@ -229,9 +232,15 @@ fn filter_sql(table: &Table) -> String {
         .filter(|column| column.kind == Kind::Text);
     let has_provider_id =
         texts.map(|column| format!(" OR t.{}::text = ANY (given.provider_ids)", column.written));
+    let is_parent = table
+        .last_key()
+        .map(|key| format!(" OR t.{}::text = ANY (given.parent_keys)", key.written));
     format!(
         "t.unstuck_xmin IN (SELECT unnest(transactions) FROM given){}",
-        in_period.chain(has_provider_id).collect::<String>()
+        in_period
+            .chain(has_provider_id)
+            .chain(is_parent)
+            .collect::<String>()
     )
 }
 
