@@ -5,6 +5,7 @@
 pub mod finish;
 pub mod recovery;
 mod tables;
+pub mod typed;
 
 pub use tables::{
     ask_about_guesses, ask_before_resuming, ask_for_order_table, ask_for_paid_mark,

@@ -13,6 +13,7 @@ use pgconnect::EnvVarReader;
 use rehearsal::footprint::table::names_table;
 use toml_edit::{Array, Value};
 
+use super::ask::typed::parse_command;
 use super::ask::{PromptInputReader, parse_yes_or_no};
 use super::draft::ConfigDraft;
 use super::setup::InitCommandContext;
@@ -128,7 +129,7 @@ impl Target<'_> {
             let path = Value::from(path.to_string_lossy().as_ref());
             return Ok(format!("[responses]\nfile = {path}\n"));
         }
-        let words = shlex::split(reply).ok_or("a quote is not closed")?;
+        let words = parse_command(reply)?;
         let command: Array = words.iter().collect();
         let question =
             format!("Run {command} now, and whenever the rates are read? No shell is used.");

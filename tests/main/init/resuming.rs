@@ -89,6 +89,7 @@ async fn a_person_says_how_records_without_a_charge_end() {
         "yes",
         "5m",
         "bin/resume {ref}",
+        "cd /app && bin/resume {key}",
         "bin/resume {scope} '{key}'",
         "yes",
     ];
@@ -105,6 +106,7 @@ async fn a_person_says_how_records_without_a_charge_end() {
     assert!(!text.contains("not_confirmed"), "{text}");
     assert!(ran.output.contains("unstuck install --apply"), "{ran:?}");
     assert!(!ran.output.contains("  Off  "), "{ran:?}");
+    assert!(ran.output.contains("without a shell"), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

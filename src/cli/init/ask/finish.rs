@@ -10,6 +10,7 @@ use payments::application::{SecondDelivery, WebhookEndpoint};
 use payments::terms::SendFence;
 use serde_json::{Value, json};
 
+use super::typed::parse_command;
 use super::{
     Choice, PromptInputReader, Question, USER_INPUT_FOR_NONE, parse_duration, parse_yes_or_no,
 };
@@ -205,7 +206,7 @@ pub fn ask_for_retry_command(
         if !reply.contains('{') {
             return Err("The command has to name its record, as with {key}.".to_owned());
         }
-        let words = shlex::split(reply).ok_or("A quote is not closed.")?;
+        let words = parse_command(reply)?;
         check(&words).map(|()| words)
     });
     answer.unwrap_or_default()

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use discover::{ASSUMED_LEASE_DURATION, Basis, ProposedDatabaseMapping, ProposedTableMapping};
 use mapping::ColumnRoleSource;
 
+use super::typed::parse_provider_key;
 use super::{PromptInputReader, USER_INPUT_FOR_NONE, parse_duration};
 use crate::cli::init::show::{describe_record_payment_join, format_mapped_field_source};
 use crate::cli::out::Out;
@@ -145,12 +146,6 @@ pub fn ask_for_provider_key(
         placeholders.join(", ")
     );
     answers.ask_optional(&question, USER_INPUT_FOR_NONE, out, |reply| {
-        let fixed_text = placeholders
-            .iter()
-            .fold(reply.to_owned(), |text, name| text.replace(name, ""));
-        if reply.replace("{scope}", "").contains('{') && !fixed_text.contains(['{', '}']) {
-            return Ok(reply.to_owned());
-        }
-        Err("Write a template such as pay:{key}, or - if you do not know it.".to_owned())
+        parse_provider_key(reply, placeholders)
     })
 }
