@@ -1,6 +1,7 @@
 //! `unstuck doctor`: checks the configuration, the database and the providers. Every problem comes
 //! with its fix.
 
+mod commands;
 mod database;
 mod features;
 mod page;
@@ -127,6 +128,7 @@ pub async fn run(
         ))
         .await,
     );
+    findings.extend(commands::check(settings));
     if let Some(config) = &settings.responses {
         findings.extend(responses::check_http_response_count_source(config, variable).await);
     }

@@ -10,6 +10,7 @@ mod order_ids;
 mod output;
 mod printed_commands;
 mod privileges;
+mod programs;
 mod reconcile;
 mod replay;
 mod responses;

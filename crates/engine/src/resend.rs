@@ -2,7 +2,6 @@
 //!
 //! The CLI exits with 0 after most errors, so only the printed event shows that Stripe has accepted a resend.
 
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 
 use payments::application::{
@@ -27,12 +26,7 @@ const LOG_IN: &str = "Run stripe login for this account, as a user who may resen
 
 /// Returns the place of Stripe's CLI on PATH.
 pub fn find_cli() -> Option<PathBuf> {
-    let (_, path) = std::env::vars_os().find(|(name, _)| name == "PATH")?;
-    let mut candidates = std::env::split_paths(&path).map(|directory| directory.join(STRIPE_CLI));
-    candidates.find(|file| {
-        file.metadata()
-            .is_ok_and(|about| about.is_file() && about.permissions().mode() & 0o111 != 0)
-    })
+    subprocess::find_program(STRIPE_CLI)
 }
 
 /// Stripe's CLI, which is run without our API keys.

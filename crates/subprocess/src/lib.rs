@@ -4,6 +4,8 @@
 //! may start others.
 
 use std::io;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
@@ -61,6 +63,22 @@ pub async fn capture(command: &mut Command, limits: Limits) -> Result<Output, Ca
     };
     let ended = tokio::time::timeout(limits.time, running).await;
     ended.unwrap_or(Err(CaptureError::TimedOut(limits.time)))
+}
+
+/// Returns the executable file that a command with this program would run. A name without a slash is searched on PATH.
+#[must_use]
+pub fn find_program(program: &str) -> Option<PathBuf> {
+    if program.contains('/') {
+        return is_executable(Path::new(program)).then(|| program.into());
+    }
+    let (_, path) = std::env::vars_os().find(|(name, _)| name == "PATH")?;
+    let mut candidates = std::env::split_paths(&path).map(|directory| directory.join(program));
+    candidates.find(|file| is_executable(file))
+}
+
+fn is_executable(file: &Path) -> bool {
+    file.metadata()
+        .is_ok_and(|about| about.is_file() && about.permissions().mode() & 0o111 != 0)
 }
 
 fn spawn(command: &mut Command) -> io::Result<Child> {
