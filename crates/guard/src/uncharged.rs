@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use crate::plan::{StepRefusal, current_recovery_decision};
 use crate::record_history::RecordWithHistory;
 use payments::application::Redelivery;
+use payments::command_line::CommandLine;
 use payments::evidence::ObservedCharge;
 use payments::next_step::{NamedStep, NextStep, UnchargedStep, Underway, check_resumable};
 use payments::policy::OperatorContext;
@@ -178,12 +179,10 @@ impl RecordWithHistory {
         Err(refusal.into())
     }
 
-    fn command_to_retry_alone(&self) -> String {
-        let id = &self.detail.record.id;
-        format!(
-            "unstuck resume {} {} --step hand_back --act",
-            id.scope, id.key
-        )
+    fn command_to_retry_alone(&self) -> CommandLine {
+        CommandLine::resume(&self.detail.record.id)
+            .option("--step", "hand_back")
+            .flag("--act")
     }
 
     /// Names the purchase that keeps this record out of a group, and says when it can be marked as not charged instead.

@@ -86,7 +86,7 @@ impl fmt::Display for CommandLine {
 }
 
 /// Quotes a word for a shell, if necessary.
-fn quoted(text: &str) -> String {
+pub(crate) fn quoted(text: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:@%+=,".contains(c);
     if !text.is_empty() && text.chars().all(is_plain) {
         text.to_owned()

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::quoting::{CommandWords, Position, is_plain, literal_texts};
 use super::resend::{RESEND_TIMEOUT, ResendCommand};
 use super::template::{Placeholder, PlaceholderValues, Template, TemplatePart};
+use crate::command_line;
 use crate::time::{self, Seconds};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -193,17 +194,8 @@ impl FinishCommandTemplate {
 impl fmt::Display for ExternalResumeCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let words = std::iter::once(&self.program).chain(&self.arguments);
-        let quoted: Vec<String> = words.map(|word| shell_quote_word(word)).collect();
+        let quoted: Vec<String> = words.map(|word| command_line::quoted(word)).collect();
         f.write_str(&quoted.join(" "))
-    }
-}
-
-fn shell_quote_word(word: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:@%+=,".contains(letter);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
     }
 }
 
