@@ -68,7 +68,7 @@ impl LookupTask {
             context,
             published,
             known: BTreeMap::new(),
-            failing_since: HashMap::new(),
+            passing_since: HashMap::new(),
         };
         tokio::spawn(surveyor.run(open));
         Self {
@@ -156,8 +156,8 @@ struct LookupWorker {
     published: watch::Sender<Arc<BackgroundProviderLookups>>,
     /// The provider lookup result of each payment, with the time at which that payment is looked up again.
     known: BTreeMap<RecordId, (Target, Option<PaymentLookupSummary>, Instant)>,
-    /// The first of each payment's failed lookups in a row. Its age sets the delay, in place of the payment's.
-    failing_since: HashMap<RecordId, Instant>,
+    /// The first of each payment's passing answers in a row. Its age sets the delay, in place of the payment's.
+    passing_since: HashMap<RecordId, Instant>,
 }
 
 impl LookupWorker {
@@ -169,7 +169,7 @@ impl LookupWorker {
             let now = clock::now().0;
             let listed: HashSet<&RecordId> = open.iter().map(|target| &target.id).collect();
             self.known.retain(|id, _| listed.contains(id));
-            self.failing_since.retain(|id, _| listed.contains(id));
+            self.passing_since.retain(|id, _| listed.contains(id));
             let (mut new, old): (Vec<&Target>, Vec<&Target>) = open.iter().partition(|target| {
                 self.known
                     .get(&target.id)
@@ -235,11 +235,13 @@ impl LookupWorker {
             if let Some(result) =
                 PaymentLookupSummary::from_newest_lookup(&record, &self.context, record.at)
             {
-                // An old payment must not stay NOT KNOWN for hours after a short outage.
-                let since = if record.newest_provider_look_up().is_some_and(has_failed) {
-                    *self.failing_since.entry(result.id.clone()).or_insert(now)
+                // An old payment must not stay NOT KNOWN for hours after a short outage, or wait as long for its refund.
+                let is_passing = record.newest_provider_look_up().is_some_and(has_failed)
+                    || waits_with_money(&result);
+                let since = if is_passing {
+                    *self.passing_since.entry(result.id.clone()).or_insert(now)
                 } else {
-                    self.failing_since.remove(&result.id);
+                    self.passing_since.remove(&result.id);
                     record.detail.record.created_at
                 };
                 results.insert(result.id.clone(), (result, age(since, now)));
@@ -277,6 +279,11 @@ impl LookupWorker {
             .send_replace(Arc::new(BackgroundProviderLookups::new(all.collect())));
         Some(())
     }
+}
+
+fn waits_with_money(result: &PaymentLookupSummary) -> bool {
+    result.next == NextStep::Wait
+        && (result.state.is_charged() || result.state == PaymentState::Refunded)
 }
 
 fn has_failed(lookup: &Evidence) -> bool {
