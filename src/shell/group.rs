@@ -206,7 +206,8 @@ impl BulkPaymentTaskRunner {
         if self.look_up_backlog(&mut job).await.is_break() {
             return Ok(BulkTaskResponse::Ended);
         }
-        if let Some(pause) = job.planning.pause_after(attempt.pauses_made) {
+        let pause = job.planning.pause_after(attempt.pauses_made);
+        if let Some(pause) = pause.or_else(|| job.planning.pause_for_settling()) {
             return Ok(BulkTaskResponse::Pausing {
                 records: pause.records,
                 until: pause.length.after(clock::now().0),

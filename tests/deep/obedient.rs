@@ -1,6 +1,8 @@
 //! An operator who does only what the console says ends the incidents of every example service and of simulated shops.
 
 use crate::support::example_services::{EXAMPLES, example};
+use crate::support::keyed_service::{FENCED, KeyedService, UNSENT};
+use crate::support::obedient::ObedientOperator;
 use crate::support::simulator::obeying::obey_the_console;
 use crate::support::simulator::shop::{Provider, Shop};
 use crate::support::team::setting;
@@ -43,6 +45,26 @@ fn every_example_configuration_has_a_service() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_shop_with_every_story() {
     obey_the_console(Shop::with_every_story(Provider::Stripe, 2)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn records_that_are_too_young_for_a_proof_are_counted_down() {
+    let service = KeyedService::start(FENCED).await;
+    let path = service.place.path().join("unstuck.toml");
+    let configuration = std::fs::read_to_string(&path).unwrap();
+    // With Stripe's two minutes, a charge may appear until 40 seconds after these records count as stuck.
+    let configuration = configuration.replace("[policy]", "[policy]\nskew = '3m 40s'");
+    std::fs::write(path, configuration).unwrap();
+    service.strand(&["a", "b"], UNSENT).await;
+    service
+        .sql("UPDATE requests SET leased_until = now() - interval '5 min' WHERE state = 'running'")
+        .await;
+
+    let owner = service.connect_as_owner().await;
+    let mut operator = ObedientOperator::sit_down(&service.place, owner);
+    operator.obey_until_closed(&service.approver()).await;
+    let failed = "SELECT key FROM payments WHERE status = 'failed' ORDER BY key";
+    assert_eq!(service.texts(failed).await, ["a", "b"]);
 }
 
 /// An incident mostly waits for the console, so the seeds are shared between tests that run side by side.

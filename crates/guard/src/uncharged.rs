@@ -24,6 +24,14 @@ pub enum Chosen {
     InGroup,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProofWait {
+    /// The time between two lookups.
+    Gap(Seconds),
+    /// The last possible attempt is so recent that even a lookup after one gap would not count.
+    Settling(Seconds),
+}
+
 /// Why a record will not get the requested step, and what it needs instead.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Obstacle {
@@ -230,9 +238,8 @@ impl RecordWithHistory {
         ))
     }
 
-    /// Returns the pause after which another lookup advances the proof. Returns `None` if the proof is complete, or if the
-    /// last possible attempt is so recent that one pause is not enough.
-    pub fn pause_for_proof(&self, context: &OperatorContext) -> Option<Seconds> {
+    /// Returns the wait after which another lookup advances the proof, or `None` if the proof is complete.
+    pub fn wait_for_proof(&self, context: &OperatorContext) -> Option<ProofWait> {
         let RecoveryStep::Wait { look_again, .. } = current_recovery_decision(self, context).step
         else {
             return None;
@@ -249,7 +256,7 @@ impl RecordWithHistory {
             .max(demanded.unwrap_or_default());
         let now = self.at.max(self.newest_provider_look_up()?.started_at);
         if look_again > pause.after(now) {
-            return None;
+            return Some(ProofWait::Settling(time::time_until(look_again, now)));
         }
         // An earlier lookup has already served a part of the wait.
         let served = context
@@ -257,7 +264,8 @@ impl RecordWithHistory {
             .not_found_gap
             .0
             .saturating_sub(time::time_until(look_again, now).0);
-        Some(Seconds(pause.0 - served.saturating_sub(STORING_TIME.0)))
+        let left = pause.0 - served.saturating_sub(STORING_TIME.0);
+        Some(ProofWait::Gap(Seconds(left)))
     }
 }
 

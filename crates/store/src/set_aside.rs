@@ -14,6 +14,14 @@ impl PgStore {
         state.no_risk_payment_criteria().is_some()
     }
 
+    /// Removes the payments for which the comparison has seen no decline.
+    pub fn keep_possible_declines(&self, set_aside: &mut Vec<&Record>) {
+        let criteria = lock_ignoring_poison(&self.shared_state).no_risk_payment_criteria();
+        if let Some(criteria) = criteria {
+            set_aside.retain(|record| criteria.may_be_declined(record));
+        }
+    }
+
     /// Reads the most recent of the open payments that put no money at risk, and returns them sorted oldest first.
     pub async fn open_payments_not_at_risk(&self) -> Result<Vec<Record>, StoreError> {
         let open_payments = lock_ignoring_poison(&self.shared_state).no_risk_payment_criteria();

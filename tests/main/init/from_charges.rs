@@ -254,6 +254,15 @@ const ORDERS: &str = "CREATE TABLE orders (id int PRIMARY KEY, invoice_number te
     UPDATE payments SET order_id = 700 + id";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_customer_of_an_order_is_the_column_that_follows_returning_payers() {
+    let columns = "ALTER TABLE orders ADD shop_id int, ADD basket_id int, ADD patron_id int;
+        UPDATE orders SET shop_id = 1, basket_id = id + 50, patron_id = (id - 700) % 4";
+    let customer = |number: i64| json!({ "customer": format!("cus_P{}", number % 4) });
+    let shop = shop_with(&format!("{PAYMENTS}; {ORDERS}; {columns}"), customer).await;
+    assert_has_lines(&init(&shop.place), "customer_id = \"patron_id\"");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn of_two_fields_that_name_the_order_the_link_is_the_one_that_more_charges_have() {
     let fields = |number: i64| {
         let order = (700 + number).to_string();

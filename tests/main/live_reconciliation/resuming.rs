@@ -9,7 +9,7 @@ use serde_json::Value;
 use store::postgres::PgStore;
 
 use super::check::{ACKNOWLEDGE, check, run};
-use super::{HOUR, MAPPING, Shop};
+use super::{HOUR, MAPPING, Shop, order_intent};
 use crate::support::acting::described;
 use crate::support::command::Place;
 use crate::support::stripe::Fault;
@@ -106,6 +106,28 @@ async fn a_plan_does_not_ask_about_payments_that_are_known_to_be_abandoned() {
     assert_eq!(plan["left_out"], 99, "{plan}");
     assert_eq!(plan["steps"][0]["step"], "adopt");
     assert!(shop.stripe.take_requests() < 40);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_decline_from_the_time_of_the_incident_is_planned_among_many_abandoned_payments() {
+    let mut shop = Shop::open().await;
+    for order in 100..200 {
+        let stored = if order == 160 { "pi_160" } else { "" };
+        shop.row(order, stored, "open", HOUR).await;
+    }
+    shop.stripe
+        .add(order_intent("160", "canceled", Some(160), HOUR));
+    let finish = format!(
+        "last_send_after = '1m'\n{FINISH}\n[schemas.shop.finish.fail]\npayments = {{ state = 'failed' }}"
+    );
+    let place = shop.operators_machine_with(&finish).await;
+    check(&place, 0);
+    shop.pay("150", Some(150), 40);
+    let plan = plan(&place, 0);
+    assert_eq!(plan["left_out"], 98, "{plan}");
+    let steps = plan["steps"].as_array().unwrap().iter();
+    let steps: Vec<_> = steps.map(|step| &step["step"]).collect();
+    assert_eq!(steps, ["adopt", "fail"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

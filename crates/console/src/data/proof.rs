@@ -20,7 +20,7 @@ impl ProofCountdown {
 
     pub fn sentence(&self, now: Now) -> String {
         format!(
-            "{} without a charge so far. The confirming lookup follows in {}, and the plan then opens by itself. Esc cancels.",
+            "{} without a charge so far. The next lookup follows in {}. Once they are proven, the plan opens by itself. Esc cancels.",
             self.records,
             format_duration(time_until(self.until, now.0))
         )

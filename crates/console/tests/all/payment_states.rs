@@ -413,7 +413,7 @@ fn records_without_a_charge_are_planned_from_their_own_line() {
     console.shows("resume 4: let the service retry");
     console
         .keys("<Enter>")
-        .shows("The confirming lookup follows in")
+        .shows("The next lookup follows in")
         .shows("wait for the plan to let the service retry");
     assert!(console.model.dialog.is_none(), "the dashboard stays");
     console

@@ -97,6 +97,8 @@ pub struct BacklogJob<'a> {
     stage: Stage,
     ends_uncharged: bool,
     ids: Vec<RecordId>,
+    /// Those among many abandoned payments that are asked about. They stay in the plan only if they get a step.
+    tentative: HashSet<RecordId>,
     comparison: Option<Comparison>,
     gaps: Vec<String>,
     notes: BacklogNotes,
@@ -127,15 +129,22 @@ impl<'a> BacklogJob<'a> {
             stage: Stage::OpenPayments,
             ends_uncharged: matches!(step, Some(NamedStep::Uncharged(_))),
             ids: Vec::new(),
+            tentative: HashSet::new(),
             comparison: None,
             gaps: Vec::new(),
             notes: BacklogNotes::default(),
         };
         let mut records = job.listed_records(&backlog)?;
         let set_aside = read_set_aside(session, &backlog).await?;
-        let set_aside = set_aside_worth_asking(&set_aside, &records, &backlog);
-        job.notes.unpaid = abandoned.saturating_sub(set_aside.len());
-        records.extend(set_aside);
+        let mut asked: Vec<&Record> = set_aside.iter().collect();
+        if asked.len() > MAX_ABANDONED_TO_ASK_ABOUT {
+            // A shop always has abandoned checkouts. Those of the incident may be declines that it failed to record.
+            asked = made_during_incident(&set_aside, &records, backlog.at);
+            session.store.keep_possible_declines(&mut asked);
+            job.tentative = asked.iter().map(|record| record.id.clone()).collect();
+        }
+        job.notes.unpaid = abandoned.saturating_sub(asked.len());
+        records.extend(asked);
         let mut seen = HashSet::new();
         records.retain(|record| !session.is_offline_payment(record) && seen.insert(&record.id));
         job.ids = records.iter().map(|record| record.id.clone()).collect();
@@ -226,6 +235,7 @@ impl<'a> BacklogJob<'a> {
             self.notes.caveat = comparison.gap.or(self.notes.caveat);
             findings = Some(comparison.findings);
         }
+        self.notes.unpaid += self.planning.drop_without_step(&self.tentative);
         let mut proposals = self.planning.into_proposals(findings).await;
         self.gaps.append(&mut proposals.gaps);
         proposals.gaps = self.gaps;
@@ -284,16 +294,4 @@ async fn read_set_aside(
     let stuck_after = session.context.policy.stuck_after;
     records.retain(|record| has_unknown_outcome(record, stuck_after, backlog.at));
     Ok(records)
-}
-
-/// A shop always has abandoned checkouts. Among many, only those of the incident may be declines that it failed to record.
-fn set_aside_worth_asking<'r>(
-    set_aside: &'r [Record],
-    stuck: &[&Record],
-    backlog: &UnresolvedPaymentBacklog,
-) -> Vec<&'r Record> {
-    if set_aside.len() <= MAX_ABANDONED_TO_ASK_ABOUT {
-        return set_aside.iter().collect();
-    }
-    made_during_incident(set_aside, stuck, backlog.at)
 }

@@ -2,11 +2,12 @@
 //!
 //! For a step that rests on finding no charge, the job also makes the further lookups of the proof.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
+use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{KnownFinding, LeftOut, ProposedRecoveryStep, select_bulk_steps};
-use guard::uncharged::Chosen;
+use guard::uncharged::{Chosen, ProofWait};
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderName, RecordId};
 use payments::next_step::{NamedStep, ResumeKind, UnchargedStep};
@@ -42,6 +43,8 @@ struct Proving {
     unproven: Vec<RecordId>,
     pause: Seconds,
     pauses_made: usize,
+    /// The waits of the records whose proof cannot begin yet.
+    settling: Vec<Seconds>,
 }
 
 pub struct BulkProposals {
@@ -115,6 +118,7 @@ impl<'a> PlanningJob<'a> {
             unproven: Vec::new(),
             pause: Seconds(0),
             pauses_made: 0,
+            settling: Vec::new(),
         };
         Self {
             proving: Some(proving),
@@ -141,6 +145,18 @@ impl<'a> PlanningJob<'a> {
         })
     }
 
+    /// Returns the wait until the proofs can begin, if the plan would otherwise be empty. It may be too long for a command.
+    pub fn pause_for_settling(&self) -> Option<ProofPause> {
+        let settling = &self.proving.as_ref()?.settling;
+        if self.proposals.iter().any(|step| step.planned.is_some()) {
+            return None;
+        }
+        Some(ProofPause {
+            length: *settling.iter().max()?,
+            records: settling.len(),
+        })
+    }
+
     /// Queues the records whose proof needs another lookup. The caller has to wait for the returned pause before the next batch.
     pub fn next_round(&mut self) -> Option<ProofPause> {
         let pause = self.pause_after(self.proving.as_ref()?.pauses_made)?;
@@ -151,6 +167,17 @@ impl<'a> PlanningJob<'a> {
         self.proposals
             .retain(|proposal| !self.ids.contains(&proposal.record.id));
         Some(pause)
+    }
+
+    /// Forgets those of these payments that have neither a step nor a charge, and returns their number.
+    pub(super) fn drop_without_step(&mut self, ids: &HashSet<RecordId>) -> usize {
+        let before = self.proposals.len();
+        self.proposals.retain(|proposal| {
+            !ids.contains(&proposal.record.id)
+                || proposal.planned.is_some()
+                || proposal.state.is_some_and(PaymentState::is_charged)
+        });
+        before - self.proposals.len()
     }
 
     /// Returns the payments that were looked up and will not be part of the plan.
@@ -170,11 +197,14 @@ impl<'a> PlanningJob<'a> {
             return ProposedRecoveryStep::new(record, lookup, context, clock::now());
         };
         let checked = record.check_uncharged_step(proving.step, proving.chosen, context, record.at);
-        if checked.is_ok()
-            && let Some(pause) = record.pause_for_proof(context)
-        {
-            proving.unproven.push(record.detail.record.id.clone());
-            proving.pause = proving.pause.max(pause);
+        let wait = checked.is_ok().then(|| record.wait_for_proof(context));
+        match wait.flatten() {
+            Some(ProofWait::Gap(pause)) => {
+                proving.unproven.push(record.detail.record.id.clone());
+                proving.pause = proving.pause.max(pause);
+            }
+            Some(ProofWait::Settling(wait)) => proving.settling.push(wait),
+            None => {}
         }
         let mut proposal = ProposedRecoveryStep::new(record, lookup, context, clock::now());
         if let Err(obstacle) = checked {

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::tracked::TrackedCharge;
-use crate::ids::PaymentId;
+use crate::ids::{OrderId, PaymentId};
 use crate::money::Totals;
+use crate::record::Record;
 use crate::time::Instant;
 
 /// The amount and time of a charge that took money or still may, and whose ids match no row.
@@ -67,9 +68,23 @@ pub struct HarmlessOpenPaymentCriteria {
     pub acknowledged: BTreeSet<PaymentId>,
     /// The payment methods that do not go through a payment provider.
     pub offline_methods: BTreeSet<String>,
+    /// The ids of the orders that have a declined charge, and of such payments without an order. No query reads them.
+    #[serde(skip)]
+    pub declined: BTreeSet<String>,
 }
 
 impl HarmlessOpenPaymentCriteria {
+    /// Whether a payment that is set aside may have been declined, and not just left by its customer.
+    pub fn may_be_declined(&self, record: &Record) -> bool {
+        let order = record.order.as_ref().map(OrderId::as_str);
+        let payment = record.payment.as_ref();
+        let purchase = order.or(payment.map(PaymentId::as_str));
+        let charge = record.provider_ref.as_ref();
+        purchase.is_some_and(|id| self.declined.contains(id))
+            || charge.is_some_and(|id| self.unpaid_ids.contains(id.as_str()))
+            || payment.is_some_and(|id| self.unpaid_payments.contains(id))
+    }
+
     /// Adds another provider's criteria.
     pub fn merge(&mut self, other: Self) {
         self.methods.extend(other.methods);
@@ -80,6 +95,7 @@ impl HarmlessOpenPaymentCriteria {
         self.processing.extend(other.processing);
         self.acknowledged.extend(other.acknowledged);
         self.offline_methods.extend(other.offline_methods);
+        self.declined.extend(other.declined);
     }
 }
 

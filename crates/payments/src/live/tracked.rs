@@ -48,6 +48,13 @@ pub(super) enum PurchaseKey {
 }
 
 impl PurchaseKey {
+    pub(super) fn id(&self) -> &str {
+        match self {
+            Self::Order(_, order, _) => order.as_str(),
+            Self::Payment(_, payment, _) => payment.as_str(),
+        }
+    }
+
     pub fn database_index(&self) -> usize {
         let (Self::Order(database, ..) | Self::Payment(database, ..)) = self;
         *database

@@ -19,7 +19,7 @@ use crate::executor::{FinalProviderCheck, LookupStorage};
 use crate::session::RecordProcessingError;
 
 /// The time that a service gets to take a record up, after a command that may only have queued the retry.
-pub const WAIT_FOR_QUEUE: Duration = Duration::from_secs(60);
+pub const WAIT_FOR_QUEUE: Duration = Duration::from_mins(1);
 
 const SEVERAL_WITHOUT_EFFECT: &str = "Several retries in a row did not reach the provider, so the run stopped. \
     Check retry_command and your service's log.";

@@ -84,6 +84,14 @@ impl ReconciliationState {
                 })
                 .collect(),
             offline_methods: methods().filter(is_offline).collect(),
+            declined: self
+                .evidence
+                .charges_without_paid_row()
+                .filter(|cached| cached.charge.class == ChargeStatusClass::Failed)
+                .filter_map(|cached| cached.purchase.as_ref())
+                .filter(|purchase| purchase.database_index() == database)
+                .map(|purchase| purchase.id().to_owned())
+                .collect(),
             ..HarmlessOpenPaymentCriteria::default()
         };
         if scope.capabilities.list.is_none() {

@@ -79,6 +79,7 @@ fn detail(shop: Shop, state: State, step: UnchargedStep) -> RecordDetail {
         }),
         send: shop.send,
         requested: Some(step),
+        ..UnchargedTerms::default()
     };
     detail
 }
