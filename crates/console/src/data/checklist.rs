@@ -55,13 +55,21 @@ impl NextSteps for ConsoleData {
         let known = self
             .snapshot()
             .and_then(|snapshot| snapshot.survey.as_ref()?.newest_result(id));
-        let listed = self.latest_poll.find_listed_record(id);
-        let is_recent = listed.is_some_and(|record| !self.is_in_backlog(record));
+        let is_recent = || match self.latest_poll.find_listed_record(id) {
+            Some(record) => !self.is_in_backlog(record),
+            // A plan turns to the findings only in search of corrections, which come after the stuck payments.
+            None => {
+                first.record.is_some()
+                    && !(self.allows_corrections() && self.unresolved_records().is_empty())
+            }
+        };
         // A lookup from before the refund is being repeated.
         let step = match known.filter(|known| known.state != PaymentState::ChargedTwice) {
             _ if first.kind == FindingKind::ChargedTwice => NextStep::Refund,
             _ if self.is_left_to_service(id) => NextStep::Wait,
-            Some(known) if is_recent && matches!(known.next, NextStep::Resume(_)) => NextStep::Wait,
+            Some(known) if matches!(known.next, NextStep::Resume(_)) && is_recent() => {
+                NextStep::Wait
+            }
             Some(known)
                 if known.next.fits_bulk_plan() || (is_resent && known.next == NextStep::Wait) =>
             {

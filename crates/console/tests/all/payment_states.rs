@@ -244,6 +244,23 @@ fn after_the_resume(left: &[(u64, FindingKind)]) -> Snapshot {
 }
 
 #[test]
+fn a_charged_payment_that_is_not_stuck_yet_is_not_promised_to_the_plan() {
+    let mut snapshot = bad_night();
+    let young = finding(FindingKind::NotRecorded, &payment(7));
+    snapshot.live[0].findings.push(young);
+    let adopt = NextStep::Resume(ResumeKind::Adopt);
+    let lookups = vec![looked_up(7, PaymentState::Charged, adopt)];
+    snapshot.survey = Some(Arc::new(BackgroundProviderLookups::new(lookups)));
+    let lines = checklist_of(&Console::with(snapshot, "ascii", WriteMode::On));
+    for line in [
+        "1 charged but not recorded EUR 10.00 wait",
+        "Next F resume 3: mark as paid (shows the plan first)",
+    ] {
+        assert!(lines.iter().any(|shown| shown == line), "{lines:#?}");
+    }
+}
+
+#[test]
 fn the_checklist_stays_until_the_last_purchase_has_left_it() {
     let mut console = console();
     assert_eq!(
