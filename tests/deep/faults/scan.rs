@@ -18,6 +18,8 @@ const WAY: &[&str] = &[
     "crates/store/src/history.rs",
     "crates/store/src/poll/rules/one_record.rs",
     "crates/engine/src/lookup.rs",
+    "crates/engine/src/other_purchases.rs",
+    "crates/store/src/other_purchases.rs",
     "crates/engine/src/paid_siblings.rs",
     "crates/engine/src/ask_provider.rs",
     "crates/engine/src/ask_provider/",
@@ -50,6 +52,21 @@ const WAY: &[&str] = &[
 
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
+    (
+        "crates/engine/src/group/backlog.rs",
+        "open_payments_not_at_risk",
+        "lists the payments before there is a plan",
+    ),
+    (
+        "crates/engine/src/group/applying/retrying.rs",
+        "sleep_for",
+        "a wait between two reads, which are steps",
+    ),
+    (
+        "crates/store/src/act/shared.rs",
+        "reading",
+        "reads the catalogue before any transaction begins",
+    ),
     (
         "crates/store/src/poll/rules/one_record.rs",
         "find_keys",
@@ -251,12 +268,12 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "the lookups of a small batch, whose requests are steps",
     ),
     (
-        "crates/engine/src/session.rs",
+        "crates/engine/src/group/backlog.rs",
         "ensure_state_loaded",
         "reads the saved evidence before there is a plan",
     ),
     (
-        "crates/engine/src/session.rs",
+        "crates/engine/src/group/backlog.rs",
         "set_aside_payments_without_money",
         "lists the payments before there is a plan",
     ),
@@ -271,7 +288,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "reads names for a screen, which is no action",
     ),
     (
-        "crates/engine/src/session.rs",
+        "crates/engine/src/group/backlog.rs",
         "read_backlog",
         "lists the payments before there is a plan",
     ),
