@@ -154,6 +154,10 @@ impl ObedientOperator {
                 self.fail("the pages lead nowhere");
             }
             let page = Page::read(&self.pty.screen());
+            if matches!(page, Page::Purchase(_)) {
+                // A failed test shows this, and its last screen is only the Overview.
+                println!("{}", self.pty.screen());
+            }
             match &page {
                 Page::Overview(_) => return,
                 Page::Busy => continue,

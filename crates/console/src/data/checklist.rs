@@ -55,24 +55,17 @@ impl NextSteps for ConsoleData {
         let known = self
             .snapshot()
             .and_then(|snapshot| snapshot.survey.as_ref()?.newest_result(id));
-        let is_recent = || match self.latest_poll.find_listed_record(id) {
-            Some(record) => !self.is_in_backlog(record),
-            // A plan turns to the findings only in search of corrections, which come after the stuck payments.
-            None => {
-                first.record.is_some()
-                    && !(self.allows_corrections() && self.unresolved_records().is_empty())
-            }
-        };
         // A lookup from before the refund is being repeated.
         let step = match known.filter(|known| known.state != PaymentState::ChargedTwice) {
             _ if first.kind == FindingKind::ChargedTwice => NextStep::Refund,
             _ if self.is_left_to_service(id) => NextStep::Wait,
-            Some(known) if matches!(known.next, NextStep::Resume(_)) && is_recent() => {
+            Some(known)
+                if matches!(known.next, NextStep::Resume(_))
+                    && !self.would_plan_reach(findings) =>
+            {
                 NextStep::Wait
             }
-            Some(known)
-                if known.next.fits_bulk_plan() || (is_resent && known.next == NextStep::Wait) =>
-            {
+            Some(known) if known.next.fits_bulk_plan() || known.next == NextStep::Wait => {
                 known.next
             }
             None if is_resent => NextStep::Resume(ResumeKind::Adopt),
@@ -96,6 +89,16 @@ impl ConsoleData {
                 .situation
                 .incident(self.setup.context.policy.stuck_after, self)
         })
+    }
+
+    /// Whether a plan for all payments would look at this purchase now.
+    fn would_plan_reach(&self, findings: &PurchaseFindings) -> bool {
+        if let Some(record) = self.latest_poll.find_listed_record(&findings.row.id) {
+            return self.is_in_backlog(record);
+        }
+        let is_rowless = findings.most_urgent.record.is_none();
+        // A plan turns to the other findings only in search of corrections, which come after the stuck payments.
+        is_rowless || (self.allows_corrections() && self.unresolved_records().is_empty())
     }
 
     /// Returns the findings of an operation that is in no list of open payments.

@@ -261,6 +261,23 @@ fn a_charged_payment_that_is_not_stuck_yet_is_not_promised_to_the_plan() {
 }
 
 #[test]
+fn a_finding_needs_nobody_while_its_lookup_says_to_wait() {
+    let step_after = |lookups| {
+        let mut snapshot = after_the_resume(&[(9, FindingKind::HoldLapsed)]);
+        snapshot.survey = Some(Arc::new(BackgroundProviderLookups::new(lookups)));
+        checklist_of(&Console::with(snapshot, "ascii", WriteMode::On)).remove(0)
+    };
+    assert_eq!(
+        step_after(Vec::new()),
+        "1 with a lapsed hold EUR 10.00 Enter open and decide"
+    );
+    assert_eq!(
+        step_after(vec![looked_up(9, PaymentState::Declined, NextStep::Wait)]),
+        "1 with a lapsed hold EUR 10.00 wait"
+    );
+}
+
+#[test]
 fn the_checklist_stays_until_the_last_purchase_has_left_it() {
     let mut console = console();
     assert_eq!(
