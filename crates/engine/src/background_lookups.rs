@@ -2,7 +2,7 @@
 //! to their money. The results are kept in memory, and no change is ever based on them.
 
 use crate::ask_provider::EvidenceFreshness;
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -103,42 +103,52 @@ impl LookupTask {
     }
 }
 
-/// A payment to look up. It is looked up again as soon as its row or its finding changes, or its lease expires.
+/// A payment to look up. It is looked up again as soon as its row or its findings change, or its lease expires.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Target {
     id: RecordId,
     /// Absent for a payment that is in no list.
     version: Option<Version>,
-    finding: Option<FindingKind>,
+    findings: BTreeSet<FindingKind>,
     /// The end of a lease that is still live. A lookup during the lease can only say to wait.
     leased_until: Option<Instant>,
 }
 
-/// Returns the open payments, and then the finished ones that may need a correction.
+/// Returns the open payments, then the finished ones that may need a correction, and then those with another finding.
 fn targets(open: Vec<&Record>, snapshot: &Snapshot) -> Vec<Target> {
-    let found: HashMap<RecordId, FindingKind> = snapshot
-        .open_findings()
-        .map(|finding| (finding.operation(), finding.kind))
-        .collect();
+    let mut found: HashMap<RecordId, BTreeSet<FindingKind>> = HashMap::new();
+    for finding in snapshot.open_findings() {
+        let kinds = found.entry(finding.operation()).or_default();
+        kinds.insert(finding.kind);
+    }
     let target = |id: &RecordId, record: Option<&Record>| Target {
         id: id.clone(),
         version: record.map(|record| record.version.clone()),
         leased_until: record
             .and_then(|record| record.lease.until)
             .filter(|until| *until > snapshot.db_now),
-        finding: found.get(id).copied(),
+        findings: found.get(id).cloned().unwrap_or_default(),
     };
     let listed: HashSet<&RecordId> = open.iter().map(|record| &record.id).collect();
     let mut all: Vec<Target> = (open.into_iter())
         .map(|record| target(&record.id, Some(record)))
         .collect();
     // A payment with a finding already has a state, so it comes last.
-    all.sort_by_key(|target| target.finding.is_some());
-    let others = snapshot.correction_candidates().into_iter();
-    let others = others
+    all.sort_by_key(|target| !target.findings.is_empty());
+    let candidates = snapshot.correction_candidates();
+    // A lookup may know more than the list behind a finding, such as that a decline can still be overturned.
+    let others: BTreeSet<&RecordId> = snapshot
+        .open_findings()
+        .filter(|finding| finding.kind != FindingKind::ChargedTwice)
+        .filter_map(|finding| finding.record.as_ref())
+        .filter(|id| !candidates.contains(id))
+        .collect();
+    let unlisted = candidates
+        .iter()
+        .chain(others)
         .filter(|id| !listed.contains(id))
         .take(FIRST_BATCH_SIZE);
-    all.extend(others.map(|id| target(&id, None)));
+    all.extend(unlisted.map(|id| target(id, None)));
     let rowless = snapshot.rowless_operations();
     all.extend(
         rowless
@@ -237,7 +247,7 @@ impl LookupWorker {
             {
                 // An old payment must not stay NOT KNOWN for hours after a short outage, or wait as long for its refund.
                 let is_passing = record.newest_provider_look_up().is_some_and(has_failed)
-                    || waits_with_money(&result);
+                    || awaits_refund_or_outcome(&result);
                 let since = if is_passing {
                     *self.passing_since.entry(result.id.clone()).or_insert(now)
                 } else {
@@ -281,9 +291,10 @@ impl LookupWorker {
     }
 }
 
-fn waits_with_money(result: &PaymentLookupSummary) -> bool {
-    result.next == NextStep::Wait
-        && (result.state.is_charged() || result.state == PaymentState::Refunded)
+/// Whether the money of a payment may move at any moment, without a change in its rows.
+fn awaits_refund_or_outcome(result: &PaymentLookupSummary) -> bool {
+    let has_money = result.state.is_charged() || result.state == PaymentState::Refunded;
+    result.next == NextStep::Refund || (result.next == NextStep::Wait && has_money)
 }
 
 fn has_failed(lookup: &Evidence) -> bool {
