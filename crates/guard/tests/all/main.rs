@@ -15,4 +15,6 @@ mod plan;
 #[cfg(test)]
 mod plan_file;
 #[cfg(test)]
+mod released;
+#[cfg(test)]
 mod samples;
