@@ -1,6 +1,6 @@
 -- For live reconciliation: the purchases that the ids of some charges lead to. The answer is one row.
 -- $1 jsonb: the charges, [{"n": 0, "refs": ["ch_1"], "payment": "…", "order": "…", "currency": "EUR", "at": "…"}].
--- `ties` holds the values of `ChargeTie`, and `named_orders` those of `OrderWithoutPayment`, in crates/payments/src/live/rows.rs.
+-- `ties` holds the values of `ChargeTie`, and `named_orders` those of `OrderWithoutPayment`, in crates/reconcile/src/rows.rs.
 -- roles: payments.succeeded
 WITH asked AS (
   SELECT (c.charge ->> 'n')::bigint AS n, c.charge ->> 'payment' AS payment_id, c.charge ->> 'order' AS order_id, c.charge -> 'refs' AS refs,

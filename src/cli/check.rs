@@ -32,8 +32,8 @@ use monitor::situation::SnapshotWithAlarms;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::money::{MoneyAtRisk, Totals};
-use payments::text::safe_text;
 use payments::time::{self};
+use safetext::safe_text;
 
 mod asking;
 mod live;

@@ -20,13 +20,13 @@ use engine::open_violations::ViolationMemory;
 use engine::readiness::ReadinessCheck;
 use engine::responses::HttpResponseCountFeed;
 use engine::sources::ExternalDataSources;
+use monitor::rates::ResponseCountsPerMinute;
 use payments::ids::ProviderName;
-use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
-use payments::rates::ResponseCountsPerMinute;
 use payments::time::Seconds;
 use pgconnect::ConnectionPoolingMode;
 use pgconnect::EnvVarReader;
 use provider::{HttpProvider, ProviderRequestLimits, ProviderSetupError};
+use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 use store::options::{QueryCheck, StoreClientKind, StoreOptions};
 use store::postgres::PgStore;
 

@@ -28,12 +28,12 @@ use guard::plan::OperatorInput;
 use monitor::incident::Incident;
 use monitor::snapshot::Snapshot;
 use payments::ids::{OrderId, RecordId};
-use payments::live::{FindingAcknowledgementKey, is_live_reconciliation_rule};
 use payments::policy::OperatorContext;
-use payments::rule::RuleState;
-use payments::settlement::SettlementBreak;
-use payments::text::safe_text;
 use pgconnect::EnvVarReader;
+use reconcile::is_live_reconciliation_rule;
+use reconcile::rule::RuleState;
+use reconcile::settlement::SettlementBreak;
+use safetext::safe_text;
 use triage::refunds::RefundSheet;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -83,12 +83,7 @@ impl ReconciledDatabase {
         let live = self.snapshot.live.iter().flat_map(|one| &one.findings);
         let live = live.map(|one| (one.charge.to_string(), FindingToAcknowledge::from(one)));
         let reported = self.settlement_mismatches().iter();
-        live.chain(reported.map(|one| {
-            (
-                FindingAcknowledgementKey::for_settlement_break(one).to_string(),
-                one.into(),
-            )
-        }))
+        live.chain(reported.map(|one| (one.acknowledgement_key().to_string(), one.into())))
     }
 
     fn has_findings(&self) -> bool {

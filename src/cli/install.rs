@@ -346,7 +346,7 @@ fn validate_environment_name(name: Option<&String>) -> Result<&str, InstallError
 mod tests {
     use super::*;
     use crate::cli::args::EnvironmentKindArg;
-    use payments::text::safe_text;
+    use safetext::safe_text;
 
     fn args(apply: bool) -> InstallArgs {
         InstallArgs {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use document::{Colour, Document, Extent, Terminal};
 use indicatif::{ProgressBar, ProgressStyle};
-use payments::text::safe_text;
+use safetext::safe_text;
 
 /// The width of a terminal that does not tell its own.
 const DEFAULT_TERMINAL_WIDTH: u16 = 80;

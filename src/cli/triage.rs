@@ -32,8 +32,8 @@ use config::settings::Settings;
 use document::Document;
 use find::TriageSearchError;
 use gather::TriageSearchExtent;
-use payments::mask::SensitiveDataMasker;
 use pgconnect::EnvVarReader;
+use safetext::mask::SensitiveDataMasker;
 
 pub use find::MAX_ORDERS_PER_VERDICT;
 

@@ -13,9 +13,9 @@ use monitor::report::{
     AffectedPayment, AffectedPaymentOutcome, IncidentReport, IncidentSummary, OperatorActionGroup,
 };
 use payments::ids::{OrderId, RecordId};
-use payments::mask::SensitiveDataMasker;
 use payments::money::Totals;
 use payments::time::{Instant, format_timestamp};
+use safetext::mask::SensitiveDataMasker;
 
 /// The maximum number of open payments that the Markdown incident report lists. The JSON report lists all.
 const MAX_PAYMENTS_IN_MARKDOWN: usize = 500;

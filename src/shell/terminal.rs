@@ -19,10 +19,10 @@ use crossterm::terminal::{
     disable_raw_mode, enable_raw_mode,
 };
 use crossterm::{cursor, execute, queue};
-use payments::text::safe_text;
 use ratatui::Frame;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::{Position, Rect};
+use safetext::safe_text;
 use terminal_colorsaurus::QueryOptions;
 
 /// Whether the terminal is in the modes that the console turns on, such as raw mode and the alternate screen.

@@ -14,7 +14,7 @@ use mapping::profile::{QueryProfile, SchemaInstallLevel};
 use mapping::statement::Checked;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
-use payments::rule::RuleState;
+use reconcile::rule::RuleState;
 use serde_json::json;
 use sqlx::{
     AssertSqlSafe, ConnectOptions as _, Executor as _, SqlSafeStr as _, Statement as _,

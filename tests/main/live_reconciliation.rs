@@ -21,9 +21,9 @@ use std::sync::Arc;
 use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
-use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
 use payments::policy::Policy;
 use payments::time::Seconds;
+use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 use serde_json::{Value, json};
 use store::postgres::PgStore;
 

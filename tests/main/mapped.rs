@@ -20,7 +20,7 @@ use monitor::alarm::Level;
 use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::Money;
-use payments::rule::{RuleCheckCoverage, RuleState};
+use reconcile::rule::{RuleCheckCoverage, RuleState};
 use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
 use triage::search_term::SearchTerm;

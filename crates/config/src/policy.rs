@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use declared::TomlSection;
 use payments::evidence::LiveOrTestMode;
-use payments::live::ChargeFilter;
 use payments::money::Money;
+use payments::policy::ChargeFilter;
 use payments::policy::{ApprovalLimits, Policy, RuleParameters, TicketPattern};
 use payments::time::Seconds;
 use toml::de::DeValue;

@@ -23,10 +23,10 @@ use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::Operator;
 use payments::ids::ProviderName;
 use payments::policy::{OperatorContext, Policy};
-use payments::text::glyphs::Charset;
 use payments::time::Seconds;
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
 use provider::Adapter;
+use safetext::glyphs::Charset;
 
 /// The default variable for the database address.
 pub const DATABASE_URL_VARIABLE: &str = "UNSTUCK_DATABASE_URL";

@@ -128,5 +128,5 @@ pub fn read_file_with_limits(path: &Path) -> Result<String, ConfigError> {
             .count();
         ConfigError::NotText(path.to_owned(), lines.saturating_add(1))
     })?;
-    Ok(payments::text::convert_cr_line_endings(&text).into_owned())
+    Ok(safetext::convert_cr_line_endings(&text).into_owned())
 }

@@ -3,7 +3,7 @@
 use crate::data::ConsoleData;
 use crate::ui::{Line, StyleRole};
 use payments::ids::RecordId;
-use payments::text::safe_truncated_text;
+use safetext::safe_truncated_text;
 
 /// The maximum number of provider dashboard links that a page shows. Copying includes all links.
 const MAX_LINKS_SHOWN: usize = 3;

@@ -7,8 +7,8 @@ use crate::data::ConsoleData;
 use crate::msg::ReportStatus;
 use monitor::alarm::Level;
 use payments::ids::RecordId;
-use payments::live::SHORTEST_GRACE;
 use payments::time::{Instant, Now, age};
+use reconcile::SHORTEST_GRACE;
 
 pub mod coach;
 pub mod debrief;

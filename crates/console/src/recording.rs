@@ -17,8 +17,8 @@ use super::msg::{Msg, PanelResponse, SnapshotPollResult};
 use super::update::update;
 use super::view::draw_frame;
 use crate::keys::key::{Chord, Key};
-use payments::mask::SensitiveDataMasker;
 use payments::time::Now;
+use safetext::mask::SensitiveDataMasker;
 
 mod case;
 mod free_text;

@@ -6,10 +6,10 @@ use crate::effect::ExportFile;
 use crate::ui::Span;
 use crate::ui::widgets::table::Column;
 use document::Document;
-use payments::mask::SensitiveDataMasker;
 use payments::money::Money;
-use payments::text::safe_truncated_text;
 use payments::time::Now;
+use safetext::mask::SensitiveDataMasker;
+use safetext::safe_truncated_text;
 
 #[derive(Debug)]
 pub struct ExportSheet {

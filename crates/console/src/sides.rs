@@ -2,8 +2,8 @@
 
 use crate::ui::{Line, StyleRole};
 use guard::plan_line::PlanEffectVerification;
-use payments::text::glyphs::Charset;
-use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width, wrap_to_width};
+use safetext::glyphs::Charset;
+use safetext::wide::{Align, EndKeptOnTruncation, fit_to_width, wrap_to_width};
 
 /// Says whether an action's planned effects should have happened, which decides whether a failed verification is shown
 /// as an alarm.

@@ -15,7 +15,7 @@ pub mod widgets;
 pub use canvas::Canvas;
 pub(crate) use document::{document_lines, tone_role};
 pub use line::{Line, Span};
-use payments::text::glyphs::{Charset, Glyphs};
+use safetext::glyphs::{Charset, Glyphs};
 pub use theme::{StyleRole, Theme};
 
 /// The theme, the character set and the use of the mouse, which are chosen once at startup.

@@ -25,8 +25,8 @@ use crate::update::line::input_line_completions;
 use monitor::store_error::StoreError;
 use payments::environment::EnvironmentKind;
 use payments::next_step::NextStep;
-use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{Now, format_duration, format_duration_for_prose, format_time_of_day};
+use safetext::wide::{EndKeptOnTruncation, truncate_to_width};
 
 pub fn draw_frame(model: &Model, frame: &mut Frame<'_>, now: Now) {
     draw_with_regions(model, frame, now);

@@ -6,7 +6,7 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use payments::live::join_length_prefixed;
+use payments::fingerprint::join_length_prefixed;
 use payments::time::Seconds;
 
 use super::{

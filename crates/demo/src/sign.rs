@@ -6,8 +6,6 @@
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
-use payments::text::encode_hex;
-
 /// The name of the signature header.
 pub(super) const SIGNATURE_HEADER: &str = "lab-signature";
 /// The secret that the demo's provider and service share. It protects no real money.
@@ -70,7 +68,7 @@ fn hmac_sha256_hex(secret: &str, at: i64, body: &[u8]) -> String {
     // HMAC accepts keys of any length, so this cannot fail.
     let mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).into_iter();
     mac.map(|mac| {
-        encode_hex(
+        hex::encode(
             &mac.chain_update(format!("{at}."))
                 .chain_update(body)
                 .finalize()

@@ -1,8 +1,8 @@
 //! Writes a document as Markdown, to be pasted into a ticket.
 
 use crate::{Block, Document, Extent, Table, Text};
-use payments::text::markdown::escape_markdown;
-use payments::text::safe_truncated_text;
+use safetext::markdown::escape_markdown;
+use safetext::safe_truncated_text;
 
 impl Document {
     pub fn to_markdown(&self) -> String {

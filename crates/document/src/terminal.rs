@@ -11,7 +11,7 @@ use textwrap::{Options, WordSplitter};
 
 use crate::layout::Medium;
 use crate::{Document, Emphasis, Extent, Row, Span, Tone};
-use payments::text::safe_truncated_text;
+use safetext::safe_truncated_text;
 
 /// Stands for a space at which no line may end. Escaped text never contains it.
 const GLUE: &str = "\u{a0}";

@@ -5,7 +5,7 @@ use std::ops::Add;
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::Tone;
-use payments::text::safe_truncated_text;
+use safetext::safe_truncated_text;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Text(pub Vec<Span>);

@@ -2,7 +2,7 @@
 
 use crate::{Document, Text, Tone, purchase};
 use payments::ids::ProviderRef;
-use payments::text::glyphs::Charset;
+use safetext::glyphs::Charset;
 use triage::case::SupportCase;
 use triage::inquiry::application_recovery_instructions;
 use triage::lanes::{CaseTimeline, TimelineLane};

@@ -11,14 +11,14 @@ use monitor::snapshot::StorageFaults;
 use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderName, ProviderRef};
-use payments::live::{
-    AccountCharge, ChargeItems, EndedFinding, LiveReconciliationSettings, ProviderChargeCache,
-    ReconciliationFinding, ReconciliationState,
-};
 use payments::policy::Policy;
 use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::HttpProvider;
+use reconcile::{
+    AccountCharge, ChargeItems, EndedFinding, LiveReconciliationSettings, ProviderChargeCache,
+    ReconciliationFinding, ReconciliationState,
+};
 use store::postgres::PgStore;
 
 use crate::ask_provider::ChargeReadings;

@@ -10,8 +10,8 @@ use tokio::sync::Mutex;
 
 use guard::acknowledgement::{FindingToAcknowledge, acknowledged_by, is_acknowledged_in_query};
 use monitor::snapshot::Snapshot;
+use payments::balance::FindingAcknowledgementKey;
 use payments::ids::LogId;
-use payments::live::FindingAcknowledgementKey;
 use store::postgres::PgStore;
 
 /// The rule that compares the imported settlement reports with the payments.

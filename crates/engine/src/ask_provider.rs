@@ -19,13 +19,13 @@ use payments::evidence::{
 };
 use payments::ids::ProviderRef;
 use payments::links::ChargeFieldLinks;
-use payments::live::{
-    CandidateMatchStrength, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
-    ReconciliationFailure, ReconciliationState,
-};
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 use provider::{AttemptPeriodListing, HttpProvider};
+use reconcile::{
+    CandidateMatchStrength, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
+    ReconciliationFailure, ReconciliationState,
+};
 use store::attribution::LookUpQueryWithIdsAsSent;
 use store::postgres::PgStore;
 

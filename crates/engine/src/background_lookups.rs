@@ -21,10 +21,10 @@ use payments::balance::FindingKind;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{RecordId, Version};
-use payments::live::LiveReconciliationStatus;
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::time::{Instant, Seconds, age};
+use reconcile::LiveReconciliationStatus;
 use store::postgres::PgStore;
 
 /// The size of the first batch of background provider lookups. It is small so that its result comes soon.

@@ -242,7 +242,7 @@ impl OperatorSession {
         drop(turn);
         let end = match command.command_line() {
             ResumeCommand::Resend(resend) => {
-                payments::fault::step("resend", "", self.resend_events(resend)).await
+                failpoint::step("resend", "", self.resend_events(resend)).await
             }
             ResumeCommand::Team(line) => {
                 let environment = CommandEnvironment {
@@ -251,7 +251,7 @@ impl OperatorSession {
                 };
                 let running =
                     run_command_with_timeout(line, &environment, self.wait_for_interrupt());
-                match payments::fault::step("command", "", running).await {
+                match failpoint::step("command", "", running).await {
                     Ok(exit) => exit.into(),
                     Err(outcome) => outcome,
                 }

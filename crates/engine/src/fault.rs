@@ -1,7 +1,7 @@
 //! Fault injection for tests. It exists only in debug builds.
 //!
 //! `UNSTUCK_FAULT_LINE` holds a local TCP address. At each step of an action (see
-//! [`payments::fault`]), the program sends `at MOMENT WHAT ABOUT` there and waits. The reply `go`
+//! [`failpoint`]), the program sends `at MOMENT WHAT ABOUT` there and waits. The reply `go`
 //! continues to the next step, and `run` continues to the end of the action. A test can therefore
 //! kill the program, or cut its connections, at an exact step.
 
@@ -12,8 +12,8 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 
+use failpoint::{PausePoint, set_fault_injection_hook};
 use futures_util::future::BoxFuture;
-use payments::fault::{PausePoint, set_fault_injection_hook};
 
 /// The environment variable that holds the TCP address on which a fault-injection test listens.
 const FAULT_INJECTION_ADDRESS_ENV_VAR: &str = "UNSTUCK_FAULT_LINE";

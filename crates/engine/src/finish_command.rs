@@ -12,7 +12,7 @@ use tokio::process::Command;
 
 use super::clock;
 use payments::application::{ExternalResumeCommand, FinishCommandOutcome};
-use payments::mask::SensitiveDataMasker;
+use safetext::mask::SensitiveDataMasker;
 
 /// The prefix of the environment variables that hold unstuck's own credentials. They are not passed
 /// to the command.

@@ -18,7 +18,7 @@ pub(crate) use files::{json_files, read_json};
 use guard::plan::hash_plan_parts;
 use monitor::snapshot::DataWarning;
 use monitor::store_error::StoreError;
-use payments::live::{OpenItems, ReconciliationState};
+use reconcile::{OpenItems, ReconciliationState};
 use store::postgres::PgStore;
 use store::stored_items::StoredItems;
 

@@ -1,7 +1,7 @@
 //! Runs live reconciliation, which compares one provider's recent charges with the payment rows,
 //! and publishes the results.
 //!
-//! The state machine in [`payments::live`] chooses each step, and this module performs its IO.
+//! The state machine in [`reconcile`] chooses each step, and this module performs its IO.
 //! Databases that share a provider are reconciled together, because a charge that one of them does
 //! not know may belong to another.
 
@@ -23,16 +23,16 @@ use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
 pub(crate) use listing::list_charges_for_lookup;
 use monitor::snapshot::OperatorAttentionLevel;
+use payments::balance::FindingAcknowledgementKey;
 use payments::balance::FindingKind;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
-use payments::live::{
-    FindingAcknowledgementKey, LiveReconciliationPhase, LiveReconciliationSettings,
-    LiveReconciliationSummary, PartialReconciliationPolicy, ReconciliationFailure,
-    ReconciliationFinding, ReconciliationRound, ReconciliationState, ReconciliationStep,
-    RemainingReconciliationWork, RuleCandidate,
-};
 use payments::time::{self, Instant, Seconds};
 pub(crate) use recheck::OpenPaymentsWithFindings;
+use reconcile::{
+    LiveReconciliationPhase, LiveReconciliationSettings, LiveReconciliationSummary,
+    PartialReconciliationPolicy, ReconciliationFailure, ReconciliationFinding, ReconciliationRound,
+    ReconciliationState, ReconciliationStep, RemainingReconciliationWork, RuleCandidate,
+};
 pub use slices::MAX_PAGES_PER_WINDOW;
 use slices::SliceQueue;
 use steps::{ListingUser, ReconciliationWorker, Stretch};

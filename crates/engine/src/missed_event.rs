@@ -5,16 +5,14 @@
 use std::collections::BTreeSet;
 
 use payments::application::{EndpointState, RecordedPaidState, SecondDelivery, WebhookEndpoint};
+use payments::balance::FindingAcknowledgementKey;
 use payments::evidence::{Evidence, LookupOutcome};
-use payments::live::{
-    AccountCharge, EndpointReading, FindingAcknowledgementKey, ReconciliationState,
-    UndeliveredWebhooks,
-};
 use payments::query::ProviderLookUpQuery;
 use payments::record::{RecordDetail, RecordStatus};
 use payments::terms::{PaymentMappingDetails, ResumeExecutor};
 use payments::time::Instant;
 use provider::{EventQuery, EventsWanted, HttpProvider};
+use reconcile::{AccountCharge, EndpointReading, ReconciliationState, UndeliveredWebhooks};
 use store::postgres::PgStore;
 
 use crate::ask_provider::EvidenceFreshness;

@@ -14,10 +14,10 @@ use super::item_storage::{ItemStorage, LocalState};
 use monitor::remark::Remark;
 use monitor::snapshot::{DataWarning, Snapshot};
 use monitor::store_error::StoreError;
-use payments::live::{FoundViolation, OpenViolations, RememberedViolation, RuleCheck};
 use payments::query::TimeWindow;
-use payments::rule::{RuleCheckCoverage, RuleReport, RuleState};
 use payments::time::{Instant, Seconds, format_timestamp};
+use reconcile::rule::{RuleCheckCoverage, RuleReport, RuleState};
+use reconcile::{FoundViolation, OpenViolations, RememberedViolation, RuleCheck};
 use store::postgres::PgStore;
 
 /// The length of the first period that is checked after a pause. A period that was quick makes the next one longer.

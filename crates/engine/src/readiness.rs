@@ -15,9 +15,9 @@ use crate::item_storage::{ItemStorage, LocalState, StorageError};
 use monitor::readiness::Readiness;
 use monitor::readiness::comparison::{Attempt, Comparison, Occasion};
 use monitor::store_error::StoreError;
-use payments::live::OpenItems;
 use payments::policy::OperatorContext;
 use payments::time::Instant;
+use reconcile::OpenItems;
 use store::postgres::PgStore;
 use store::readiness::{CatalogueReadiness, SUBJECT};
 

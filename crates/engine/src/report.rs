@@ -19,10 +19,10 @@ use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::balance::{Balance, OwedRefund, State};
 use payments::ids::{PaymentId, ProviderRef, RecordId};
-use payments::live::EndedFinding;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::{Instant, Seconds};
+use reconcile::EndedFinding;
 use store::RecordUse;
 
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records};

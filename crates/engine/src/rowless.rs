@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use monitor::store_error::StoreError;
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, ProviderRef, RecordId};
-use payments::live::ReconciliationFinding;
+use reconcile::ReconciliationFinding;
 use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 

@@ -10,11 +10,11 @@ use crate::clock;
 use monitor::snapshot::{ConsoleOnlySnapshotData, OperatorAttentionLevel, Snapshot};
 use monitor::work::WORK_REMEMBERED_FOR;
 use payments::ids::{LogId, OrderId, PaymentId};
-use payments::live::OpenPaymentCountsWithoutRisk;
 use payments::query::TimeWindow;
 use payments::record::Record;
-use payments::rule::RuleReport;
 use payments::time::Instant;
+use reconcile::OpenPaymentCountsWithoutRisk;
+use reconcile::rule::RuleReport;
 use store::postgres::PgStore;
 
 /// The shortest time between two background reads of the screen details.

@@ -6,7 +6,7 @@ use super::open_violations::ViolationMemory;
 use super::responses::HttpResponseCountFeed;
 use monitor::checking::FirstRead;
 use monitor::snapshot::Snapshot;
-use payments::live::PartialReconciliationPolicy;
+use reconcile::PartialReconciliationPolicy;
 
 /// The data sources outside the database. Each is read in the background, so a slow source never
 /// delays a poll.

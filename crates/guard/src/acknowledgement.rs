@@ -7,12 +7,13 @@ use super::plan::{
 use super::server::DatabaseServerInfo;
 use crate::action::LoggedAction;
 use crate::log::LogEntry;
+use payments::balance::{FindingAcknowledgementKey, MoneyRule};
 use payments::ids::{Key, OrderId, PaymentId, RecordId, Scope};
-use payments::live::{FindingAcknowledgementKey, MoneyRule, ReconciliationFinding};
 use payments::money::Money;
 use payments::policy::OperatorContext;
-use payments::rule::{LOOK_ALIKE_RULE_ID, RuleViolation};
-use payments::settlement::SettlementBreak;
+use reconcile::ReconciliationFinding;
+use reconcile::rule::{LOOK_ALIKE_RULE_ID, RuleViolation};
+use reconcile::settlement::SettlementBreak;
 
 /// The scope under which the audit log stores acknowledgements of reconciliation findings. Each is stored under the key
 /// of its finding.
@@ -110,7 +111,7 @@ pub fn acknowledged_by(entry: &LogEntry) -> Option<FindingAcknowledgementKey> {
 impl From<&SettlementBreak> for FindingToAcknowledge {
     fn from(mismatch: &SettlementBreak) -> Self {
         let side = |money: Option<&Money>| money.map_or("nothing".to_owned(), ToString::to_string);
-        let key = FindingAcknowledgementKey::for_settlement_break(mismatch);
+        let key = mismatch.acknowledgement_key();
         let charge = mismatch.provider_ref.as_ref();
         Self {
             description: format!(

@@ -10,7 +10,6 @@ use std::fmt;
 use sha2::{Digest as _, Sha256};
 
 use payments::ids::{LogId, RecordId};
-use payments::text::encode_hex;
 use payments::time::Instant;
 pub use walk::{
     HashChainBreak, HashChainFault, HashChainVerification, HashChainVerifier,
@@ -44,7 +43,7 @@ impl AuditChainHeadHash {
 
     /// Returns the start of every chain, which is the hash of the empty string.
     pub fn for_empty_audit_log() -> Self {
-        Self(encode_hex(&Sha256::digest(b"")))
+        Self(hex::encode(Sha256::digest(b"")))
     }
 
     /// Returns the hash as 64 lower-case hexadecimal digits.
@@ -136,7 +135,7 @@ impl AuditChainRow {
             return self.whole.clone();
         }
         let before = decode_hex(self.prev_hash.as_deref()?)?;
-        Some(encode_hex(
+        Some(hex::encode(
             &Sha256::new()
                 .chain_update(before)
                 .chain_update(self.hashed_text())

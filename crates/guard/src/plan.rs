@@ -13,7 +13,6 @@ use payments::evidence::Evidence;
 use payments::ids::{Attempt, PlanHash, RecordId};
 use payments::policy::{OperatorContext, Policy};
 use payments::record::Record;
-use payments::text::encode_hex;
 use payments::time::Instant;
 
 mod arm;
@@ -267,7 +266,7 @@ pub fn hash_plan_parts(parts: &[&str]) -> PlanHash {
         digest.update(":");
         digest.update(part);
     }
-    PlanHash::new(encode_hex(&digest.finalize()))
+    PlanHash::new(hex::encode(digest.finalize()))
 }
 
 /// Counts the letters and digits in the reason that an operator gives. The policy setting `reason_min` is measured in

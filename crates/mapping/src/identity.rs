@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use payments::live::join_length_prefixed;
+use payments::fingerprint::join_length_prefixed;
 
 use super::{ColumnRoleSource, Mapping, RelationMapping};
 

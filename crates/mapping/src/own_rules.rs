@@ -17,7 +17,7 @@ use crate::library;
 use crate::profile::{self, PreparedRule, QueryProfile, RowsCheckedPerRuleRun};
 use crate::statement::Checked;
 use payments::policy::RuleParameters;
-use payments::rule::RuleMetadata;
+use reconcile::rule::RuleMetadata;
 
 /// The `[rules]` section of the configuration, together with the rule files from the folder that it names.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

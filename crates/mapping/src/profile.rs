@@ -15,13 +15,13 @@ use monitor::snapshot::Signal;
 use monitor::store_error::StoreError;
 use payments::application::FinishViaApplicationConfig;
 use payments::policy::RuleParameters;
-use payments::rule::RuleMetadata;
 use payments::terms::{
     BookedIn, ColumnWriteOnResume, Corrections, FinishValues, IdempotencyRecordWriteOnResume,
     NonProductionChargeModes, OrderPaymentModel, PaidState, PaymentRowInsertTiming,
     ServiceRowWriteSupport, TableMappingVersion, UnchargedTerms,
 };
 use payments::time::Seconds;
+use reconcile::rule::RuleMetadata;
 use triage::case::PaymentsAllowedPerOrder;
 
 /// The ending of every message about an outdated version of schema `unstuck`.

@@ -12,8 +12,8 @@ use crate::snapshot::{Signal, SignalCount, Snapshot};
 use count::ShownCount;
 use guard::approval::{ResumeRequest, ResumeRequestState};
 use payments::money::{MoneyAtRisk, Totals};
-use payments::rule::{RuleReport, RuleState};
 use payments::time::{self, Instant};
+use reconcile::rule::{RuleReport, RuleState};
 
 mod consequence;
 mod count;

@@ -10,16 +10,16 @@ use std::sync::Arc;
 
 use super::alarm::decided;
 use crate::locks::{Session, TableLock};
+use crate::rates::start_of_minute;
 use crate::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::ids::{Key, ProviderName, RecordId, Scope};
-use payments::live::WebhookCause;
 use payments::money::ExactOrCappedCount;
 use payments::money::Totals;
 use payments::payment::PaymentStatus;
-use payments::rates::start_of_minute;
 use payments::record::{Record, RecoveryPoint};
-use payments::rule::{RuleReport, RuleViolation};
 use payments::time::{Instant, Seconds};
+use reconcile::WebhookCause;
+use reconcile::rule::{RuleReport, RuleViolation};
 
 /// Words in the description of a change event that indicate that a worker process has exited.
 const WORKER_EXIT_KEYWORDS: &[&str] = &[

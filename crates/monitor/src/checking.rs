@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::alarm::Alarm;
 use crate::snapshot::Snapshot;
-use payments::live::{LiveReconciliationStatus, is_live_reconciliation_rule};
-use payments::rule::{RuleReport, RuleState};
+use reconcile::rule::{RuleReport, RuleState};
+use reconcile::{LiveReconciliationStatus, is_live_reconciliation_rule};
 
 /// Why a rule has no result during [`FirstRead::StoredViolations`].
 pub const CHECKING_STORED_VIOLATIONS: &str = "checking the violations that were found earlier";

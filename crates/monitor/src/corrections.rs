@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::snapshot::Snapshot;
 use payments::ids::RecordId;
-use payments::rule::RuleReport;
+use reconcile::rule::RuleReport;
 
 /// The rule whose violations are paid payments without a paid order.
 const UNPAID_ORDER_RULE_ID: &str = "I17";

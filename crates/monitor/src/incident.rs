@@ -13,11 +13,11 @@ use crate::snapshot::Snapshot;
 use guard::payment_state::PaymentState;
 use payments::balance::{FindingKind, State};
 use payments::ids::{OrderId, RecordId};
-use payments::live::ReconciliationFinding;
 use payments::money::{Money, Totals};
 use payments::next_step::{NextStep, ResumeKind};
 use payments::record::Record;
 use payments::recovery::Correction;
+use reconcile::ReconciliationFinding;
 
 pub use findings::{FindingsByPurchase, PurchaseFindings};
 pub use left_out::left_out_of_plan;

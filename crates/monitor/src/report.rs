@@ -9,13 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use guard::log::LogEntry;
 use payments::balance::{Balance, State};
 use payments::ids::{ProviderRef, RecordId};
-use payments::live::ReconciliationFinding;
 use payments::money::{Money, Totals};
 use payments::names::PaymentDisplayInfo;
 use payments::next_step::ResumeKind;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::Instant;
+use reconcile::ReconciliationFinding;
 
 use crate::cause::{Cause, RecordsWithSameCause, group_records_by_cause};
 use crate::incident::Incident;

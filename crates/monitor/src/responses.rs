@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 
 use crate::alarm::AlarmThresholds;
-use payments::rates::{ResponseCounts, ResponseCountsPerMinute, start_of_minute};
+use crate::rates::{ResponseCounts, ResponseCountsPerMinute, start_of_minute};
 use payments::time::{Instant, Seconds};
 
 /// A service with fewer responses in five minutes is judged over this many of the last hour.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::checking::FirstRead;
 use crate::locks::Locks;
 use crate::outcomes::RecentOutcomes;
+use crate::rates::ResponseCountsPerMinute;
 use crate::remark::Remark;
 use crate::responses::ErrorStatus;
 use crate::store_error::StoreError;
@@ -16,16 +17,13 @@ use guard::approval::request::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, Operator, OrderId, ProviderName, RecordId, Scope};
-use payments::live::{
-    LiveReconciliationSummary, OpenPaymentCountsWithoutRisk, ReconciliationFinding,
-};
 use payments::money::{ExactOrCappedCount, MoneyAtRisk, Totals};
 use payments::names::PaymentDisplayInfo;
-use payments::rates::ResponseCountsPerMinute;
 use payments::record::Record;
-use payments::rule::RuleReport;
-use payments::settlement::Reconciliation;
 use payments::time::{Instant, Seconds};
+use reconcile::rule::RuleReport;
+use reconcile::settlement::Reconciliation;
+use reconcile::{LiveReconciliationSummary, OpenPaymentCountsWithoutRisk, ReconciliationFinding};
 
 /// A kind of problem that is counted in every poll and shown on the Overview screen.
 #[derive(

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::rates::start_of_minute;
 use payments::ids::{OrderId, RecordId};
 use payments::money::Money;
 use payments::query::TimeWindow;
-use payments::rates::start_of_minute;
 use payments::time::{Instant, Seconds, age};
 
 /// The most payments that are listed as the latest.

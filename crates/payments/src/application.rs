@@ -8,14 +8,13 @@ mod event;
 mod quoting;
 mod resend;
 mod template;
-mod undelivered;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::ObservedCharge;
-use crate::live::join_length_prefixed;
+use crate::fingerprint::join_length_prefixed;
 use crate::payment::PaymentStatus;
 use crate::record::{RecordDetail, RecordStatus};
 use crate::recovery::RecoveryStep;
@@ -25,7 +24,7 @@ pub use command::{
     CommandNotRunnable, ExternalResumeCommand, FinishCommandOutcome, FinishCommandTemplate,
     ResumeCommand,
 };
-pub(crate) use event::format_retry_end;
+pub use event::format_retry_end;
 pub use event::{
     ChargeEvents, Delivery, EventSearch, STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, WebhookEvent,
 };
@@ -35,7 +34,6 @@ pub use resend::{
 };
 use template::PlaceholderValues;
 pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
-pub use undelivered::{PurchaseOfEvent, UndeliveredEvent};
 
 /// The settings of the `[finish]` section that say how the team's own application finishes a payment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -26,7 +26,7 @@ mod stored;
 mod total;
 
 pub use count::Charged;
-pub use decisions::{Choice, ChoiceReach, Decisions};
+pub use decisions::{Choice, ChoiceReach, Decisions, FindingAcknowledgementKey, MoneyRule};
 pub use discrepancy::{Discrepancy, FindingKind};
 pub use limits::{
     CHECKOUT_ABANDONED_AFTER, HOLD_EXPIRY_WARNING, MAX_PROVIDER_CLOCK_SKEW, ORDER_UPDATE_GRACE,

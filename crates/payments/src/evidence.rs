@@ -29,10 +29,10 @@ pub use details::{
     RefundVisibility, RowStoringChargeId,
 };
 pub use owner::ChargeOwner;
-pub(crate) use proof::AbsenceProofSource;
+pub use proof::AbsenceProofSource;
 pub use proof::{AbsenceProof, OrderChargeSearchCoverage, OrderTimeSpan};
 pub use serial_ids::{FirstRow, REUSED_ID, SerialIds};
-pub(crate) use serial_ids::{NamedRow, SAME_MOMENT};
+pub use serial_ids::{NamedRow, SAME_MOMENT};
 pub use subject::LookupSubject;
 pub use unknown_id::UnknownIdReason;
 

@@ -1,7 +1,6 @@
 //! The payment domain: ids, money, time, records, evidence, policy and the recovery table.
 //!
-//! This crate does no I/O and reads no clock; the current time is passed in as a value. [`text`]
-//! escapes untrusted text for display.
+//! This crate does no I/O and reads no clock; the current time is passed in as a value.
 
 pub mod answer;
 pub mod application;
@@ -10,27 +9,20 @@ pub mod calibration;
 pub mod command_line;
 pub mod environment;
 pub mod evidence;
-pub mod fault;
+pub mod fingerprint;
 pub mod ids;
 pub mod links;
-pub mod live;
-pub mod mask;
 pub mod money;
 pub mod names;
 pub mod next_step;
 pub mod payment;
 pub mod policy;
 pub mod query;
-pub mod rates;
 pub mod record;
 pub mod recovery;
-pub mod rule;
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
-pub mod settlement;
-pub mod shared;
 pub mod spelling;
 pub mod terms;
-pub mod text;
 pub mod time;
 pub mod timeline;

@@ -1,6 +1,8 @@
 //! The limits that a payments team configures, such as the maximum age of a lookup and the
 //! duration of a hold.
 
+mod filter;
+
 use std::collections::BTreeMap;
 
 use regex_lite::Regex;
@@ -9,10 +11,11 @@ use serde::{Deserialize, Serialize};
 use super::environment::Environment;
 use super::evidence::LiveOrTestMode;
 use super::ids::{Holder, Operator, ProviderName};
-use super::live::ChargeFilter;
 use super::money::{Currency, Money};
 use super::record::Record;
 use super::time::Seconds;
+
+pub use filter::ChargeFilter;
 
 /// The time limits and other settings that the payments team configures. Every field can be set in `[policy]`.
 #[derive(Debug, Clone, Serialize, Deserialize)]

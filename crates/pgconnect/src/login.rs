@@ -15,8 +15,8 @@ use super::place::{ServerEndpoint, ServerTransport};
 use super::tunnel;
 use super::{PgConnectionSettings, TargetSessionAttrs};
 use crate::ConnectionPoolingMode;
+use failpoint::step;
 use monitor::store_error::StoreError;
-use payments::fault::step;
 
 /// The query that inspects every new connection, sent as one message so that a pooler cannot split it. The source of
 /// `application_name` is `client` only on a direct connection, because a pooler sets that name after start-up, or not

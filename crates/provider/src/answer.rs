@@ -1,6 +1,6 @@
 //! Classifies a response as a usable body, a definite "no such object", or an error.
 
-use payments::mask::SensitiveDataMasker;
+use safetext::mask::SensitiveDataMasker;
 
 use super::adapter::{Adapter, NotFoundPattern};
 use super::get_only::{ProviderHttpResponse, ReadOnlyHttpClient};

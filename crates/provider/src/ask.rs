@@ -24,10 +24,9 @@ use payments::evidence::{
     ChargeStatusClass, LookupOutcome, LookupSubject, LookupTraceEntry, ObservedCharge, ResponseUse,
 };
 use payments::ids::{ProviderAccount, ProviderRef};
-use payments::live::OrderSearchResult;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
-use payments::text::encode_hex;
 use payments::time::Instant;
+use reconcile::OrderSearchResult;
 
 use super::adapter::{
     Adapter, ListedChargeDetail, LookUpConsistency, LookUpDefinition, LookUpResponseShape,
@@ -778,7 +777,7 @@ impl<'a> LookUpRunner<'a> {
             (Err(why), _) => (ResponseUse::Unusable { status }, why.clone()),
         };
         let retry_after_s = reply.retry_after_s.filter(|_| answer.is_err());
-        let body_sha256 = Some(encode_hex(&Sha256::digest(&reply.body)));
+        let body_sha256 = Some(hex::encode(Sha256::digest(&reply.body)));
         steps.push(LookupTraceEntry {
             asked: LookupSubject::Described(asked),
             answered,

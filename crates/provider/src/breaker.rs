@@ -7,7 +7,7 @@ use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use payments::fault::step;
+use failpoint::step;
 use tokio::time::Instant;
 
 const MAX_FAILURES: usize = 10;

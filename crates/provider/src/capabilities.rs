@@ -1,10 +1,10 @@
 //! Tells live reconciliation what an adapter can show.
 
 use payments::ids::ProviderRef;
-use payments::live::{
+use payments::time::Seconds;
+use reconcile::{
     ChargeListDetailLevel, ChargeListProperties, ChargeListTimeField, ListingCapabilities,
 };
-use payments::time::Seconds;
 
 use super::adapter::{
     ChargeListTimeFilter, ListedChargeDetail, LookUpConsistency, LookUpDefinition,

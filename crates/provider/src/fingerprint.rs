@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use sha2::{Digest as _, Sha256};
 
-use payments::live::join_length_prefixed;
-use payments::text::encode_hex;
+use payments::fingerprint::join_length_prefixed;
 
 use super::adapter::Adapter;
 
@@ -20,7 +19,7 @@ pub fn account_fingerprint(address: &str, adapter: &Adapter, credentials: &str) 
     let further = adapter.further_links.iter();
     let links = links
         .chain(further.map(|(field, column)| (format!("further {field}"), column.to_string())));
-    encode_hex(&Sha256::digest(join_length_prefixed([
+    hex::encode(Sha256::digest(join_length_prefixed([
         address,
         &encode_sorted_pairs(headers),
         &encode_sorted_pairs(links),

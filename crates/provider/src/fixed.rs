@@ -10,7 +10,6 @@ use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE};
 use reqwest::{Client, RequestBuilder, Url};
 use sha2::{Sha256, Sha512};
 
-use payments::text::encode_hex;
 use payments::time::Instant;
 
 use super::credentials::{Credentials, sensitive_header_value};
@@ -207,7 +206,7 @@ fn zalopay_query_body(keys: &Credentials, inputs: &SignedStatusQueryInputs) -> O
 fn hex_hmac_signature<M: Mac + KeyInit>(keys: &Credentials, text: &str) -> Option<String> {
     let mut mac = <M as KeyInit>::new_from_slice(keys.secret().as_bytes()).ok()?;
     mac.update(text.as_bytes());
-    Some(encode_hex(&mac.finalize().into_bytes()))
+    Some(hex::encode(mac.finalize().into_bytes()))
 }
 
 #[cfg(test)]

@@ -19,8 +19,8 @@ use super::credentials::Credentials;
 use super::fixed::{LoginOrStatusPostRequest, SignedStatusQuery};
 use super::rate_limit::ProviderRateLimiters;
 use super::{address, clock};
+use failpoint::step;
 pub use paced::{OnRateLimit, PacedRequest};
-use payments::fault::step;
 use payments::time::{Instant, Seconds};
 
 /// Limits on the time, size and rate of requests to a provider.

@@ -8,13 +8,12 @@ use std::time::Duration;
 use futures_util::stream::{self, StreamExt as _};
 
 use payments::evidence::{Evidence, LiveOrTestMode};
+use payments::fingerprint::join_length_prefixed;
 use payments::ids::{ProviderAccount, ProviderName};
-use payments::live::{
-    ChangeListPage, ChangeListRequest, ListFailure, ListFailureKind, join_length_prefixed,
-};
 use payments::policy::ProviderGuarantees;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
+use reconcile::{ChangeListPage, ChangeListRequest, ListFailure, ListFailureKind};
 
 use super::adapter::{Adapter, ChargeListTimeFilter};
 use super::address;

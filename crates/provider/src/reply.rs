@@ -3,9 +3,9 @@
 
 use payments::evidence::{Evidence, ObservedCharge};
 use payments::ids::ProviderRef;
-use payments::live::OrderSearchResult;
 use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, Seconds};
+use reconcile::OrderSearchResult;
 
 use super::adapter::{Adapter, LookUpConsistency, LookUpResponseShape};
 use super::ask::LookUpCompleteness;

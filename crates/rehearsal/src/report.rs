@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use payments::mask::SensitiveDataMasker;
 use payments::policy::OperatorContext;
 use payments::recovery::{ChargeMismatch, StepRefusal};
 use payments::time::{Instant, age};
+use safetext::mask::SensitiveDataMasker;
 use serde::Serialize;
 
 use crate::footprint::Footprint;

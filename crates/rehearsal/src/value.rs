@@ -42,7 +42,7 @@ impl DocumentEncoding {
         Value::String(match self {
             Self::Json => text,
             Self::Base64 => STANDARD.encode(text),
-            Self::Bytes => format!("\\x{}", payments::text::encode_hex(text.as_bytes())),
+            Self::Bytes => format!("\\x{}", hex::encode(text.as_bytes())),
         })
     }
 }

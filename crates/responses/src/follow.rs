@@ -7,7 +7,7 @@ mod seek;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use payments::rates::ResponseCountsPerMinute;
+use monitor::rates::ResponseCountsPerMinute;
 use payments::time::{self, Instant, Seconds};
 
 use crate::tally::{LogOptions, LogResponseCounter, UnusableLogError};

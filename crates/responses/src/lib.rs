@@ -16,8 +16,8 @@ pub mod prometheus;
 pub mod split;
 pub mod tally;
 
+use monitor::rates::ResponseCountsPerMinute;
 use monitor::snapshot::RejectedClient;
-use payments::rates::ResponseCountsPerMinute;
 use payments::time::Seconds;
 
 pub use key_in_use::KeyInUseStatuses;

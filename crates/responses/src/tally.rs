@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use monitor::snapshot::RejectedClient;
-use payments::ids::{Key, Scope};
-use payments::rates::{
+use monitor::rates::{
     HttpResponseCountOrigin, LogLineCounts, ResponseCounts, ResponseCountsPerMinute,
     is_read_method, start_of_minute,
 };
+use monitor::snapshot::RejectedClient;
+use payments::ids::{Key, Scope};
 use payments::time::{self, Instant, Seconds};
 
 use crate::clients::RefusalTally;

@@ -19,7 +19,6 @@ use super::sums::{AmountColumnTotals, is_totals_row};
 use super::table::{self, ColumnAlignmentCheck};
 use super::time::ReportDateParser;
 use payments::money::{Money, Totals};
-use payments::text::encode_hex;
 
 /// The totals of a whole report.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -39,7 +38,7 @@ pub fn file_sha256(file: &Path) -> Result<String, BadReport> {
     loop {
         let read = from.read(&mut part)?;
         if read == 0 {
-            return Ok(encode_hex(&hash.finalize()));
+            return Ok(hex::encode(hash.finalize()));
         }
         hash.update(part.get(..read).unwrap_or_default());
     }

@@ -18,11 +18,11 @@ use payments::evidence::{
 };
 use payments::ids::{OrderId, PaymentId, ProviderAccount, ProviderName, ProviderRef, Tenant};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
-use payments::live::DatabaseRowMatches;
 use payments::policy::Policy;
 use payments::query::ProviderLookUpQuery;
 use payments::terms::{OrderPaymentModel, PaymentRowInsertTiming};
 use payments::time::{Instant, Seconds};
+use reconcile::DatabaseRowMatches;
 
 /// The number of paid payments that are read as possible samples for testing a provider's lookups (calibration).
 const TEST_LOOKUP_CANDIDATE_PAYMENTS: i64 = 50;

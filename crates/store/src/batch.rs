@@ -4,8 +4,8 @@
 //! the server, so that no character of a value is ever read as SQL.
 
 use chrono::Datelike as _;
+use failpoint::step;
 use futures_util::StreamExt as _;
-use payments::fault::step;
 use payments::time::Instant;
 use sqlx::postgres::PgRow;
 use sqlx::{Either, Executor as _, PgConnection};

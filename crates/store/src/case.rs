@@ -16,9 +16,9 @@ use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
-use payments::live::RowMatchStrength;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
+use reconcile::RowMatchStrength;
 use triage::case::{NearbyCustomerOrder, Payment, SupportCase};
 use triage::verdict::evidence_from_reports_or_events;
 

@@ -17,8 +17,8 @@ use super::postgres::PgStore;
 use guard::plan::hash_plan_parts;
 use payments::balance::{Choice, ChoiceReach, Decisions, StoredPurchases};
 use payments::ids::{OrderId, PaymentId, ProviderRef};
-use payments::live::OpenItems;
 use payments::time::Instant;
+use reconcile::OpenItems;
 
 const SUBJECT: &str = "keep";
 

@@ -15,15 +15,16 @@ use super::{lock_ignoring_poison, rows};
 use mapping::named_query::NamedQuery;
 use mapping::{Mapping, Relation};
 use monitor::store_error::StoreError;
+use payments::balance::FindingAcknowledgementKey;
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
-use payments::live::{
-    BookedRefund, BookedRefundSelection, ChargeTie, DatabaseRowMatches, FindingAcknowledgementKey,
+use payments::query::TimeWindow;
+use payments::time::{Instant, Seconds};
+use reconcile::{
+    BookedRefund, BookedRefundSelection, ChargeTie, DatabaseRowMatches,
     HarmlessOpenPaymentCriteria, OrderWithoutPayment, PaidRowChecksum, PaymentMethodGroup,
     PaymentRow, PaymentRowSelection,
 };
-use payments::query::TimeWindow;
-use payments::time::{Instant, Seconds};
 use triage::case::PaymentsAllowedPerOrder;
 
 /// The maximum number of payment rows that one statement of live reconciliation reads. If there are more, nothing is

@@ -15,7 +15,7 @@ use super::reading::{
 use super::stored_items::StoredItems;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
-use payments::live::{OpenItems, ReconciliationState};
+use reconcile::{OpenItems, ReconciliationState};
 
 /// The number of items that one call stores. All items of a large incident would be a message of many megabytes.
 const ITEMS_PER_CALL: usize = 2_000;

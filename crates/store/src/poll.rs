@@ -37,9 +37,9 @@ use lists::{CachedRecordLists, RecordListQuery};
 use monitor::checking::FirstRead;
 use monitor::remark::Remark;
 use payments::ids::ProviderName;
-use payments::live::HarmlessOpenPaymentCriteria;
 use payments::time::Seconds;
 use rates::RequestRateCache;
+use reconcile::HarmlessOpenPaymentCriteria;
 use rules::{RuleCheckTracker, RuleRound};
 
 pub use data_warning::MAX_REPLICA_LAG;

@@ -22,7 +22,7 @@ use mapping::readiness::writes::{FilledColumn, WRITE_FACTS_SQL, WriteFacts, tabl
 use monitor::readiness::{Readiness, ReadinessProblem};
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::live::join_length_prefixed;
+use payments::fingerprint::join_length_prefixed;
 use payments::time::Instant;
 
 /// The subject under which the last comparison is kept among the open items.

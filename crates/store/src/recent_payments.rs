@@ -8,7 +8,7 @@ use crate::rows;
 use mapping::named_query::NamedQuery;
 use monitor::outcomes::{MAX_OUTCOMES, RecentOutcomes};
 use monitor::store_error::StoreError;
-use payments::rule::{LOST_RECORD_RULE_ID, RuleViolation};
+use reconcile::rule::{LOST_RECORD_RULE_ID, RuleViolation};
 
 rows! { RecentOutcomes { last_paid_at, failed_in_a_row } }
 

@@ -14,18 +14,18 @@ use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::chain::AuditChainRow;
 use guard::log::LogEntry;
 use monitor::locks::{RowLock, Session, TableLock};
+use monitor::rates::ResponseCounts;
 use monitor::snapshot::{
     ChangeEvent, EscalatedRecord, ProviderHealth, RecoveryWorkerStatus, RejectedClient,
 };
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
-use payments::live::{BookedRefund, PaymentRow};
-use payments::rates::ResponseCounts;
 use payments::record::{Lease, Record};
-use payments::rule::RuleViolation;
-use payments::settlement::{LoadedSettlementReport, SettlementBreak};
 use payments::terms::ProviderIdempotencyKeyOwner;
 use payments::timeline::TimelineEntry;
+use reconcile::rule::RuleViolation;
+use reconcile::settlement::{LoadedSettlementReport, SettlementBreak};
+use reconcile::{BookedRefund, PaymentRow};
 
 pub use column::Field;
 pub(super) use lists::{

@@ -19,8 +19,8 @@ use super::reading;
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, Operator, ProviderName};
 use payments::money::Totals;
-use payments::settlement::{BreakKind, LoadedSettlementReport};
 use pgconnect::DatabaseSession;
+use reconcile::settlement::{BreakKind, LoadedSettlementReport};
 
 /// The timeout for storing one batch of a settlement report's lines, or for comparing the whole report. It is long
 /// because a report can have a million lines.

@@ -9,8 +9,8 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 
-use payments::live::{OpenItem, OpenItems};
 use payments::time::Instant;
+use reconcile::{OpenItem, OpenItems};
 
 /// The format of an entry. One without a version has version 1.
 const FORMAT_VERSION: u64 = 1;

@@ -82,7 +82,7 @@ pub fn parse_evidence_bundle(text: &str) -> Result<ParsedSupportCaseFile, Eviden
             .map(|JsonWithUniqueKeys(document)| document)
             .map_err(|why| bundle_syntax_error(&why))?,
         EvidenceBundleFormat::Toml => {
-            let table: toml::Table = toml::from_str(&payments::text::convert_cr_line_endings(text))
+            let table: toml::Table = toml::from_str(&safetext::convert_cr_line_endings(text))
                 .map_err(|why| bundle_syntax_error(&why))?;
             toml_to_json(toml::Value::Table(table)).map_err(|why| bundle_syntax_error(&why))?
         }

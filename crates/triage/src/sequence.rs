@@ -9,12 +9,12 @@ mod entry;
 use crate::lanes::{CaseTimeline, CaseTimelineEntry, TimelineLane};
 use crate::page::MAX_SHOWN_TIMELINE_ENTRIES;
 use chrono::TimeDelta;
-use payments::text::glyphs::Charset;
-use payments::text::wide::{
-    Align, EndKeptOnTruncation, escaped_text_width, fit_to_width, truncate_to_width,
-};
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
+use safetext::glyphs::Charset;
+use safetext::wide::{
+    Align, EndKeptOnTruncation, escaped_text_width, fit_to_width, truncate_to_width,
+};
 use std::cmp::Ordering;
 
 /// The meaning of a part of the diagram, which decides its colour.

@@ -10,8 +10,8 @@ use super::{DatabaseAuditLog, format_timestamp};
 use crate::cli::out::Out;
 use guard::chain::{AuditChainRow, HashChainVerification};
 use payments::ids::LogId;
-use payments::text::markdown::escape_markdown;
 use payments::time::{self, Instant};
+use safetext::markdown::escape_markdown;
 
 /// Writes an audit log export as a Markdown table.
 pub(super) struct MarkdownAuditWriter {

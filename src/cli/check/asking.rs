@@ -23,8 +23,8 @@ use monitor::readiness::ReadinessProblem;
 use monitor::readiness::comparison::Occasion;
 use monitor::remark::Remark;
 use monitor::snapshot::{DataWarning, Snapshot};
-use payments::text::safe_text;
 use pgconnect::EnvVarReader;
+use safetext::safe_text;
 
 /// How long `unstuck check` waits for a slow database when the exit code depends on its result. Monitoring systems give
 /// up after 10 s.

@@ -6,11 +6,11 @@ use serde_json::{Value, json};
 use super::currency_totals_json;
 use monitor::incident::Incident;
 use monitor::snapshot::Snapshot;
-use payments::live::{
+use payments::time::{self, Instant};
+use reconcile::{
     LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
     ReconciliationFinding,
 };
-use payments::time::{self, Instant};
 
 /// The maximum number of reconciliation findings that one JSON object lists for a provider.
 pub const MAX_FINDINGS_IN_JSON: usize = 200;

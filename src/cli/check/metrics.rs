@@ -8,8 +8,8 @@ use super::{DatabaseCheckResult, exit_code_for_level, live, responses};
 use monitor::alarm::Level;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::money::{Money, Totals};
-use payments::rule::RuleState;
 use payments::time;
+use reconcile::rule::RuleState;
 
 /// The names, without the `unstuck_` prefix, and help texts of the main metrics.
 const METRICS: [(&str, &str); 15] = [

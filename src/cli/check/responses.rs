@@ -2,10 +2,10 @@
 
 use monitor::alarm::AlarmThresholds;
 use monitor::checking::FirstRead;
+use monitor::rates::{HttpResponseCountOrigin, RecentResponseCounts};
 use monitor::responses::{ErrorStatus, describe_too_few};
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
-use payments::rates::{HttpResponseCountOrigin, RecentResponseCounts};
 use serde_json::{Value, json};
 
 use engine::responses::describe_recent_counts;

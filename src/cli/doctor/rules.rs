@@ -3,7 +3,7 @@
 use super::DoctorFinding;
 use guard::server::DatabaseServerInfo;
 use mapping::own_rules::RuleSettings;
-use payments::rule::{RuleReport, RuleState};
+use reconcile::rule::{RuleReport, RuleState};
 
 /// Returns one line for each of the team's custom rules. Rules that are off or do not fit the tables are left out,
 /// because they are already listed with the disabled features.

@@ -8,7 +8,7 @@ use discover::write::{append_section, response_table_section};
 use engine::clock;
 use engine::responses::{HttpResponseCountFeed, ResponseCountsReport, describe_recent_counts};
 use mapping::Relation;
-use payments::rates::ResponseCountsPerMinute;
+use monitor::rates::ResponseCountsPerMinute;
 use pgconnect::EnvVarReader;
 use rehearsal::footprint::table::names_table;
 use toml_edit::{Array, Value};

@@ -3,7 +3,9 @@
 use crate::cli::out::Out;
 use discover::ProposedDatabaseMapping;
 use mapping::ColumnRoleSource;
-use payments::text::{glyphs::Charset, safe_text, wide::wrap_to_width};
+use safetext::glyphs::Charset;
+use safetext::safe_text;
+use safetext::wide::wrap_to_width;
 
 const LINE_WIDTH: usize = 79;
 

@@ -13,7 +13,7 @@ use engine::clock;
 use guard::plan::hash_plan_parts;
 use mapping::Mapping;
 use monitor::readiness::Readiness;
-use payments::live::join_length_prefixed;
+use payments::fingerprint::join_length_prefixed;
 use payments::time::format_timestamp;
 use pgconnect::EnvVarReader;
 use rehearsal::report::RehearsalReport;

@@ -8,7 +8,7 @@ use engine::account::ProviderAccountContext;
 use engine::{clock, customer_search};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::mask::SensitiveDataMasker;
+use safetext::mask::SensitiveDataMasker;
 use store::postgres::PgStore;
 use triage::candidates::{
     MAX_SEARCH_CANDIDATES, MatchedField, PaymentSearchMatch, SearchMatchKind,

@@ -8,8 +8,8 @@ use std::time::Duration;
 use serde_json::{Map, Value};
 
 use super::{ConsoleRecording, RecordingEvent};
-use payments::text::safe_text;
 use payments::time::Instant;
+use safetext::safe_text;
 
 /// The size, in columns and rows, of the terminal on which a transcript is played. It leaves one row of an 80x24
 /// terminal for the player's status line.

@@ -5,7 +5,7 @@ use ratatui::backend::TestBackend;
 
 use super::*;
 use console::ui::Theme;
-use payments::text::glyphs::Charset;
+use safetext::glyphs::Charset;
 
 fn sample_recording() -> ConsoleRecording {
     let piece = |ms, text: &str| {

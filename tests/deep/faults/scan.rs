@@ -577,7 +577,7 @@ fn every_await_of_an_action_can_be_stopped() {
         .collect();
     assert!(
         forgotten.is_empty(),
-        "awaits of an action that no test can stop (use payments::fault::step): {forgotten:#?}"
+        "awaits of an action that no test can stop (use failpoint::step): {forgotten:#?}"
     );
     // Each entry of the list is still needed.
     for (file, what, why) in NO_STEPS {
@@ -631,7 +631,7 @@ fn an_await_that_is_forgotten_is_found() {
 #[test]
 fn a_release_has_no_faults() {
     let switch = "#[cfg(debug_assertions)]";
-    let fault = read(&root(), "crates/payments/src/fault.rs");
+    let fault = read(&root(), "crates/failpoint/src/lib.rs");
     for item in ["pub use watched", "mod watched {"] {
         assert_eq!(
             fault.matches(item).count(),

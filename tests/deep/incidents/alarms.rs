@@ -9,7 +9,7 @@ use demo::world::DemoEnvironment;
 use monitor::alarm::{self, AlarmAssessment, AlarmThresholds, Level};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
-use payments::rule::RuleState;
+use reconcile::rule::RuleState;
 use sqlx::{ConnectOptions, Connection};
 use store::background::BackgroundWorkOutcome;
 use store::options::StoreOptions;

@@ -14,11 +14,11 @@ use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode}
 use futures_util::StreamExt as _;
 use payments::balance::FindingKind;
 use payments::ids::ProviderName;
-use payments::live::{LiveReconciliationStatus, ReconciliationFinding};
 use payments::policy::Policy;
 use payments::query::TimeWindow;
 use payments::time::Seconds;
 use provider::{HttpProvider, ProviderRequestLimits};
+use reconcile::{LiveReconciliationStatus, ReconciliationFinding};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 

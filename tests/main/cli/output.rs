@@ -1,6 +1,6 @@
 //! What is printed hides nothing.
 
-use payments::text::safe_text;
+use safetext::safe_text;
 use unstuck::cli::out::{Out, escape_invisible_in_json};
 
 #[test]

@@ -66,7 +66,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Violations that are read for one rule. More are shown as `10000+`.",
-                    count(payments::rule::MAX_VIOLATIONS_PER_RULE),
+                    count(reconcile::rule::MAX_VIOLATIONS_PER_RULE),
                 ),
                 (
                     "Other payments of an order that are shown. An order with this many is never \
@@ -148,7 +148,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Unrecorded charges, the oldest first, whose events are counted for the cause.",
-                    count(payments::live::MAX_CHARGES_EXPLAINED),
+                    count(reconcile::MAX_CHARGES_EXPLAINED),
                 ),
                 (
                     "Charges without a row whose payer is read from the provider.",
@@ -189,7 +189,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Charges that disagree or are not final, above which no more are listed.",
-                    count(payments::live::MAX_TRACKED_CHARGES),
+                    count(reconcile::MAX_TRACKED_CHARGES),
                 ),
                 (
                     "Charges or records of one batch that may fail alone. Each is named, and the rest go on.",
@@ -197,11 +197,11 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Shortest time that a shop gets to record a new charge.",
-                    seconds(payments::live::SHORTEST_GRACE.0),
+                    seconds(reconcile::SHORTEST_GRACE.0),
                 ),
                 (
                     "Longest time that a shop with slow webhooks gets for it.",
-                    seconds(payments::live::LONGEST_GRACE.0),
+                    seconds(reconcile::LONGEST_GRACE.0),
                 ),
                 (
                     "Findings of one provider in `check --json`. `findings --json` lists all.",

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use payments::ids::ProviderName;
-use payments::live::{
+use payments::time::Instant;
+use reconcile::rule::Severity;
+use reconcile::{
     LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
     reconciliation_rule_reports,
 };
-use payments::rule::Severity;
-use payments::time::Instant;
 
 use super::pages::{generated, page, root, rows, section, table};
 use crate::support::source::files;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use engine::account::ProviderAccountContext;
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
-use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
+use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 
 use super::{HOUR, Shop, findings, reconciler, setup};
 use crate::support::stripe::Fault;

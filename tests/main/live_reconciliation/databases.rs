@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use engine::live::{Reconciler, ReconciliationFeed};
-use payments::live::LiveReconciliationStatus;
+use reconcile::LiveReconciliationStatus;
 
 use super::{HOUR, Shop, findings, reconciler, start_stripe, update};
 

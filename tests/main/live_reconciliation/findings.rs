@@ -1,6 +1,6 @@
 //! What is a finding, and when it ends.
 
-use payments::live::LiveReconciliationStatus;
+use reconcile::LiveReconciliationStatus;
 use serde_json::json;
 
 use super::{HOUR, Shop, findings, found, update};

@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
-use payments::live::{LiveReconciliationStatus, ReconciliationBlindSpot};
 use payments::policy::Policy;
 use payments::time::{Instant, Seconds, age};
 use provider::{HttpProvider, ProviderRequestLimits};
+use reconcile::{LiveReconciliationStatus, ReconciliationBlindSpot};
 use store::postgres::PgStore;
 
 use super::{MAPPING, TABLES, findings, found, update};

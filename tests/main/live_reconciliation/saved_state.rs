@@ -6,9 +6,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use engine::live::storage_key;
-use payments::live::{ProviderChargeCache, ReconciliationState};
 use pgconnect::PgConnectionSettings;
 use provider::{HttpProvider, ProviderRequestLimits};
+use reconcile::{ProviderChargeCache, ReconciliationState};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 

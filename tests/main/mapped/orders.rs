@@ -2,7 +2,7 @@
 
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
-use payments::rule::RuleState;
+use reconcile::rule::RuleState;
 use serde_json::json;
 use store::postgres::PgStore;
 use triage::case::OrderStateAfterSuccessfulPayment;

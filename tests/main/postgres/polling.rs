@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use monitor::store_error::StoreError;
-use payments::rule::{RuleCheckCoverage, RuleState};
 use pgconnect::ConnectionPoolingMode;
+use reconcile::rule::{RuleCheckCoverage, RuleState};
 use sqlx::Executor;
 use store::background::BackgroundWorkOutcome;
 use store::options::QueryCheck;

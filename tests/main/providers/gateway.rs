@@ -42,7 +42,7 @@ fn sign(fields: &Value, names: &str) -> String {
     let values: Vec<&str> = names.split_whitespace().map(value).collect();
     let mut mac = Hmac::<Sha512>::new_from_slice(HASH_SECRET.as_bytes()).unwrap();
     mac.update(values.join("|").as_bytes());
-    payments::text::encode_hex(&mac.finalize().into_bytes())
+    hex::encode(mac.finalize().into_bytes())
 }
 
 fn vnpay(asked: &Value) -> Value {

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use monitor::checking::FirstRead;
 use monitor::snapshot::{Signal, Snapshot};
-use payments::live::RuleCheck;
 use payments::query::TimeWindow;
-use payments::rule::{RuleState, RuleViolation};
 use payments::time::Instant;
+use reconcile::RuleCheck;
+use reconcile::rule::{RuleState, RuleViolation};
 use sqlx::Executor as _;
 use store::background::BackgroundWorkOutcome;
 use store::options::StoreClientKind;

@@ -9,7 +9,7 @@ use crate::{Config, parse_config};
 use console::data::WriteMode;
 use console::ui::theme::ThemeOrigin;
 use payments::evidence::LiveOrTestMode;
-use payments::text::glyphs::Charset;
+use safetext::glyphs::Charset;
 
 fn parse_test_config(text: &str) -> Config {
     parse_config(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap()

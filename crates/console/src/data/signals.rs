@@ -7,15 +7,15 @@ use super::ConsoleData;
 use guard::payment_state::PaymentState;
 use monitor::alarm::{self, Level};
 use monitor::checking::FirstRead;
+use monitor::rates::ResponseCountsPerMinute;
 use monitor::responses::{ErrorStatus, JudgedRate};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::money::{ExactOrCappedCount, Totals};
 use payments::payment::PaymentStatus;
-use payments::rates::ResponseCountsPerMinute;
 use payments::record::Record;
-use payments::rule::{RuleState, Severity};
 use payments::time::Instant;
+use reconcile::rule::{RuleState, Severity};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reading<T> {

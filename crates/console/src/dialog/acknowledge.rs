@@ -14,9 +14,9 @@ use crate::ui::{Canvas, Line, StyleRole};
 use guard::acknowledgement::{self, FindingToAcknowledge};
 use guard::action::RequestedAction;
 use payments::ids::RecordId;
-use payments::live::LiveReconciliationStatus;
-use payments::rule::{MONEY_RULE_IDS, Severity};
 use payments::time::Now;
+use reconcile::LiveReconciliationStatus;
+use reconcile::rule::{MONEY_RULE_IDS, Severity};
 
 const ACKNOWLEDGE_FORM_FIELDS: &[LabelledField] = &[
     (

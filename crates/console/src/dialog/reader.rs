@@ -14,7 +14,7 @@ use crate::requests::{DialogToOpen, UiRequests};
 use crate::tab::ScreenInfo;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
-use payments::text::safe_truncated_text;
+use safetext::safe_truncated_text;
 use triage::candidates::PaymentSearchMatch;
 
 #[derive(Debug, Clone)]

@@ -15,10 +15,10 @@ use crate::ui::widgets::rows::draw_unavailable_reason;
 use crate::ui::{Canvas, Line, StyleRole};
 use monitor::alarm::{Level, format_tenths_as_percent};
 use monitor::cause;
+use monitor::rates::start_of_minute;
 use monitor::responses::{ErrorStatus, JudgedRate, Methods};
 use monitor::snapshot::{ChangeEvent, Snapshot};
 use monitor::traffic::MinuteCount;
-use payments::rates::start_of_minute;
 use payments::time::{Instant, Seconds, format_hh_mm_dated_unless_today};
 
 /// The least height of a chart's panel.

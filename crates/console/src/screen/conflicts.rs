@@ -21,16 +21,16 @@ use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary,
 use crate::ui::widgets::table::Column;
 use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, Span, StyleRole};
+use monitor::rates::HttpResponseCountOrigin;
+use monitor::rates::ResponseCountsPerMinute;
 use monitor::responses::ErrorStatus;
 use monitor::snapshot::{REJECTED_CLIENTS_WINDOW, RejectedClient, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, RecordId, Scope};
-use payments::rates::HttpResponseCountOrigin;
-use payments::rates::ResponseCountsPerMinute;
-use payments::rule::{RuleReport, RuleViolation};
 use payments::time::{
     Instant, Now, age, format_duration, format_duration_for_prose, format_hh_mm_dated_unless_today,
 };
+use reconcile::rule::{RuleReport, RuleViolation};
 
 const CONFLICTS_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::KEY_CONFLICTS,

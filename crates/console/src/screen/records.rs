@@ -31,8 +31,8 @@ use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::ExactOrCappedCount;
 use payments::record::Record;
-use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{Now, format_duration_for_prose};
+use safetext::wide::{EndKeptOnTruncation, truncate_to_width};
 
 mod columns;
 mod filter;

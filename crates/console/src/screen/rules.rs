@@ -30,9 +30,9 @@ use crate::ui::{Canvas, Line, Span, StyleRole};
 use guard::acknowledgement::FindingToAcknowledge;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
-use payments::live::{ReconciliationFinding, is_live_reconciliation_rule};
-use payments::rule::{RuleCheckCoverage, RuleReport, RuleState, RuleViolation, Severity};
 use payments::time::{Now, age, format_duration, format_hh_mm_dated_unless_today};
+use reconcile::rule::{RuleCheckCoverage, RuleReport, RuleState, RuleViolation, Severity};
+use reconcile::{ReconciliationFinding, is_live_reconciliation_rule};
 
 const RULES_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::RULES,

@@ -35,9 +35,9 @@ use monitor::alarm::Level;
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
-use payments::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
-use payments::text::safe_truncated_text;
 use payments::time::{Instant, Now, age, format_duration, format_hh_mm_dated_unless_today};
+use reconcile::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
+use safetext::safe_truncated_text;
 
 mod files;
 mod head;

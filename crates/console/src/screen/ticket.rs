@@ -17,9 +17,9 @@ use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary}
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, StyleRole};
 use payments::ids::RecordId;
-use payments::text::wide::wrap_to_width;
 use payments::time::Instant;
 use payments::time::Now;
+use safetext::wide::wrap_to_width;
 use triage::candidates::{MAX_SEARCH_CANDIDATES, MatchDoubt};
 use triage::matched_order::MatchedOrder;
 use triage::search_result::{SearchRemark, SearchResult};

@@ -1,7 +1,7 @@
 //! The time axis that all charts of a screen share, and what the database reports for it. Nothing
 //! here depends on when this console was opened: two consoles show the same charts.
 
-use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
+use monitor::rates::{ResponseCounts, ResponseCountsPerMinute};
 use payments::record::Record;
 use payments::time::{self, Instant, Seconds};
 

@@ -15,8 +15,8 @@ use super::layout::LayoutSize;
 use super::line::Line;
 use super::regions::Regions;
 use super::theme::StyleRole;
-use payments::text::glyphs::Charset;
-use payments::text::safe_text_for_charset;
+use safetext::glyphs::Charset;
+use safetext::safe_text_for_charset;
 
 /// A screen buffer, with the theme and glyphs that are used to draw on it.
 pub struct Canvas<'a> {

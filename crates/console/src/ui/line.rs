@@ -5,8 +5,8 @@
 use unicode_width::UnicodeWidthStr as _;
 
 use super::theme::StyleRole;
-use payments::text::glyphs::Charset;
-use payments::text::{MAX_DISPLAYED_VALUE_CHARS, safe_text_for_charset, wide};
+use safetext::glyphs::Charset;
+use safetext::{MAX_DISPLAYED_VALUE_CHARS, safe_text_for_charset, wide};
 
 /// A piece of text that is drawn in one style.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -15,8 +15,8 @@ use guard::approval::ResumeRequestState;
 use monitor::approvals;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
-use payments::live::OpenPaymentCountsWithoutRisk;
 use payments::time::{Now, Seconds, age};
+use reconcile::OpenPaymentCountsWithoutRisk;
 
 /// The interval at which the open payment record is reread. `SUPPORT_CASE_REFRESH_INTERVAL` is the interval for the
 /// support case of its order.

@@ -5,8 +5,8 @@ use monitor::alarm::{self, AlarmThresholds, Level};
 use monitor::snapshot::{DataWarning, Signal, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::money::MoneyAtRisk;
-use payments::rule::RuleState;
 use payments::time::Seconds;
+use reconcile::rule::RuleState;
 
 use crate::support::alarms::{assess, line};
 use crate::support::console::Console;

@@ -5,15 +5,15 @@ use monitor::locks::{RowLock, Session};
 use monitor::snapshot::{ChangeEvent, ProviderHealth, Signal, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Holder, ProviderName};
-use payments::live::{
-    LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
-    reconciliation_rule_reports,
-};
 use payments::money::ExactOrCappedCount;
 use payments::payment::PaymentStatus;
 use payments::query::TimeWindow;
 use payments::record::{Lease, Record, RecoveryPoint};
 use payments::time::Seconds;
+use reconcile::{
+    LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
+    reconciliation_rule_reports,
+};
 
 use crate::support::console::Console;
 use crate::support::rendered::{draw, words};

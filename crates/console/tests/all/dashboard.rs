@@ -10,13 +10,13 @@ use console::msg::{PanelResponse, SnapshotPollResult};
 use console::navigation::{ConsolePage, ScreenId};
 use console::ui::regions::Target;
 use monitor::document::{Document, LoggedDocument};
+use monitor::rates::{ResponseCounts, start_of_minute};
 use monitor::snapshot::{RejectedClient, Snapshot};
 use monitor::store_error::StoreError;
 use monitor::traffic::{LatestPayment, MinuteCount, Traffic, TrafficReading, TrafficRequest};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, LogId, OrderId, RecordId, Scope};
 use payments::money::Money;
-use payments::rates::{ResponseCounts, start_of_minute};
 use payments::time::{Now, Seconds, age};
 
 use crate::support::console::Console;

@@ -5,13 +5,13 @@ use monitor::snapshot::Snapshot;
 use payments::balance::FindingKind;
 use payments::calibration::LookUpCalibrationResult;
 use payments::ids::{PaymentId, ProviderName, ProviderRef};
-use payments::live::{
+use payments::money::Money;
+use payments::query::TimeWindow;
+use reconcile::rule::{RuleState, RuleViolation};
+use reconcile::{
     LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
     PartialReconciliationPolicy, ReconciliationFinding, reconciliation_rule_reports,
 };
-use payments::money::Money;
-use payments::query::TimeWindow;
-use payments::rule::{RuleState, RuleViolation};
 
 use crate::support::console::Console;
 use crate::support::samples::{ago, healthy, noon};

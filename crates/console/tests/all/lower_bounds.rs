@@ -3,8 +3,8 @@
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::money::Money;
-use payments::rule::{MAX_VIOLATIONS_PER_RULE, RuleState, RuleViolation};
-use payments::settlement::Reconciliation;
+use reconcile::rule::{MAX_VIOLATIONS_PER_RULE, RuleState, RuleViolation};
+use reconcile::settlement::Reconciliation;
 
 use crate::support::console::Console;
 use crate::support::samples::{healthy, noon};

@@ -11,16 +11,16 @@ use payments::answer::DatabaseQueryOutcome;
 use payments::balance::FindingKind;
 use payments::calibration::LookUpCalibrationResult;
 use payments::ids::{LogId, Operator, OrderId, ProviderName, ProviderRef};
-use payments::live::{
-    LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
-    PartialReconciliationPolicy, ReconciliationFinding, reconciliation_rule_reports,
-};
 use payments::money::{ExactOrCappedCount, MoneyAtRisk, Totals};
 use payments::names::PaymentDisplayInfo;
 use payments::next_step::{NextStep, ResumeKind, UnchargedStep};
 use payments::query::TimeWindow;
 use payments::record::{Lease, Record, RecoveryPoint};
-use payments::rule::RuleState;
+use reconcile::rule::RuleState;
+use reconcile::{
+    LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,
+    PartialReconciliationPolicy, ReconciliationFinding, reconciliation_rule_reports,
+};
 
 use crate::support::console::Console;
 use crate::support::mock_store::{MockStore, oldest};

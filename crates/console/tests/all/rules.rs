@@ -1,7 +1,7 @@
 //! The cursor of the rules screen.
 
 use console::navigation::{ConsolePage, ScreenId};
-use payments::rule::{RuleState, Severity};
+use reconcile::rule::{RuleState, Severity};
 
 use crate::support::assertions::{shows, shows_not};
 use crate::support::console::Console;

@@ -14,12 +14,12 @@ use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::ids::{Key, LogId, ProviderName, Scope, Version};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
-use payments::rule::{RuleState, RuleViolation};
-use payments::settlement::Reconciliation;
-use payments::text::glyphs::ascii_replacement;
 use payments::time::Seconds;
 use proptest::prelude::*;
 use ratatui::buffer::Buffer;
+use reconcile::rule::{RuleState, RuleViolation};
+use reconcile::settlement::Reconciliation;
+use safetext::glyphs::ascii_replacement;
 use unicode_width::UnicodeWidthChar as _;
 
 use crate::support::approval;
@@ -135,15 +135,14 @@ fn with_an_unreachable_database() -> Snapshot {
         healthy(),
         "charges that may be of us, whose database cannot be read",
     );
-    let status = payments::live::LiveReconciliationStatus::Partial {
+    let status = reconcile::LiveReconciliationStatus::Partial {
         why: why.to_owned(),
     };
     let provider = payments::ids::ProviderName::new("acme-psp");
     snapshot.live =
-        vec![payments::live::LiveReconciliationSummary::without_reconciliation(provider, status)];
-    let unfinished = payments::live::PartialReconciliationPolicy::HoldsSoFar;
-    let rules =
-        payments::live::reconciliation_rule_reports(&snapshot.live, unfinished, snapshot.db_now);
+        vec![reconcile::LiveReconciliationSummary::without_reconciliation(provider, status)];
+    let unfinished = reconcile::PartialReconciliationPolicy::HoldsSoFar;
+    let rules = reconcile::reconciliation_rule_reports(&snapshot.live, unfinished, snapshot.db_now);
     snapshot.rules.extend(rules);
     snapshot
 }

@@ -6,7 +6,7 @@ use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
 use payments::money::Money;
-use payments::settlement::{BreakKind, Reconciliation};
+use reconcile::settlement::{BreakKind, Reconciliation};
 
 use crate::support::console::Console;
 use crate::support::rendered::{draw, has_text, words};

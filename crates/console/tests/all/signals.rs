@@ -3,10 +3,10 @@
 use monitor::alarm::{self, Alarm, AlarmThresholds, Level};
 use monitor::checking::FirstRead;
 use monitor::outcomes::RecentOutcomes;
+use monitor::rates::{ResponseCounts, ResponseCountsPerMinute};
 use monitor::snapshot::{RejectedClient, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, Scope};
-use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
 
 use crate::support::alarms::assess;
 use crate::support::console::Console;

@@ -9,7 +9,6 @@ use sha2::{Digest, Sha256};
 use super::answer::{ResponseIsReplay, ServiceResponse};
 use super::flow::PaymentFlow;
 use super::records::IncomingPayment;
-use payments::text;
 
 /// Returns a header's value, unless it is missing, empty or not text.
 pub(super) fn non_empty_header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
@@ -22,7 +21,7 @@ pub(super) fn non_empty_header<'a>(headers: &'a HeaderMap, name: &str) -> Option
 /// Returns the first `bytes` bytes of the parts' SHA-256 in hex, for ids and fingerprints. The
 /// parts are separated by newlines.
 pub(super) fn truncated_sha256_hex(parts: &[&str], bytes: usize) -> String {
-    text::encode_hex(
+    hex::encode(
         Sha256::digest(parts.join("\n"))
             .get(..bytes)
             .unwrap_or_default(),

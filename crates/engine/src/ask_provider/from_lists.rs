@@ -12,12 +12,12 @@ use payments::evidence::{
     ObservedCharge,
 };
 use payments::ids::ProviderRef;
-use payments::live::{
+use payments::query::TimeWindow;
+use payments::time::{Instant, Seconds, age, format_timestamp};
+use reconcile::{
     CandidateCharge, CandidateMatchStrength, ChargeListDetailLevel, ChargeListingOrigin,
     ProviderChargeCache, merge_touching_windows,
 };
-use payments::query::TimeWindow;
-use payments::time::{Instant, Seconds, age, format_timestamp};
 
 use super::fresh_list::{ChargeReading, ChargeReadings, read_from_list};
 use super::{BatchLookup, EvidenceFreshness, PaymentBeingLookedUp};

@@ -6,7 +6,7 @@ use payments::evidence::{
     ChargeMatchBasis, Evidence, LookupOutcome, ObservedCharge, OrderChargeSearchCoverage,
 };
 use payments::ids::{ProviderAccount, ProviderRef};
-use payments::live::{CandidateCharge, CandidateMatchStrength};
+use reconcile::{CandidateCharge, CandidateMatchStrength};
 
 use super::{BatchLookup, PartialLookup};
 

@@ -8,13 +8,13 @@ use payments::calibration::LookUpCalibrationResult;
 use payments::calibration::probe::PaidPaymentSample;
 use payments::evidence::{ObservedCharge, OrderChargeSearchCoverage};
 use payments::ids::ProviderAccount;
-use payments::live::{
-    AbsenceProofRequest, AbsenceUnprovenReason, ChargeListingOrigin, ChargeQueryMethod,
-    ListFailureKind, OrderSearchResult, ReconciliationFailure,
-};
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds, format_timestamp};
 use provider::AttemptPeriodListing;
+use reconcile::{
+    AbsenceProofRequest, AbsenceUnprovenReason, ChargeListingOrigin, ChargeQueryMethod,
+    ListFailureKind, OrderSearchResult, ReconciliationFailure,
+};
 
 use super::{BatchLookup, EvidenceFreshness, PartialLookup, PaymentBeingLookedUp};
 use crate::live::list_charges_for_lookup;

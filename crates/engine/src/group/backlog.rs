@@ -15,10 +15,10 @@ use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
-use payments::live::is_live_reconciliation_rule;
 use payments::next_step::NamedStep;
 use payments::record::Record;
-use payments::rule::RuleState;
+use reconcile::is_live_reconciliation_rule;
+use reconcile::rule::RuleState;
 
 use super::{BulkProposals, PlanningJob};
 use crate::clock;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use guard::saved_plan::SavedPlanStep;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::rule::{RuleMetadata, RuleViolation};
+use reconcile::rule::{RuleMetadata, RuleViolation};
 use store::RecordUse;
 use store::contradictions::ContradictedChange;
 

@@ -6,7 +6,7 @@ use guard::saved_plan::{BulkSelection, KnownFinding, LeftOut};
 use monitor::incident::left_out_of_plan;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::live::ReconciliationFinding;
+use reconcile::ReconciliationFinding;
 
 use crate::clock;
 use crate::session::OperatorSession;

@@ -17,7 +17,7 @@ use crate::clock;
 use crate::executor::LookupStorage;
 use crate::session::{OperatorSession, RecordLookupResult};
 use crate::{other_purchases, payer};
-use payments::live::ReconciliationFinding;
+use reconcile::ReconciliationFinding;
 
 /// The number of payments that are looked up together, and share the provider's lists.
 const LOOK_UP_BATCH_SIZE: usize = 500;

@@ -3,12 +3,12 @@
 use super::steps::ReconciliationWorker;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::Operator;
-use payments::live::{
+use payments::query::{DEFAULT_CHARGE_REQUEST_WINDOW, ProviderLookUpQuery, TimeWindow};
+use provider::{AttemptPeriodListing, LookUpReply};
+use reconcile::{
     ChargeId, PaymentRow, PaymentRowSelection, PaymentRowToLookUp, ReconciliationFailure,
     ReconciliationRound, RowLookupResponse,
 };
-use payments::query::{DEFAULT_CHARGE_REQUEST_WINDOW, ProviderLookUpQuery, TimeWindow};
-use provider::{AttemptPeriodListing, LookUpReply};
 
 /// The number of paid rows that are also looked up at the provider without their stored charge id, until one is found
 /// that way.

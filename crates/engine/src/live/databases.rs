@@ -11,12 +11,13 @@ use tokio::time::{Instant as Moment, sleep_until, timeout};
 use crate::batches::{Batches, Remedy};
 use crate::clock;
 use monitor::store_error::StoreError;
+use payments::balance::FindingAcknowledgementKey;
 use payments::evidence::{FirstRow, ObservedCharge, SerialIds};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
-use payments::live::{DatabaseRowMatches, FindingAcknowledgementKey, ReconciliationFailure};
-use payments::shared::Shared;
 use payments::time::{Seconds, age, format_duration};
 use provider::HttpProvider;
+use reconcile::shared::Shared;
+use reconcile::{DatabaseRowMatches, ReconciliationFailure};
 use store::postgres::PgStore;
 
 /// A database counts as slow when it takes twice as long as the fastest one, plus this margin.

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use monitor::remark::Remark;
 use monitor::snapshot::{Snapshot, StorageFaults};
 use payments::ids::{ProviderName, RecordId};
-use payments::live::{
+use reconcile::{
     CandidateProgress, LiveReconciliationStatus, LiveReconciliationSummary,
     PartialReconciliationPolicy, RuleCandidate, reconciliation_rule_reports,
     report_decided_by_balance,

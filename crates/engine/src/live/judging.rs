@@ -7,8 +7,8 @@ use futures_util::future::join_all;
 use super::databases::SharedDatabases;
 use crate::account::ProviderAccountContext;
 use payments::balance::Choice;
-use payments::live::{DatabaseRowMatches, ReconciliationState};
 use payments::time::Instant;
+use reconcile::{DatabaseRowMatches, ReconciliationState};
 
 /// The number of charges that are read from another provider at the same time.
 const READS_AT_ONCE: usize = 8;

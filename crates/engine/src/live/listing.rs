@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderAccount;
-use payments::live::{
+use payments::query::TimeWindow;
+use reconcile::{
     ChargeListingPurpose, ChargePeriodToList, ListingReach, ProviderChargeCache,
     ReconciliationFailure, ReconciliationRound, ReconciliationState, ReconciliationStep,
     merge_touching_windows,
 };
-use payments::query::TimeWindow;
 
 use super::databases::SlowDatabasePolicy;
 use super::slices::SliceQueue;

@@ -9,10 +9,10 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use tokio::sync::mpsc;
 
 use super::steps::ListingUser;
-use payments::live::{ChargePeriodToList, ListFailure, PaymentRow};
 use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::{ChargeListCursor, ChargePageBatch, HttpProvider};
+use reconcile::{ChargePeriodToList, ListFailure, PaymentRow};
 
 /// The number of paid rows whose charges fill one page, with some room for others.
 const PAID_ROWS_PER_PAGE: usize = 95;

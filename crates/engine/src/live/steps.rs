@@ -11,13 +11,13 @@ use crate::account::ProviderAccountContext;
 use crate::calibration::calibrate_provider;
 use payments::calibration::LookUpCalibrationResult;
 use payments::ids::ProviderAccount;
-use payments::live::{
-    ChargeId, ChargeListingPurpose, ChargePeriodToList, ListFailure, ListedCharge, ListedPeriod,
-    PaidRowChecksum, PaymentRow, ReconciliationFailure, ReconciliationRound, ReconciliationStep,
-};
 use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::{ChargeListCursor, HttpProvider};
+use reconcile::{
+    ChargeId, ChargeListingPurpose, ChargePeriodToList, ListFailure, ListedCharge, ListedPeriod,
+    PaidRowChecksum, PaymentRow, ReconciliationFailure, ReconciliationRound, ReconciliationStep,
+};
 use store::postgres::PgStore;
 
 /// The maximum number of paid rows that are compared in one reconciliation step. This limits memory use, and how much

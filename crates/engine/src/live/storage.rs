@@ -9,9 +9,9 @@ use crate::item_storage::{ItemStorage, LocalState, StorageError, json_files, rea
 use guard::plan::hash_plan_parts;
 use monitor::snapshot::StorageFaults;
 use payments::ids::ProviderName;
-use payments::live::{ChargeItems, ReconciliationState, TrackedCharge};
-use payments::shared::Shared;
 use provider::HttpProvider;
+use reconcile::shared::Shared;
+use reconcile::{ChargeItems, ReconciliationState, TrackedCharge};
 use store::postgres::PgStore;
 
 /// Returns the key under which a provider's progress is stored. It is a hash of the provider's name and account, and of

@@ -5,8 +5,8 @@ use monitor::remark::Remark;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::record::Record;
-use payments::rule::{LOST_RECORD_RULE_ID, RuleState, RuleViolation};
 use payments::time::Instant;
+use reconcile::rule::{LOST_RECORD_RULE_ID, RuleState, RuleViolation};
 use store::postgres::PgStore;
 
 #[derive(Debug, Default)]

@@ -1,10 +1,10 @@
 //! Finds the events that `[finish] resend` would have sent for the rehearsed payments.
 
 use monitor::store_error::StoreError;
-use payments::live::AccountCharge;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
 use provider::{EventQuery, EventsWanted};
+use reconcile::AccountCharge;
 use rehearsal::resend::RehearsedEvents;
 
 use super::Rehearsal;

@@ -7,8 +7,8 @@ use monitor::store_error::StoreError;
 use payments::balance::PaymentRowState;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::RecordId;
-use payments::live::{BookedRefundSelection, DatabaseRowMatches, RowMatchStrength, RuleCheck};
 use payments::query::TimeWindow;
+use reconcile::{BookedRefundSelection, DatabaseRowMatches, RowMatchStrength, RuleCheck};
 
 use crate::session::OperatorSession;
 

@@ -8,12 +8,13 @@ use std::collections::BTreeSet;
 use futures_util::future::join_all;
 use monitor::report::IncidentReport;
 use monitor::snapshot::Snapshot;
-use payments::application::{PurchaseOfEvent, UndeliveredEvent};
+use payments::balance::FindingAcknowledgementKey;
 use payments::balance::{FindingKind, PaymentRowState};
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::{ProviderRef, RecordId};
-use payments::live::{FindingAcknowledgementKey, RowMatchStrength};
 use provider::ListNotRead;
+use reconcile::RowMatchStrength;
+use reconcile::{PurchaseOfEvent, UndeliveredEvent};
 
 use crate::account::ProviderAccountContext;
 use crate::rowless::CONCURRENT_READS;

@@ -8,11 +8,11 @@ use std::io;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use payments::mask::SensitiveDataMasker;
 use payments::time::{Instant, Seconds};
 use responses::HttpResponseCounts;
 use responses::split::{LineSplitter, RawLine};
 use responses::tally::{LogOptions, LogResponseCounter};
+use safetext::mask::SensitiveDataMasker;
 use subprocess::ProcessGroup;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::process::Command;

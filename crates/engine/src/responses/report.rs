@@ -1,10 +1,10 @@
 //! Adds the HTTP response counts from an access log or Prometheus to a snapshot. They go into the
 //! same fields as counts that are read from a database table.
 
+use monitor::rates::{RecentResponseCounts, ResponseCountsPerMinute};
 use monitor::remark::Remark;
 use monitor::snapshot::{RejectedClient, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
-use payments::rates::{RecentResponseCounts, ResponseCountsPerMinute};
 use payments::record::Record;
 use payments::time::{self, Instant};
 use responses::{HttpResponseCounts, MISSING_VALUE_PLACEHOLDER};

@@ -8,11 +8,11 @@ use super::{BulkSelection, ProposedRecoveryStep};
 use crate::payment_state::PaymentState;
 use payments::balance::FindingKind;
 use payments::ids::{OrderId, RecordId};
-use payments::live::ReconciliationFinding;
 use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::record::{RecordDetail, RecordStatus};
+use reconcile::ReconciliationFinding;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{RuleFileError, rule_setting_keys};
-use payments::rule::{RuleMetadata, Severity};
 use payments::time::Seconds;
+use reconcile::rule::{RuleMetadata, Severity};
 
 /// The keys that every header needs, each with an example of its value.
 const REQUIRED_HEADER_KEYS: &[(&str, &str)] = &[

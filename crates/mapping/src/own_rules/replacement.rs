@@ -11,7 +11,7 @@ use crate::library;
 use crate::named_query::NamedQuery;
 use crate::profile::{self, PreparedRule, QueryProfile};
 use crate::statement::Checked;
-use payments::rule::RuleMetadata;
+use reconcile::rule::RuleMetadata;
 
 /// A file in the folder that `--queries` names, or in a subfolder. It is meant to replace a built-in query or rule.
 #[derive(Debug, Clone, PartialEq, Eq)]

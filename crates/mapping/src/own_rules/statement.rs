@@ -5,7 +5,7 @@ use crate::database::{Database, ResultColumnTypes};
 use crate::gate::SqlFunctionCall;
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
-use payments::rule::MAX_VIOLATIONS_PER_RULE;
+use reconcile::rule::MAX_VIOLATIONS_PER_RULE;
 
 /// The SQL template that wraps a custom rule's query; its subquery `given` declares the types of the parameters that
 /// the query does not use. It has no WITH list of mapped relations, so every table name in the query means the user's

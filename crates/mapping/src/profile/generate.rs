@@ -14,9 +14,9 @@ use crate::working_set::KeyQueries;
 use crate::{ColumnRoleSource, Mapping, Relation, RelationMapping, Schema};
 use monitor::snapshot::Signal;
 use payments::application::FinishViaApplicationConfig;
-use payments::rule::PAYMENT_VS_ORDER_RULE_IDS;
 use payments::terms::{BookedIn, OrderPaymentModel, ServiceRowWriteSupport, TableMappingVersion};
 use payments::time::Seconds;
+use reconcile::rule::PAYMENT_VS_ORDER_RULE_IDS;
 use triage::case::PaymentsAllowedPerOrder;
 
 /// The parts of the table mapping that each monitored count, such as stuck records, needs.
@@ -77,12 +77,12 @@ fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -
     // Only Adyen's customers need it, so it is listed only where it runs.
     profile
         .rules_off
-        .retain(|(rule, _)| rule.id != payments::rule::ADYEN_EVENT_RULE_ID);
+        .retain(|(rule, _)| rule.id != reconcile::rule::ADYEN_EVENT_RULE_ID);
     // A service that keeps only idempotency records knows no payer.
     if schema.table(Relation::Payments).is_none() {
         profile
             .rules_off
-            .retain(|(rule, _)| rule.id != payments::rule::LOOK_ALIKE_RULE_ID);
+            .retain(|(rule, _)| rule.id != reconcile::rule::LOOK_ALIKE_RULE_ID);
     }
     for file in &mut profile.rules {
         file.proof = file

@@ -1,8 +1,8 @@
 //! Parses the header of a built-in rule: its comment lines of the form `-- key: value`.
 
 use super::UniqueIndexEnforcingRule;
-use payments::rule::RuleMetadata;
 use payments::time::Seconds;
+use reconcile::rule::RuleMetadata;
 
 /// The content of a built-in rule's header: the rule, the settings that it needs, and the unique index that enforces
 /// it.

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::{Alarm, AlarmThresholds, Consequence, Level};
+use crate::rates::ResponseCountsPerMinute;
 use crate::responses::{ErrorStatus, HOUR, JudgedRate, Methods, RateVerdict, ResponseSample};
 use crate::snapshot::{REJECTED_CLIENTS_WINDOW, RejectedClient, Snapshot};
 use payments::ids::Scope;
-use payments::rates::ResponseCountsPerMinute;
 use payments::time::{Instant, Seconds};
 
 /// One status, and all that its alarm is made from.

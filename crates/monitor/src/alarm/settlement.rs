@@ -4,7 +4,7 @@
 use super::{Alarm, Consequence, Level};
 use crate::snapshot::Snapshot;
 use payments::money::Totals;
-use payments::settlement::{BreakKind, SettlementBreak};
+use reconcile::settlement::{BreakKind, SettlementBreak};
 
 const SETTLEMENT_ALARM_KEY: &str = "settlement";
 

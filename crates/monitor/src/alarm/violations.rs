@@ -3,8 +3,8 @@
 
 use super::{Alarm, Consequence, Level};
 use crate::snapshot::Snapshot;
-use payments::live::is_live_reconciliation_rule;
-use payments::rule::{RuleReport, RuleState, Severity};
+use reconcile::is_live_reconciliation_rule;
+use reconcile::rule::{RuleReport, RuleState, Severity};
 
 /// The alarm texts of the built-in rules. Each row has the rule's id, the text for one violation, the
 /// text for several, and the words after the sum of money. Custom rules use their own description.

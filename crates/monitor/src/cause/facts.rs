@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::rates::ResponseCounts;
 use crate::responses::{ErrorStatus, HIGH_SHARE};
 use crate::snapshot::{PROVIDER_STATS_WINDOW, Snapshot};
 use payments::ids::ProviderName;
-use payments::rates::ResponseCounts;
 use payments::record::{Record, RecoveryPoint};
 use payments::time::{Instant, Seconds, format_time_dated_unless_today};
 

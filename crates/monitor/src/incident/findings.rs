@@ -7,10 +7,10 @@ use crate::lookup_summary::PaymentLookupSummary;
 use guard::payment_state::PaymentState;
 use payments::balance::FindingKind;
 use payments::ids::RecordId;
-use payments::live::ReconciliationFinding;
 use payments::money::Money;
 use payments::next_step::{NextStep, ResumeKind};
 use payments::record::Record;
+use reconcile::ReconciliationFinding;
 
 #[derive(Debug, Clone)]
 pub struct PurchaseFindings {

@@ -6,9 +6,9 @@ use super::{FindingsByPurchase, Incident, NextSteps, OpenPayments};
 use crate::lookup_summary::PaymentLookupSummary;
 use guard::saved_plan::{BulkSelection, PurchasesInState};
 use payments::ids::RecordId;
-use payments::live::ReconciliationFinding;
 use payments::record::{Record, RecordStatus};
 use payments::time::Instant;
+use reconcile::ReconciliationFinding;
 
 struct PlanLookups(HashMap<RecordId, PaymentLookupSummary>);
 

@@ -6,15 +6,16 @@
 use std::collections::BTreeSet;
 
 use payments::balance::FindingKind;
+use payments::balance::MoneyRule;
 use payments::command_line::CommandLine;
 use payments::ids::{OrderId, RecordId};
-use payments::live::{
-    LiveReconciliationStatus, LiveReconciliationSummary, MoneyRule, PurchaseName,
-    ReconciliationFinding, VIOLATION_OPENING_PERIOD, is_live_reconciliation_rule,
-};
 use payments::record::Record;
-use payments::rule::{LOOK_ALIKE_RULE_ID, RuleReport};
 use payments::time::{Instant, format_timestamp};
+use reconcile::rule::{LOOK_ALIKE_RULE_ID, RuleReport};
+use reconcile::{
+    LiveReconciliationStatus, LiveReconciliationSummary, PurchaseName, ReconciliationFinding,
+    VIOLATION_OPENING_PERIOD, is_live_reconciliation_rule,
+};
 
 use super::IncidentReport;
 use crate::alarm::{Alarm, AlarmThresholds, Level, compute_alarms_for_snapshot};
@@ -101,7 +102,9 @@ impl IncidentReport {
     pub fn add_unfinished_rule_checks(&mut self, snapshot: &Snapshot) {
         let needed = VIOLATION_OPENING_PERIOD.before(snapshot.db_now);
         for report in &snapshot.rules {
-            if MoneyRule::of_report(report).is_some() && report.checked_back_to() > Some(needed) {
+            if MoneyRule::with_id(&report.rule.id).is_some()
+                && report.checked_back_to() > Some(needed)
+            {
                 self.problems.push(format!("Rule {} has not read the older rows yet. Write the report again in a moment, or run unstuck report.", report.rule.id));
             }
         }

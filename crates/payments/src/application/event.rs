@@ -61,7 +61,7 @@ pub enum EventSearch {
 
 impl WebhookEvent {
     /// Returns the end of Stripe's own retries, which may have passed.
-    pub(crate) fn retried_until(&self) -> Option<Instant> {
+    pub fn retried_until(&self) -> Option<Instant> {
         match self.delivery {
             Delivery::Delivered => None,
             Delivery::Undelivered => Some(STRIPE_RETRIES_FOR.after(self.created_at?)),
@@ -70,7 +70,7 @@ impl WebhookEvent {
 }
 
 /// Formats the end of Stripe's retries. It is at most three days away, so the weekday names it.
-pub(crate) fn format_retry_end(until: Instant) -> String {
+pub fn format_retry_end(until: Instant) -> String {
     until.format("%A %H:%MZ").to_string()
 }
 

@@ -1,11 +1,13 @@
 //! What people have decided or were told about a purchase. A later answer must not go against it.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 
 use super::{FindingKind, Row};
 use crate::evidence::ObservedCharge;
-use crate::ids::ProviderRef;
-use crate::live::{FindingAcknowledgementKey, MoneyRule};
+use crate::ids::{ProviderName, ProviderRef};
+use crate::money::Money;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -16,6 +18,60 @@ pub struct Decisions {
     /// Whether some stored choices could not be read.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub are_incomplete: bool,
+}
+
+/// Identifies a finding in an acknowledgement. The key changes with the kind and the amount, so
+/// that a finding that gets worse is raised again.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct FindingAcknowledgementKey(String);
+
+impl FindingAcknowledgementKey {
+    pub fn for_charge(
+        provider: &ProviderName,
+        kind: FindingKind,
+        charge: &ProviderRef,
+        money: Option<&Money>,
+    ) -> Self {
+        Self(format!(
+            "{provider}:{kind}:{charge}:{}",
+            money.map_or(0, |money| money.minor)
+        ))
+    }
+
+    pub fn new(text: impl Into<String>) -> Self {
+        Self(text.into())
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Display for FindingAcknowledgementKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// A question about a paid row that only its charge answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MoneyRule {
+    /// Rule I1: the order has several paid rows.
+    PaidTwice,
+    /// Rule I17: the order is not paid.
+    NoOrder,
+}
+
+impl MoneyRule {
+    pub fn with_id(id: &str) -> Option<Self> {
+        match id {
+            "I1" => Some(Self::PaidTwice),
+            "I17" => Some(Self::NoOrder),
+            _ => None,
+        }
+    }
 }
 
 /// A charge to keep, as it is stored.

@@ -59,11 +59,7 @@ pub struct StoredRow {
 
 impl StoredRow {
     /// Returns the pending row that a charge would have, had the shop written one before it.
-    pub(crate) fn of_charge(
-        charge: &ObservedCharge,
-        order_state: OrderState,
-        total: Option<i64>,
-    ) -> Self {
+    pub fn of_charge(charge: &ObservedCharge, order_state: OrderState, total: Option<i64>) -> Self {
         let mut row = Self::of_record(
             RecordId::of_charge(&charge.provider_ref),
             PaymentRowState::Unfinished,

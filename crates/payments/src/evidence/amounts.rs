@@ -38,7 +38,7 @@ impl ObservedCharge {
     }
 
     /// Returns the reason that was given to [`Self::unreadable`].
-    pub(crate) fn why_unreadable(&self) -> Option<&str> {
+    pub fn why_unreadable(&self) -> Option<&str> {
         let is_unreadable = self.class == ChargeStatusClass::Unrecognised
             && self.money.currency.is_empty()
             && !self.raw.is_empty();

@@ -21,14 +21,14 @@ pub struct OrderTimeSpan {
 
 impl OrderTimeSpan {
     /// Returns the earliest time at which the order can have been charged.
-    pub(crate) fn earliest_possible_charge_time(self) -> Instant {
+    pub fn earliest_possible_charge_time(self) -> Instant {
         MAX_CHARGE_TIME_BEFORE_ORDER.before(self.began_at)
     }
 }
 
 /// Shows that every charge which an order had in a period would have been seen.
 ///
-/// Only [`crate::live::ProviderChargeCache::prove_all_charges_seen`] constructs one.
+/// Only `prove_all_charges_seen` in the crate `reconcile` constructs one, which a lint enforces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AbsenceProof {
     period: TimeWindow,
@@ -39,13 +39,13 @@ pub struct AbsenceProof {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum AbsenceProofSource {
+pub enum AbsenceProofSource {
     Search,
     List,
 }
 
 impl AbsenceProof {
-    pub(crate) fn new(period: TimeWindow, source: AbsenceProofSource, lag: Seconds) -> Self {
+    pub fn new(period: TimeWindow, source: AbsenceProofSource, lag: Seconds) -> Self {
         Self {
             period,
             source,

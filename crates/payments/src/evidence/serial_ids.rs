@@ -12,7 +12,7 @@ use crate::time::{Instant, Seconds};
 const MAX_DIGITS: usize = 9;
 
 /// A row that was written first can seem this much younger than its charge, because providers round their times.
-pub(crate) const SAME_MOMENT: Seconds = Seconds(5);
+pub const SAME_MOMENT: Seconds = Seconds(5);
 
 /// Says what is wrong with such a charge. It follows the charge's name.
 pub const REUSED_ID: &str = "is older than the order or payment whose id it carries, so it may be another \
@@ -36,14 +36,14 @@ pub struct SerialIds {
 
 /// An id on a charge, and the time at which its order or payment began in our database.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct NamedRow<'a> {
+pub struct NamedRow<'a> {
     pub id: &'a str,
     pub began_at: Instant,
 }
 
 impl SerialIds {
     /// Whether all that ties a charge to a purchase are serial ids of younger rows.
-    pub(crate) fn are_reused(
+    pub fn are_reused(
         &self,
         charge: &ObservedCharge,
         order: Option<NamedRow<'_>>,

@@ -448,7 +448,7 @@ fn the_charge_that_was_named_first_is_kept() {
 
 #[test]
 fn an_acknowledged_purchase_keeps_its_finding_and_owes_no_refund() {
-    let key = payments::live::FindingAcknowledgementKey::new("stripe:charged_twice:ch_1:5000");
+    let key = payments::balance::FindingAcknowledgementKey::new("stripe:charged_twice:ch_1:5000");
     let balance = paid_twice_after(Decisions {
         acknowledged: vec![key],
         ..Decisions::default()

@@ -8,8 +8,6 @@ mod ids;
 #[cfg(test)]
 mod links;
 #[cfg(test)]
-mod mask;
-#[cfg(test)]
 mod money;
 #[cfg(test)]
 mod policy;
@@ -29,14 +27,5 @@ mod recovery_overdue;
 mod recovery_uncharged;
 #[cfg(test)]
 mod spelling;
-#[cfg(test)]
-#[cfg(test)]
-mod text;
-#[cfg(test)]
-mod text_glyphs;
-#[cfg(test)]
-mod text_markdown;
-#[cfg(test)]
-mod text_wide;
 #[cfg(test)]
 mod time;

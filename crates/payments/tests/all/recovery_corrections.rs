@@ -1,8 +1,8 @@
 //! The corrections in the recovery table.
 
+use payments::balance::FindingAcknowledgementKey;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::ProviderRef;
-use payments::live::FindingAcknowledgementKey;
 use payments::payment::PaymentStatus;
 use payments::record::{RecordDetail, SiblingPayment};
 use payments::recovery::{Correction, RecoveryStep, StepRefusal};

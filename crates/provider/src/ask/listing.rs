@@ -7,9 +7,9 @@ use futures_util::future::try_join_all;
 use payments::evidence::{ChargeStatusClass, LookupTraceEntry, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::links::ChargeMetadataFields;
-use payments::live::ChangeListPage;
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
+use reconcile::ChangeListPage;
 
 use super::super::adapter::{
     ChargeListTimeFilter, ListedChargeDetail, LookUpDefinition, ProviderFilterSupport,

@@ -9,7 +9,6 @@ use sha2::{Digest as _, Sha256};
 
 use payments::evidence::{LookupSubject, LookupTraceEntry, ResponseUse};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
-use payments::text::encode_hex;
 use payments::time::{Instant, Seconds, age};
 
 use super::super::adapter::{ChargeListTimeFilter, LookUpDefinition};
@@ -294,7 +293,7 @@ fn summarize_page_requests_in_trace(mut list: FetchedChargeList, kept: usize) ->
             )),
             answered: "200".to_owned(),
             response: Some(ResponseUse::Read),
-            body_sha256: Some(encode_hex(&digest.finalize())),
+            body_sha256: Some(hex::encode(digest.finalize())),
             ..LookupTraceEntry::default()
         });
     }

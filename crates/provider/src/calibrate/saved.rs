@@ -13,9 +13,8 @@ use strum::VariantArray as _;
 
 use payments::calibration::ProviderCalibrationReport;
 use payments::calibration::probe::PaidPaymentSample;
+use payments::fingerprint::join_length_prefixed;
 use payments::links::ChargeLinkColumn;
-use payments::live::join_length_prefixed;
-use payments::text::encode_hex;
 
 use super::super::auth::ProviderAuthScheme;
 use super::super::clock;
@@ -81,7 +80,7 @@ impl HttpProvider {
 }
 
 fn sha256_of_joined_parts<'t>(parts: impl IntoIterator<Item = &'t str>) -> String {
-    encode_hex(&Sha256::digest(join_length_prefixed(parts)))
+    hex::encode(Sha256::digest(join_length_prefixed(parts)))
 }
 
 fn paid_row_hash(row: &PaidPaymentSample) -> String {

@@ -10,9 +10,9 @@ use payments::application::{
 };
 use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderAccount, ProviderRef};
-use payments::live::AccountCharge;
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
+use reconcile::AccountCharge;
 
 use super::stage::Stage;
 use super::{EventListSettings, ListNotRead, creation_time, text_at, with_parameter};

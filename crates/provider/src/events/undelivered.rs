@@ -1,11 +1,10 @@
 //! Reads Stripe's events without asking about any charge: all that are undelivered, or just the newest.
 
-use payments::application::{
-    Redelivery, ResendCommand, STRIPE_KEEPS_EVENTS_FOR, UndeliveredEvent, is_stripe_id,
-};
+use payments::application::{Redelivery, ResendCommand, STRIPE_KEEPS_EVENTS_FOR, is_stripe_id};
 use payments::evidence::LiveOrTestMode;
 use payments::ids::ProviderRef;
 use payments::query::TimeWindow;
+use reconcile::UndeliveredEvent;
 
 use super::stage::Stage;
 use super::{EventListSettings, ListNotRead, creation_time, text_at, with_parameter};

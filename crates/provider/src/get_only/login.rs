@@ -6,7 +6,7 @@ use reqwest::RequestBuilder;
 use reqwest::header::AUTHORIZATION;
 use secrecy::{ExposeSecret as _, SecretString};
 
-use payments::fault::step;
+use failpoint::step;
 use payments::time::{Instant, Seconds};
 
 use super::{ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};

@@ -9,7 +9,7 @@ use super::super::adapter::LookUpConsistency;
 use super::{LookUpRequestKind, ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
 use crate::answer::outage_meaning;
 use crate::breaker::{CircuitBreaker, Outage, Unanswered};
-use payments::fault::step;
+use failpoint::step;
 
 /// The number of times that a request is repeated after a 429.
 const MAX_RATE_LIMIT_RETRIES: usize = 3;

@@ -6,7 +6,6 @@ use std::sync::{Mutex, PoisonError};
 
 use sha2::{Digest as _, Sha256};
 
-use payments::text::encode_hex;
 use payments::time::{Instant, Seconds, age};
 
 use super::{ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
@@ -111,5 +110,5 @@ fn generate_request_nonce(now: Instant) -> Option<InjectionSafeId> {
     static NONCE_COUNTER: AtomicU64 = AtomicU64::new(0);
     let count = NONCE_COUNTER.fetch_add(1, Ordering::Relaxed);
     let digest = Sha256::digest(format!("{now:?} {} {count}", std::process::id()));
-    InjectionSafeId::new(&encode_hex(digest.get(..16)?))
+    InjectionSafeId::new(&hex::encode(digest.get(..16)?))
 }

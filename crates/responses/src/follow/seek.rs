@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io;
 
-use payments::rates::ResponseCountsPerMinute;
+use monitor::rates::ResponseCountsPerMinute;
 use payments::time::{Instant, Seconds};
 
 use super::cursor::read_bytes_at_offset;

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use monitor::snapshot::RejectedClient;
-use payments::ids::Scope;
-use payments::rates::{
+use monitor::rates::{
     HttpResponseCountOrigin, ResponseCounts, ResponseCountsPerMinute, is_read_method,
 };
+use monitor::snapshot::RejectedClient;
+use payments::ids::Scope;
 use payments::time::{Instant, Seconds};
 use serde::Deserialize;
 

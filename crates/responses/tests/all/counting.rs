@@ -1,6 +1,6 @@
 //! From lines to counts, and the logs whose counts are not known.
 
-use payments::rates::{LogLineCounts, ResponseCountsPerMinute};
+use monitor::rates::{LogLineCounts, ResponseCountsPerMinute};
 use payments::time::Seconds;
 use responses::HttpResponseCounts;
 use responses::filter::LoggedRequestFilter;

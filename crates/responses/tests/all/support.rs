@@ -1,6 +1,6 @@
 //! A fixed time, and log lines around it.
 
-use payments::rates::ResponseCountsPerMinute;
+use monitor::rates::ResponseCountsPerMinute;
 use payments::time::{Instant, Seconds};
 use responses::HttpResponseCounts;
 

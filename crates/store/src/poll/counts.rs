@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
-use payments::live::HarmlessOpenPaymentCriteria;
+use reconcile::HarmlessOpenPaymentCriteria;
 use tokio::time::Instant;
 
 use super::lists::MAX_LIST_CACHE_AGE;

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use monitor::snapshot::{Signal, SignalCount};
 use payments::answer::DatabaseQueryOutcome;
-use payments::live::HarmlessOpenPaymentCriteria;
 use payments::payment::PaymentStatus;
 use payments::record::Record;
+use reconcile::HarmlessOpenPaymentCriteria;
 use tokio::time::Instant;
 
 use crate::connect::{DatabaseInspection, QueryTransaction};

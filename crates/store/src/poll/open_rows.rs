@@ -6,7 +6,7 @@ use mapping::named_query::NamedQuery;
 use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
-use payments::live::HarmlessOpenPaymentCriteria;
+use reconcile::HarmlessOpenPaymentCriteria;
 
 use super::SharedPollingState;
 use super::counts::HealthSignalCountQuery;

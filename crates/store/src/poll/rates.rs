@@ -14,9 +14,9 @@ use crate::lock_ignoring_poison;
 use crate::reading::{SqlParameter, StatementRequest, expect_single_row};
 use crate::rows::RequestsPerMinuteRow;
 use mapping::named_query::NamedQuery;
+use monitor::rates::ResponseCountsPerMinute;
 use monitor::responses::QUIET_SAMPLE_SIZE;
 use monitor::store_error::StoreError;
-use payments::rates::ResponseCountsPerMinute;
 use payments::time::{Instant, Seconds};
 
 /// The number of rows of the service's HTTP requests that one query reads.
@@ -262,7 +262,7 @@ fn start_of_next_minute(instant: Instant) -> Instant {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use payments::rates::ResponseCounts;
+    use monitor::rates::ResponseCounts;
 
     fn test_time_at_minute(minute: i64) -> Instant {
         DateTime::from_timestamp(1_800_000_000 + minute * 60, 0).unwrap()

@@ -29,8 +29,8 @@ use monitor::checking::SCANNING_TABLES;
 use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
 use payments::policy::RuleParameters;
-use payments::rule::{RuleMetadata, RuleReport, RuleState, RuleViolation};
 use payments::time::{Instant, Seconds};
+use reconcile::rule::{RuleMetadata, RuleReport, RuleState, RuleViolation};
 
 /// How far back the first poll checks a rule. Background work checks the older rows in slices.
 const FIRST_RULE_CHECK_LOOKBACK: Seconds = Seconds(60);

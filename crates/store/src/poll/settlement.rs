@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use monitor::store_error::StoreError;
-use payments::settlement::{Reconciliation, SettlementBreak};
+use reconcile::settlement::{Reconciliation, SettlementBreak};
 use tokio::time::Instant;
 
 use super::lists::{POLL_TO_LIST_TIMEOUT_RATIO, scaled_page_size};

@@ -19,9 +19,9 @@ use payments::ids::{
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
-use payments::settlement::BreakKind;
 use payments::time::Instant;
 use payments::timeline::TimelineEvent;
+use reconcile::settlement::BreakKind;
 use triage::candidates::MatchedField;
 
 pub(crate) trait Column: Sized {

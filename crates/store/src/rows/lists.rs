@@ -2,12 +2,12 @@
 
 use super::ResultRowReader;
 use super::column::Field;
+use monitor::rates::ResponseCounts;
 use monitor::snapshot::{Signal, SignalCount};
 use monitor::store_error::StoreError;
-use payments::live::OpenPaymentCountsWithoutRisk;
 use payments::money::{ExactOrCappedCount, Money, MoneyAtRisk, Totals};
-use payments::rates::ResponseCounts;
 use payments::time::Instant;
+use reconcile::OpenPaymentCountsWithoutRisk;
 
 /// What a row of the query `get_pulse` counts: either a monitored health signal, or a group of open payments.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 
 use super::{Charge, ChargeWarning, Operations, Payment, SupportCase};
+use payments::balance::FindingAcknowledgementKey;
 use payments::balance::StoredRow;
 use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{ChargeExtras, ObservedCharge};
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope, Tenant};
-use payments::live::FindingAcknowledgementKey;
-use payments::mask::SensitiveDataMasker;
+use safetext::mask::SensitiveDataMasker;
 
 /// Masks personal data in ids. Equal ids stay equal.
 macro_rules! hide_ids {

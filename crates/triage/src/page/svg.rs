@@ -4,8 +4,8 @@
 use super::format_timeline_date_range;
 use crate::lanes::CaseTimeline;
 use crate::sequence::{DiagramColourRole, SequenceDiagram};
-use payments::text::glyphs::Charset;
-use payments::text::wide::{EndKeptOnTruncation, escaped_text_width, truncate_to_width};
+use safetext::glyphs::Charset;
+use safetext::wide::{EndKeptOnTruncation, escaped_text_width, truncate_to_width};
 
 const DIAGRAM_WIDTH_COLUMNS: usize = 150;
 /// The width of one character cell in pixels.

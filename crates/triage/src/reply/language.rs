@@ -10,8 +10,8 @@ use strum::VariantArray;
 
 use crate::zone::{ShopTimeZone, shop_local_time};
 use payments::money::Money;
-use payments::text::safe_text;
 use payments::time::Instant;
+use safetext::safe_text;
 
 /// The built-in files of customer replies, by language code. The first is the default.
 const BUILT_IN_LANGUAGE_FILES: &[(&str, &str)] = &[

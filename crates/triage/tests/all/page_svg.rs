@@ -74,7 +74,7 @@ fn the_image_has_the_words_of_the_drawing_and_no_row_leaves_it() {
         let lanes = lanes(what, 2);
         let image = render_timeline_svg(&lanes, "t", "s");
         for row in triage::sequence::SequenceDiagram::from_case_timeline(&lanes)
-            .draw(150, payments::text::glyphs::Charset::Unicode)
+            .draw(150, safetext::glyphs::Charset::Unicode)
         {
             assert!(
                 row.iter().map(|(_, text)| text.width()).sum::<usize>() <= 150,

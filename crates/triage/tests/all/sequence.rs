@@ -1,7 +1,7 @@
 //! What happened, drawn as a sequence.
 
-use payments::text::glyphs::Charset;
 use payments::timeline::{TimelineEntry, TimelineEvent};
+use safetext::glyphs::Charset;
 use triage::sequence::*;
 
 fn entry(second: i64, what: &str, event: TimelineEvent) -> TimelineEntry {

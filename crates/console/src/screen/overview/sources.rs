@@ -7,8 +7,8 @@ use monitor::alarm::{AlarmThresholds, Level, format_tenths_as_percent, signal_al
 use monitor::checking::FirstRead;
 use monitor::responses::{ErrorStatus, JudgedRate, RateVerdict};
 use monitor::snapshot::{ProviderHealth, Signal, Snapshot};
-use payments::live::{LiveReconciliationStatus, LiveReconciliationSummary};
 use payments::time::{Seconds, age, format_duration_for_prose};
+use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 
 /// An open transaction is shown from this age on, beside unresolved payments, which it may explain.
 const LONG_TRANSACTION: Seconds = Seconds(60);

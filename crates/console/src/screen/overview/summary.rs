@@ -20,11 +20,11 @@ use monitor::responses::ErrorStatus;
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
 use payments::balance::FindingKind;
-use payments::rule::RuleReport;
-use payments::text::glyphs::Charset;
 use payments::time::{
     self, Instant, Now, Seconds, age, format_duration_for_prose, format_time_of_day,
 };
+use reconcile::rule::RuleReport;
+use safetext::glyphs::Charset;
 
 mod checklist;
 mod others;

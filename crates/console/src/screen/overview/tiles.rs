@@ -16,8 +16,8 @@ use monitor::alarm::{Level, format_tenths_as_percent};
 use monitor::responses::{ErrorStatus, JudgedRate, RateVerdict};
 use monitor::snapshot::Signal;
 use payments::money::Totals;
-use payments::rule::RuleState;
 use payments::time::{Seconds, age, format_duration_for_prose};
+use reconcile::rule::RuleState;
 
 struct Tile {
     title: &'static str,

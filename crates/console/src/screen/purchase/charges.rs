@@ -1,8 +1,8 @@
 //! Draws the charges of a purchase, with KEEP or REFUND beside each if it was charged twice.
 
 use crate::ui::{Line, StyleRole, tone_role};
-use payments::text::glyphs::Charset;
-use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
+use safetext::glyphs::Charset;
+use safetext::wide::{Align, EndKeptOnTruncation, fit_to_width};
 use triage::page::charges::{Advice, ChargeRow};
 
 /// The maximum number of charges shown. A case may have hundreds.

@@ -2,8 +2,8 @@
 
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, StyleRole};
-use payments::text::glyphs::Charset;
-use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
+use safetext::glyphs::Charset;
+use safetext::wide::{Align, EndKeptOnTruncation, fit_to_width};
 use triage::candidates::{MAX_SEARCH_CANDIDATES, PaymentSearchMatch, customer_payment_table_rows};
 use triage::case::SupportCase;
 

@@ -16,11 +16,11 @@ use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use monitor::store_error::StoreError;
 use payments::ids::{OrderId, ProviderRef, RecordId};
-use payments::mask::SensitiveDataMasker;
 use payments::money::Totals;
-use payments::text::safe_truncated_text;
 use payments::time::format_timestamp;
 use payments::time::{Instant, Seconds};
+use safetext::mask::SensitiveDataMasker;
+use safetext::safe_truncated_text;
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
 use triage::verdict::DoubleChargeCause;
 

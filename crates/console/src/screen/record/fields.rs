@@ -9,9 +9,9 @@ use document::record::describe_lease;
 use monitor::cause;
 use payments::ids::RecordId;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
-use payments::text::safe_truncated_text;
 use payments::time::{Now, format_duration};
 use payments::time::{format_time_dated_unless_today, format_time_of_day};
+use safetext::safe_truncated_text;
 
 /// Returns the lines that show the payment's progress and its main ids, such as the order number.
 pub fn progress_and_id_lines(

@@ -12,10 +12,10 @@ use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::recovery::RecoveryStep;
-use payments::rule::RuleViolation;
 use payments::terms::OperatorHoldKind;
-use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{Instant, Now, Seconds, format_duration, format_time_of_day, time_until};
+use reconcile::rule::RuleViolation;
+use safetext::wide::{EndKeptOnTruncation, truncate_to_width};
 
 const RESPONSE_REPLAYED_TEXT: &str = "Retries receive the stored response.";
 const HOLD_ENDS_TEXT: &str = "The hold expires by itself. To release it, press a, then u.";

@@ -7,9 +7,9 @@ use crate::ui::{Line, StyleRole, document_lines};
 use document::record::add_lookups;
 use payments::ids::RecordId;
 use payments::record::{Record, RecoveryPoint};
-use payments::text::safe_truncated_text;
-use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width};
 use payments::time::{Instant, Now, age, format_duration};
+use safetext::safe_truncated_text;
+use safetext::wide::{Align, EndKeptOnTruncation, fit_to_width};
 
 /// Returns the record's timeline: its events, oldest first, followed by the recovery points that were not reached.
 pub fn timeline_lines(data: &ConsoleData, id: &RecordId) -> Vec<Line> {

@@ -1,8 +1,8 @@
 //! Exports the open breaks as a sheet, for settling them with the provider.
 
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
-use payments::settlement::{Reconciliation, SettlementBreak};
 use payments::time::format_timestamp;
+use reconcile::settlement::{Reconciliation, SettlementBreak};
 
 const BREAK_EXPORT_HEADERS: &str = "break,kind,provider,provider_ref,scope,key,order,payment,ours,ours_currency,theirs,theirs_currency,\
                      at,first_seen,owner,report,line";

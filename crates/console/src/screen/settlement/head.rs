@@ -14,10 +14,10 @@ use crate::ui::widgets::rows::{self, styled_span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use payments::money::Totals;
-use payments::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
-use payments::text::glyphs::Charset;
-use payments::text::wide::{EndKeptOnTruncation, truncate_to_width};
 use payments::time::{Instant, Now, age, format_duration, format_hh_mm_dated_unless_today};
+use reconcile::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
+use safetext::glyphs::Charset;
+use safetext::wide::{EndKeptOnTruncation, truncate_to_width};
 
 /// Returns the instructions that are shown while no settlement report is loaded.
 pub fn no_settlement_report_lines() -> Vec<Line> {

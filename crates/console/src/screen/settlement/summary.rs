@@ -2,10 +2,10 @@
 
 use super::weigh::{break_amount_difference, break_start_time};
 use crate::ui::{Line, StyleRole};
-use payments::settlement::{BreakKind, LoadedSettlementReport, SettlementBreak};
 use payments::time::{
     Instant, age, format_duration, format_hh_mm_dated_unless_today, format_time_of_day,
 };
+use reconcile::settlement::{BreakKind, LoadedSettlementReport, SettlementBreak};
 
 /// Returns the severity marker and style for a kind of break. The kinds in which a customer may have paid for nothing,
 /// or paid twice, are critical.

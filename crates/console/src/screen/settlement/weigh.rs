@@ -3,8 +3,8 @@
 use std::cmp::Ordering;
 
 use payments::money::{Money, Totals};
-use payments::settlement::{BreakKind, SettlementBreak};
 use payments::time::{Instant, Seconds, age};
+use reconcile::settlement::{BreakKind, SettlementBreak};
 
 /// A break older than this cannot be explained by the normal delay between two systems.
 pub const OVERDUE_BREAK_AGE: Seconds = Seconds(24 * 3_600);

@@ -1,7 +1,7 @@
 //! A bar chart with one bar in each column. A value that is not known is a `?`, and never an empty bar.
 
 use crate::ui::{Appearance, Line, StyleRole};
-use payments::text::glyphs::Charset;
+use safetext::glyphs::Charset;
 
 /// The width in columns of the scale to the left of the chart.
 pub const Y_AXIS_WIDTH: usize = 6;

@@ -4,9 +4,9 @@
 //! available".
 
 use crate::ui::{Line, StyleRole};
-use payments::text::glyphs::Charset;
-use payments::text::wide::{Align, EndKeptOnTruncation, fit_to_width, wrap_to_width};
 use payments::time::{Instant, format_time_of_day};
+use safetext::glyphs::Charset;
+use safetext::wide::{Align, EndKeptOnTruncation, fit_to_width, wrap_to_width};
 use triage::lanes::{CaseTimeline, CaseTimelineEntry, EmptyLaneReason, TimelineLane};
 use triage::page::{MAX_SHOWN_TIMELINE_ENTRIES, format_timeline_time_in_zone};
 use triage::sequence::{DiagramColourRole, SequenceDiagram};

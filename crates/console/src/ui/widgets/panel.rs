@@ -1,7 +1,7 @@
 //! The titled panel of every screen, and a dialog: a box over a screen that is still visible around it.
 
-use payments::text::glyphs::Charset;
 use ratatui::layout::Rect;
+use safetext::glyphs::Charset;
 
 use crate::ui::layout::{
     LayoutSize, centred_rect, inset_horizontally, split_bottom, split_columns,

@@ -1,6 +1,6 @@
 //! A row of bars for a series: heights from a glyph set, a `?` where nothing is known.
 
-use payments::text::glyphs::Glyphs;
+use safetext::glyphs::Glyphs;
 
 /// Draws the last `width` values. An unknown value is `?`, never a low bar. The scale goes up to
 /// the largest value and at least to `full`, so that small values do not look alarming.
@@ -42,7 +42,7 @@ pub(crate) fn sparkline_text(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use payments::text::glyphs::Charset;
+    use safetext::glyphs::Charset;
 
     #[test]
     fn sparkline_draws_zero_and_unknown_values_differently() {

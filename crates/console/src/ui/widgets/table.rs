@@ -8,8 +8,8 @@ use ratatui::layout::Rect;
 use crate::ui::layout::{split_bottom, split_top};
 use crate::ui::regions::Target;
 use crate::ui::{Canvas, Line, Span, StyleRole};
-use payments::text::glyphs::Charset;
-use payments::text::wide::{
+use safetext::glyphs::Charset;
+use safetext::wide::{
     Align, EndKeptOnTruncation, escaped_text_width, fit_to_width, truncate_to_width,
 };
 

@@ -13,6 +13,7 @@ use console::{ConsoleSettings, WriteMode};
 use guard::log::LogEntry;
 use guard::record_history::RecordWithHistory;
 use guard::server::DatabaseServerInfo;
+use monitor::rates::{ResponseCounts, ResponseCountsPerMinute};
 use monitor::snapshot::{
     ChangeEvent, EscalatedRecord, PollCost, ProviderHealth, RecoveryWorkerStatus, RejectedClient,
     Signal, SignalCount, Snapshot,
@@ -27,14 +28,13 @@ use payments::ids::{
 use payments::money::{ExactOrCappedCount, Money, MoneyAtRisk, Totals};
 use payments::payment::PaymentStatus;
 use payments::policy::{OperatorContext, Policy, ProviderGuarantees};
-use payments::rates::{ResponseCounts, ResponseCountsPerMinute};
 use payments::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint};
-use payments::rule::{
-    RuleCheckCoverage, RuleMetadata, RuleReport, RuleState, RuleViolation, Severity,
-};
-use payments::text::glyphs::Charset;
 use payments::time::{Instant, Seconds};
 use payments::timeline::{TimelineEntry, TimelineEvent};
+use reconcile::rule::{
+    RuleCheckCoverage, RuleMetadata, RuleReport, RuleState, RuleViolation, Severity,
+};
+use safetext::glyphs::Charset;
 
 use super::settlement::{breaks, hostile_breaks, matching};
 

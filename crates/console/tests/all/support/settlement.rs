@@ -2,7 +2,7 @@
 
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::money::Money;
-use payments::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
+use reconcile::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
 
 use super::samples::{ago, stuck_records};
 

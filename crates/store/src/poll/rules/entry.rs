@@ -7,10 +7,10 @@ use std::time::Duration;
 use chrono::DateTime;
 
 use monitor::checking::CHECKING_STORED_VIOLATIONS;
-use payments::live::{FoundViolation, RuleCheck};
 use payments::query::TimeWindow;
-use payments::rule::{MAX_VIOLATIONS_PER_RULE, RuleCheckCoverage, RuleState, RuleViolation};
 use payments::time::{Instant, Seconds, age};
+use reconcile::rule::{MAX_VIOLATIONS_PER_RULE, RuleCheckCoverage, RuleState, RuleViolation};
+use reconcile::{FoundViolation, RuleCheck};
 
 /// The earliest row time that rule checks go back to. No payment row is older, and an earlier time could not be passed
 /// to PostgreSQL.

@@ -7,8 +7,8 @@ use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 use payments::query::TimeWindow;
 use payments::record::Record;
-use payments::rule::{LOOK_ALIKE_RULE_ID, PAYMENT_VS_ORDER_RULE_IDS, RuleMetadata, RuleViolation};
 use payments::time::{Instant, Seconds};
+use reconcile::rule::{LOOK_ALIKE_RULE_ID, PAYMENT_VS_ORDER_RULE_IDS, RuleMetadata, RuleViolation};
 use serde_json::json;
 
 use super::why_rule_cannot_run;

@@ -2,10 +2,10 @@
 
 use mapping::profile::RowsCheckedPerRuleRun;
 use monitor::store_error::StoreError;
-use payments::live::{FoundViolation, RuleCheck};
 use payments::query::TimeWindow;
-use payments::rule::RuleViolation;
 use payments::time::Instant;
+use reconcile::rule::RuleViolation;
+use reconcile::{FoundViolation, RuleCheck};
 
 use super::{RowChangeTimeRange, statement_for_rule_check, why_rule_cannot_run};
 use crate::lock_ignoring_poison;

@@ -9,9 +9,9 @@ use monitor::alarm::{self, Alarm, AlarmAssessment};
 use monitor::incident::Incident;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
-use payments::live::is_live_reconciliation_rule;
-use payments::rule::{RuleState, RuleViolation};
 use payments::time::Instant;
+use reconcile::is_live_reconciliation_rule;
+use reconcile::rule::{RuleState, RuleViolation};
 
 /// The maximum number of alarms shown besides the one in the headline.
 const MAX_OTHER_ALARMS_SHOWN: usize = 4;

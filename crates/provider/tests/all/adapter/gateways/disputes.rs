@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use payments::evidence::{ChargeStatusClass, Evidence};
-use payments::live::ListFailureKind;
 use provider::built_in_adapter;
+use reconcile::ListFailureKind;
 
 use super::{MADE, look_up, open, payment, serve, summary};
 use crate::adapter::found;

@@ -262,7 +262,7 @@ fn vnpay(kind: &str, status: &str) -> Value {
     json!({
         "vnp_ResponseCode": "00", "vnp_TxnRef": "pay_1", "vnp_Amount": "200000", "vnp_PayDate": "20251130210000",
         "vnp_TransactionNo": "7", "vnp_TransactionType": kind, "vnp_TransactionStatus": status,
-        "vnp_SecureHash": payments::text::encode_hex(&mac.finalize().into_bytes()),
+        "vnp_SecureHash": hex::encode(mac.finalize().into_bytes()),
     })
 }
 

@@ -1,0 +1,90 @@
+//! Live reconciliation compares a provider's charges with our payment rows, in both directions.
+//!
+//! [`ReconciliationState`] is the state machine, and holds its progress and the [`OpenItems`]. A [`ReconciliationRound`] is
+//! one series of requests to the provider. It returns its next [`ReconciliationStep`], and the caller performs
+//! the IO and passes in the results. Every listing adds to the [`ProviderChargeCache`] in that state, which
+//! lookups share. Nothing here does IO or reads a clock.
+//!
+//! The result also describes which open payments are abandoned. Each poll applies that description in SQL
+//! (`queries/questions/parts/set_aside.sql`), so no list of them is kept. A provider without a list by time is asked about
+//! each row instead.
+
+mod accounts;
+mod asked_rows;
+mod capabilities;
+mod charge_evidence;
+mod comparison;
+mod coverage;
+mod ended;
+mod finding;
+mod foreign;
+mod grace;
+mod list_check;
+mod list_failure;
+mod listed_periods;
+mod open_items;
+mod open_payments;
+mod open_violations;
+mod periods;
+mod prices;
+mod purchases;
+mod round;
+mod rows;
+pub mod rule;
+mod rule_candidates;
+pub mod settlement;
+pub mod shared;
+mod state;
+mod summary;
+mod tracked;
+mod undelivered;
+mod webhooks;
+
+pub use asked_rows::{
+    PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp, RowLookupResponse,
+};
+pub use capabilities::{
+    ChargeListDetailLevel, ChargeListProperties, ChargeListTimeField, ListingCapabilities,
+    ReconciliationBlindSpot,
+};
+pub use charge_evidence::{
+    AbsenceProofRequest, AbsenceUnprovenReason, CandidateCharge, CandidateMatchStrength,
+    ChargeQueryMethod, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
+};
+pub use coverage::merge_touching_windows;
+pub use ended::EndedFinding;
+pub use finding::{PurchaseName, ReconciliationFinding};
+pub use foreign::ForeignChargeId;
+pub use grace::{LONGEST_GRACE, SHORTEST_GRACE};
+pub use list_failure::{ListFailure, ListFailureKind};
+pub use listed_periods::ChargeListingOrigin;
+pub use open_items::{OpenItem, OpenItems};
+pub use open_payments::{
+    AbandonedPeriod, HarmlessOpenPaymentCriteria, OpenPaymentCountsWithoutRisk,
+};
+pub use open_violations::{
+    FoundViolation, OpenViolations, RememberedViolation, RuleCheck, VIOLATION_OPENING_PERIOD,
+};
+pub use periods::PaidRowChecksum;
+pub use round::{
+    ChangeListPage, ChangeListRequest, ChargeListingPurpose, ChargePeriodToList, ListedCharge,
+    ListedPeriod, ListingReach, ReconciliationRound, ReconciliationStep,
+};
+pub use rows::{
+    BookedRefund, BookedRefundSelection, ChargeRowMatch, ChargeTie, DatabaseRowMatches,
+    NamedPurchase, OrderWithoutPayment, PaymentMethodGroup, PaymentRow, RowMatchStrength,
+};
+pub use rule_candidates::{CandidateProgress, RuleCandidate, report_decided_by_balance};
+pub use state::{
+    ChargeItems, LiveReconciliationPhase, LiveReconciliationSettings, MAX_TRACKED_CHARGES,
+    ReconciliationFailure, ReconciliationState, RemainingReconciliationWork,
+};
+pub use summary::{
+    LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,
+    is_live_reconciliation_rule, reconciliation_rule_reports,
+};
+pub use tracked::{ChargeId, TrackedCharge};
+pub use undelivered::{PurchaseOfEvent, UndeliveredEvent};
+pub use webhooks::{
+    AccountCharge, EndpointReading, MAX_CHARGES_EXPLAINED, UndeliveredWebhooks, WebhookCause,
+};

@@ -1,0 +1,131 @@
+//! Concludes which open payments put no money at risk. A conclusion outlasts an outage of the provider, during which the
+//! comparison itself is NOT KNOWN.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{CachedChargeIdLookup, LiveReconciliationSettings, ReconciliationState};
+use crate::accounts::AccountProgress;
+use crate::open_payments::{
+    AbandonedPeriod, HarmlessOpenPaymentCriteria, UnmatchedChargeAmountAndTime,
+};
+use crate::summary::PartialReconciliationPolicy;
+use crate::tracked::{ChargePresenceAtProvider, TrackedCharge};
+use payments::balance::FindingAcknowledgementKey;
+use payments::balance::is_offline_payment_method;
+use payments::evidence::ChargeStatusClass;
+use payments::time::Instant;
+
+impl ReconciliationState {
+    fn abandoned_periods(
+        &self,
+        unfinished: PartialReconciliationPolicy,
+    ) -> BTreeMap<String, AbandonedPeriod> {
+        let period = |(name, account): (&String, &AccountProgress)| {
+            let compared = account.covered.newest_interval()?;
+            let evicted = self.evidence.unattributed_charges_evicted_until();
+            let from = compared
+                .from
+                .max(evicted.unwrap_or(compared.from))
+                .timestamp();
+            let period = AbandonedPeriod {
+                from,
+                to: compared.to.timestamp(),
+                not_compared_before: (unfinished == PartialReconciliationPolicy::IsNotKnown)
+                    .then_some(from),
+            };
+            Some((name.clone(), period))
+        };
+        self.accounts.iter().filter_map(period).collect()
+    }
+
+    /// Returns the criteria that select the open payments of one database that put no money at risk, or `None` before
+    /// the first comparison.
+    pub fn criteria_for_payments_not_at_risk(
+        &self,
+        scope: &LiveReconciliationSettings,
+        database: usize,
+        acknowledged: &BTreeSet<FindingAcknowledgementKey>,
+        unfinished: PartialReconciliationPolicy,
+        now: Instant,
+    ) -> Option<HarmlessOpenPaymentCriteria> {
+        self.covered.newest_interval()?;
+        let methods = || self.groups.iter().map(|group| group.method.clone());
+        let is_offline = |method: &String| {
+            is_offline_payment_method(method)
+                && scope.is_provider_unspecified(method)
+                && !self.is_payment_method_of_provider(scope, method)
+        };
+        let is_unpaid = |one: &CachedChargeIdLookup| {
+            matches!(
+                one.class,
+                ChargeStatusClass::Failed | ChargeStatusClass::Open
+            )
+        };
+        let is_old_and_unattributed = |one: &TrackedCharge| {
+            one.purchase.is_none()
+                && one.finding.is_none()
+                && (one.has_unrefunded_amount() || one.may_still_take_money())
+                && one.made_at() < scope.comparison_window(now).from
+                && !self.tracked.contains_key(one.id())
+        };
+        let mut open = HarmlessOpenPaymentCriteria {
+            unpaid_ids: self
+                .resolved
+                .iter()
+                .filter(|(_, one)| is_unpaid(one))
+                .map(|(id, _)| id.to_string())
+                .collect(),
+            unattributed: self
+                .evidence
+                .charges_without_paid_row()
+                .filter(|one| is_old_and_unattributed(one))
+                .flat_map(|one| {
+                    UnmatchedChargeAmountAndTime::from_charge(one).amount_and_day_keys()
+                })
+                .collect(),
+            offline_methods: methods().filter(is_offline).collect(),
+            declined: self
+                .evidence
+                .charges_without_paid_row()
+                .filter(|cached| cached.charge.class == ChargeStatusClass::Failed)
+                .filter_map(|cached| cached.purchase.as_ref())
+                .filter(|purchase| purchase.database_index() == database)
+                .map(|purchase| purchase.id().to_owned())
+                .collect(),
+            ..HarmlessOpenPaymentCriteria::default()
+        };
+        if scope.capabilities.list.is_none() {
+            open.unpaid_payments = self.asked_rows.unpaid_payments(database);
+        } else if self.is_calibration_confirmed()
+            && self.list_check.first_missing_charge().is_none()
+        {
+            // An empty list is evidence only where the provider has been seen to find our payments.
+            let periods = self.abandoned_periods(unfinished);
+            let own = methods().filter(|one| self.is_payment_method_of_provider(scope, one));
+            open.methods = own.map(|method| (method, periods.clone())).collect();
+        }
+        for one in self.tracked.values() {
+            let payments = one.may_pay.iter().cloned();
+            match &one.purchase {
+                Some(purchase) if purchase.database_index() != database => {}
+                Some(_) if one.charge.class == ChargeStatusClass::Pending || one.is_awaited => {
+                    open.processing.extend(payments);
+                }
+                Some(_) if one.is_acknowledged(acknowledged) => {
+                    let own = one
+                        .finding
+                        .iter()
+                        .filter_map(|finding| finding.payment.clone());
+                    open.acknowledged.extend(payments.chain(own));
+                }
+                Some(_) => open.except.extend(payments),
+                None if one.presence == ChargePresenceAtProvider::UnknownId
+                    || one.is_acknowledged(acknowledged) => {}
+                None => open
+                    .unattributed
+                    .extend(UnmatchedChargeAmountAndTime::from_charge(one).amount_and_day_keys()),
+            }
+        }
+        Some(open)
+    }
+}

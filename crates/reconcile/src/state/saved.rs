@@ -1,0 +1,113 @@
+//! What is saved of the state between runs, and how the states of earlier releases are taken over.
+
+use super::{
+    ChargeItems, LiveReconciliationPhase, LiveReconciliationSettings,
+    RECONCILIATION_START_TOLERANCE, ReconciliationState,
+};
+use crate::accounts::account_name;
+use crate::tracked::Custody;
+use payments::query::TimeWindow;
+use payments::time::Instant;
+
+impl ReconciliationState {
+    /// The format version of the saved state. One of a later version is ignored.
+    pub const FORMAT_VERSION: u32 = 3;
+
+    /// Returns a sort key by which a newer copy of the state compares greater than an older one.
+    pub fn revision(&self) -> (Option<Instant>, Option<Instant>) {
+        (self.round_at, self.added_at)
+    }
+
+    /// Whether an earlier release has saved this state, which then holds its own findings.
+    pub fn is_of_earlier_release(&self) -> bool {
+        self.version < Self::FORMAT_VERSION
+    }
+
+    /// Whether an earlier run has left a position from which this one continues.
+    pub fn has_position(&self) -> bool {
+        self.compared_to.or(self.items.compared_to).is_some()
+    }
+
+    pub fn has_paid_rows_before_window(
+        &self,
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+    ) -> bool {
+        let archive = self.archive(scope, now);
+        archive
+            .oldest_paid
+            .is_some_and(|oldest| oldest < archive.window_from)
+    }
+
+    /// Splits the state into its progress, which may be thrown away, and its open items.
+    pub fn into_progress_and_items(mut self) -> (Self, ChargeItems) {
+        self.tracked
+            .retain(|_, one| one.custody == Custody::Progress);
+        self.open_items = self.items.open().count();
+        let items = std::mem::take(&mut self.items);
+        (self, items)
+    }
+
+    /// Takes over the stored items, and those copies of the progress that are usable and newer than ours.
+    pub fn restore(
+        &mut self,
+        copies: Vec<Self>,
+        items: &ChargeItems,
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+    ) {
+        for stored in copies {
+            // Progress that has lost its items would pass over the periods in which they were found.
+            if stored.open_items <= items.count_open_since(stored.round_at) {
+                self.restore_progress(stored, scope, now);
+            }
+        }
+        self.adopt_items(items, scope);
+    }
+
+    fn restore_progress(
+        &mut self,
+        mut stored: Self,
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+    ) {
+        let is_newer = self.revision() < stored.revision()
+            && stored.round_at.max(stored.added_at)
+                <= Some(RECONCILIATION_START_TOLERANCE.after(now));
+        if stored.version > Self::FORMAT_VERSION || !is_newer {
+            return;
+        }
+        if stored.is_of_earlier_release() {
+            stored.upgrade(scope);
+        }
+        if stored.version == Self::FORMAT_VERSION && stored.settings == scope.settings {
+            let earlier = std::mem::replace(self, stored);
+            self.adopt_items(&earlier.items, scope);
+        } else if self.round_at.is_none() {
+            // Under other settings the coverage does not count, but a pause must still be compared.
+            self.compared_to = stored.compared_to;
+            for (id, charge) in stored.tracked {
+                self.tracked.entry(id).or_insert(charge);
+            }
+        }
+    }
+
+    /// Version 2 kept one coverage for all accounts. Version 1 has no coverage that counts, and keeps its number.
+    fn upgrade(&mut self, scope: &LiveReconciliationSettings) {
+        self.compared_to = self.covered.newest_interval().map(|newest| newest.to);
+        if self.version < 2 {
+            return;
+        }
+        self.version = Self::FORMAT_VERSION;
+        self.phase = LiveReconciliationPhase::CatchingUp;
+        let mut covered = self.covered.clone();
+        covered.clip_to_window(TimeWindow {
+            from: (self.evidence.charges_evicted_until()).unwrap_or(Instant::MIN_UTC),
+            to: Instant::MAX_UTC,
+        });
+        for account in self.accounts_to_list(scope) {
+            let name = account_name(account.as_ref()).to_owned();
+            self.accounts.entry(name).or_default().covered = covered.clone();
+        }
+    }
+}
