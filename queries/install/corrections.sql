@@ -1,6 +1,6 @@
 -- A correction is an `adopt` or a `reverse` that the ordinary checks refuse, because the shop may have acted on the state that it
 -- changes. The plan names it, so the approval covers it. The values are those of `Correction` in
--- crates/payments/src/recovery/correction.rs.
+-- crates/payments/src/resume/correction.rs.
 
 -- The correction that a call or a stored plan names, or NULL.
 CREATE OR REPLACE FUNCTION unstuck.correction(o jsonb) RETURNS text

@@ -1,5 +1,5 @@
 -- What a plan says about each of several operations besides its step. The keys of `facts` are those of `PlanFacts` in
--- crates/payments/src/terms/plan_facts.rs.
+-- crates/payments/src/record/plan_facts.rs.
 -- $1 text[]: scopes; $2 text[]: keys.
 -- Few shops have an index on the customer, so the later payments are read once for all the operations.
 WITH operations AS MATERIALIZED (

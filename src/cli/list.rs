@@ -13,8 +13,9 @@ use guard::record_history::RecordWithHistory;
 use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedRecordList};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::OrderId;
-use payments::next_step::{NextStep, ResumeKind};
+use payments::next_step::NextStep;
 use payments::record::Record;
+use payments::resume::ResumeKind;
 use payments::time::{self, Instant};
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]

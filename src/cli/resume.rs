@@ -24,7 +24,7 @@ use config::settings::Settings;
 use engine::session::OperatorSession;
 use guard::saved_plan::PlanId;
 use payments::ids::OrderId;
-use payments::next_step::{NamedStep, ResumeKind};
+use payments::resume::{NamedStep, ResumeKind};
 use payments::time::Seconds;
 use pgconnect::EnvVarReader;
 

@@ -24,7 +24,7 @@ use guard::saved_plan::{
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::next_step::NamedStep;
+use payments::resume::NamedStep;
 
 /// The run reads each charge again, so a plan may rest on saved evidence.
 const PLAN_STORAGE: LookupStorage = LookupStorage::Memory;

@@ -9,9 +9,9 @@ use guard::plan::{Armed, OperatorInput, plan_requested_action};
 use guard::plan_line::PlanLine;
 use guard::record_history::RecordWithHistory;
 use mapping::Mapping;
+use payments::environment::LiveOrTestMode;
 use payments::evidence::{
-    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
-    ObservedCharge,
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
 };
 use payments::ids::{Operator, ProviderName, ProviderRef, RecordId};
 use payments::policy::OperatorContext;

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use declared::TomlSection;
-use payments::evidence::LiveOrTestMode;
+use payments::environment::LiveOrTestMode;
 use payments::money::Money;
-use payments::policy::ChargeFilter;
-use payments::policy::{ApprovalLimits, Policy, RuleParameters, TicketPattern};
+use payments::policy::{ApprovalLimits, ChargeFilter, Policy, RuleParameters, TicketPattern};
 use payments::time::Seconds;
 use toml::de::DeValue;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::{
     Config, ConfigError, ConfigSearchLocations, find_config_file, load_config, parse_config,
 };
-use payments::evidence::LiveOrTestMode;
+use payments::environment::LiveOrTestMode;
 use payments::policy::Policy;
 use payments::time::Seconds;
 

@@ -25,7 +25,8 @@ use payments::evidence::Evidence;
 use payments::ids::{ApprovalId, RecordId};
 use payments::policy::OperatorContext;
 use payments::record::Record;
-use payments::recovery::{Decision, RecoveryStep, StepRefusal};
+use payments::recovery::{Decision, RecoveryStep};
+use payments::refusal::StepRefusal;
 use payments::time::{Instant, Now, Seconds};
 
 mod checklist;

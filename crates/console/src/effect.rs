@@ -18,7 +18,7 @@ use monitor::alarm::AlarmThresholds;
 use monitor::snapshot::Snapshot;
 use monitor::traffic::TrafficRequest;
 use payments::ids::{ApprovalId, LogId, ProviderRef, RecordId};
-use payments::next_step::UnchargedStep;
+use payments::resume::UnchargedStep;
 use payments::time::Instant;
 use triage::search_term::SearchTerm;
 use triage::verdict::DoubleChargeCause;

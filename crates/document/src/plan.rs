@@ -7,7 +7,8 @@ use guard::saved_plan::{
     ApprovalReview, ChargedLeftOut, PlanEffects, PlanStepStatus, PlanSummary, Subtotal,
     WebhookNotes,
 };
-use payments::next_step::{ResumeKind, StepInPlan};
+use payments::next_step::StepInPlan;
+use payments::resume::ResumeKind;
 
 /// A summary names this many items of a list that grows with the plan.
 const MAX_ITEMS_IN_SUMMARY: usize = 3;

@@ -4,10 +4,10 @@ use std::cmp::Reverse;
 
 use crate::{Document, Text, Tone};
 use guard::record_history::RecordWithHistory;
-use payments::calibration::LookUpCalibrationResult;
+use payments::balance::ChargeOwner;
 use payments::evidence::{
-    AbsenceCertainty, ChargeOwner, ChargeStatusClass, DisputeState, Evidence, LookupOutcome,
-    ObservedCharge, RefundState,
+    AbsenceCertainty, ChargeStatusClass, DisputeState, Evidence, LookUpCalibrationResult,
+    LookupOutcome, ObservedCharge, RefundState,
 };
 use payments::ids::Holder;
 use payments::money::Money;

@@ -5,12 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use payments::balance::FindingKind;
+use payments::finding::{FindingAcknowledgementKey, FindingKind};
 use tokio::sync::Mutex;
 
 use guard::acknowledgement::{FindingToAcknowledge, acknowledged_by, is_acknowledged_in_query};
 use monitor::snapshot::Snapshot;
-use payments::balance::FindingAcknowledgementKey;
 use payments::ids::LogId;
 use store::postgres::PgStore;
 

@@ -13,9 +13,10 @@
 //! The result is in our own ids, so the recovery table knows nothing about links.
 
 use monitor::store_error::StoreError;
-use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
+use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::{
-    AbsenceCertainty, Evidence, LookupOutcome, OrderChargeSearchCoverage, OrderTimeSpan,
+    AbsenceCertainty, Evidence, LookUpCalibrationResult, LookupOutcome, OrderChargeSearchCoverage,
+    OrderTimeSpan,
 };
 use payments::ids::ProviderRef;
 use payments::links::ChargeFieldLinks;

@@ -3,9 +3,9 @@
 //! Only after this check, called calibration, can an empty response count as "not charged".
 
 use super::clock;
-use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
-use payments::environment::EnvironmentKind;
-use payments::evidence::LiveOrTestMode;
+use payments::calibration::ProviderCalibrationReport;
+use payments::environment::{EnvironmentKind, LiveOrTestMode};
+use payments::evidence::LookUpCalibrationResult;
 use payments::time::{Seconds, age};
 use provider::{ExpectedLiveOrTestMode, HttpProvider};
 use store::postgres::PgStore;

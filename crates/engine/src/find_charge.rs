@@ -3,12 +3,11 @@
 
 use std::sync::Arc;
 
-use super::calibration::calibrate_provider;
-use super::{clock, customer_search, payer, rowless};
 use crate::account::ProviderAccountContext;
+use crate::calibration::calibrate_provider;
+use crate::{clock, customer_search, payer, rowless};
 use monitor::store_error::StoreError;
-use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::ObservedCharge;
+use payments::evidence::{LookUpCalibrationResult, ObservedCharge};
 use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::names::PaymentDisplayInfo;
 use payments::time::Instant;

@@ -13,7 +13,7 @@ mod planning;
 mod watcher;
 
 use crate::ask_provider::EvidenceFreshness;
-use payments::next_step::ResumeKind;
+use payments::resume::ResumeKind;
 
 pub use applying::{
     ApplyPlanJob, MAX_WITHOUT_EFFECT, SMALL_PLAN_MAX_STEPS, WAIT_AFTER_COMMAND, WAIT_FOR_HANDLER,

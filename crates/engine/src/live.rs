@@ -23,9 +23,8 @@ use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
 pub(crate) use listing::list_charges_for_lookup;
 use monitor::snapshot::OperatorAttentionLevel;
-use payments::balance::FindingAcknowledgementKey;
-use payments::balance::FindingKind;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::finding::{FindingAcknowledgementKey, FindingKind};
 use payments::time::{self, Instant, Seconds};
 pub(crate) use recheck::OpenPaymentsWithFindings;
 use reconcile::{

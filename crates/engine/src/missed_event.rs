@@ -4,12 +4,12 @@
 
 use std::collections::BTreeSet;
 
-use payments::application::{EndpointState, RecordedPaidState, SecondDelivery, WebhookEndpoint};
-use payments::balance::FindingAcknowledgementKey;
-use payments::evidence::{Evidence, LookupOutcome};
+use payments::application::RecordedPaidState;
+use payments::evidence::{EndpointState, Evidence, LookupOutcome, WebhookEndpoint};
+use payments::finding::FindingAcknowledgementKey;
 use payments::query::ProviderLookUpQuery;
 use payments::record::{RecordDetail, RecordStatus};
-use payments::terms::{PaymentMappingDetails, ResumeExecutor};
+use payments::terms::{PaymentMappingDetails, ResumeExecutor, SecondDelivery};
 use payments::time::Instant;
 use provider::{EventQuery, EventsWanted, HttpProvider};
 use reconcile::{AccountCharge, EndpointReading, ReconciliationState, UndeliveredWebhooks};

@@ -3,7 +3,7 @@
 //! The search may read a whole table, so it is made only after a lookup, and only for records without a charge.
 
 use guard::record_history::RecordWithHistory;
-use payments::terms::OtherPurchases;
+use payments::record::OtherPurchases;
 use store::postgres::PgStore;
 
 use crate::session::RecordLookupResult;

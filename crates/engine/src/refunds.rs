@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::inquiry::{SupportCaseData, look_up_support_case_payments, provider_query_for_payment};
 use crate::account::ProviderAccountContext;
 use crate::clock;
+use crate::inquiry::{SupportCaseData, look_up_support_case_payments, provider_query_for_payment};
 use monitor::store_error::StoreError;
-use payments::balance::FindingKind;
 use payments::evidence::Evidence;
+use payments::finding::FindingKind;
 use payments::ids::RecordId;
 use payments::policy::OperatorContext;
 use payments::query::ProviderLookUpQuery;

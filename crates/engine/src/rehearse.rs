@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::slice;
 
 use monitor::store_error::StoreError;
-use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
-use payments::evidence::{Evidence, ObservedCharge};
+use payments::calibration::ProviderCalibrationReport;
+use payments::evidence::{Evidence, LookUpCalibrationResult, ObservedCharge};
 use payments::ids::{ProviderName, RecordId};
 use rehearsal::crash::{CrashModel, KeptOrLostInCrash};
 use rehearsal::footprint::{Footprint, FootprintSearch};

@@ -1,13 +1,13 @@
 //! Acknowledges a finding. The finding no longer raises an alarm, and the audit log records who
 //! decided that and why. No payment changes.
 
-use super::plan::{
-    GuardedCallArguments, OperatorInput, StepRefusal, count_alphanumerics, hash_plan_parts,
-};
-use super::server::DatabaseServerInfo;
 use crate::action::LoggedAction;
 use crate::log::LogEntry;
-use payments::balance::{FindingAcknowledgementKey, MoneyRule};
+use crate::plan::{
+    GuardedCallArguments, OperatorInput, StepRefusal, count_alphanumerics, hash_plan_parts,
+};
+use crate::server::DatabaseServerInfo;
+use payments::finding::{FindingAcknowledgementKey, MoneyRule};
 use payments::ids::{Key, OrderId, PaymentId, RecordId, Scope};
 use payments::money::Money;
 use payments::policy::OperatorContext;

@@ -1,13 +1,13 @@
 //! The complete list of guarded actions. Nothing else can be done, and none of them deletes
 //! anything.
 
-use payments::next_step::ResumeKind;
+use payments::resume::{Correction, ResumeKind};
 use serde::{Deserialize, Serialize};
 
 use payments::ids::{EvidenceId, PaymentId, ProviderRef, ResumeId};
 use payments::money::Money;
 pub use payments::recovery::NoChargeProof;
-use payments::recovery::{Correction, RecoveryStep};
+use payments::recovery::RecoveryStep;
 use payments::time::Seconds;
 
 /// An action that an operator can choose from the menu.

@@ -2,8 +2,8 @@
 
 use crate::record_history::RecordWithHistory;
 use payments::application::FinishViaAppInstruction;
-use payments::next_step::ResumeKind;
 use payments::recovery::RecoveryStep;
+use payments::resume::ResumeKind;
 
 impl RecordWithHistory {
     /// Returns the step that the application has to take, given the recovery table's `step` for this record.

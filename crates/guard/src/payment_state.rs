@@ -3,10 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::record_history::RecordWithHistory;
-use payments::balance::{
-    Balance, Charged, DoubtKind, Entry, FindingKind, OpenEnd, Owner, Role, State,
-};
+use payments::balance::{Balance, Charged, DoubtKind, Entry, OpenEnd, Owner, Role, State};
 use payments::evidence::ChargeStatusClass;
+use payments::finding::FindingKind;
 
 /// What has happened to the money of an open payment. The most urgent state comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -38,7 +38,7 @@ pub use expect::{ExpectedPaymentValues, PlanAssumptions, RetriedPurchase};
 pub(super) use finishing::{
     expected_order_version, plan_lines_for_uncharged_payment, plan_lines_to_record_charge,
 };
-pub use payments::recovery::StepRefusal;
+pub use payments::refusal::StepRefusal;
 pub use pending_command::planned_resend;
 pub(super) use pending_command::{
     COMMAND_HASH_PREFIX, named_step, plan_hash_part_for_external_command, redelivers,

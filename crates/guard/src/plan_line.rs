@@ -11,7 +11,8 @@ use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, OrderId, ProviderRef, ResumeId, Version,
 };
 use payments::payment::PaymentStatus;
-use payments::terms::{ResumeEffectOnOrder, ServiceRowWriteSupport};
+use payments::record::ResumeEffectOnOrder;
+use payments::terms::ServiceRowWriteSupport;
 use payments::time::{self, Instant, Seconds};
 
 mod correction;

@@ -9,8 +9,8 @@ use payments::evidence::Evidence;
 use payments::evidence::reported::{ReportedChargeChange, apply_webhook_and_settlement_changes};
 use payments::ids::{EvidenceId, PaymentId};
 use payments::payment::PaymentStatus;
-use payments::record::RecordDetail;
-use payments::terms::{OrderPaymentModel, OrderRowState, OrderStatusCategory};
+use payments::record::{OrderRowState, OrderStatusCategory, RecordDetail};
+use payments::terms::OrderPaymentModel;
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
 

@@ -19,7 +19,8 @@ mod webhooks;
 use std::fmt;
 use std::str::FromStr;
 
-use payments::next_step::{NextStep, ResumeKind};
+use payments::next_step::NextStep;
+use payments::resume::ResumeKind;
 use serde::{Deserialize, Serialize};
 
 use crate::approval::ApprovalRequest;

@@ -7,11 +7,12 @@ use crate::record_history::RecordWithHistory;
 use payments::application::Redelivery;
 use payments::command_line::CommandLine;
 use payments::evidence::ObservedCharge;
-use payments::next_step::{NamedStep, NextStep, UnchargedStep, Underway, check_resumable};
+use payments::next_step::{NextStep, Underway, check_resumable};
 use payments::policy::OperatorContext;
-use payments::record::RecordStatus;
+use payments::record::{OtherPurchases, RecordStatus};
 use payments::recovery::{Decision, RecoveryStep, step_once_proven};
-use payments::terms::{OtherPurchases, ResumeExecutor};
+use payments::resume::{NamedStep, UnchargedStep};
+use payments::terms::ResumeExecutor;
 use payments::time::{self, Instant, Seconds};
 
 /// The database counts the gap of a proof from the time when its first lookup was stored, which may be this much later.

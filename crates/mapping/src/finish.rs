@@ -21,8 +21,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::schema::column_sql;
 use super::sql::quote_literal;
 use super::{ColumnRoleSource, ColumnSourceWithConfigLine, Mapping, Relation};
-use payments::application::{FinishViaApplicationConfig, Template};
-use payments::terms::{NonProductionChargeModes, UnchargedTerms};
+use payments::terms::{
+    FinishViaApplicationConfig, NonProductionChargeModes, Template, UnchargedTerms,
+};
 use payments::time::Seconds;
 
 pub(super) use check::validate_resume_writes_config;
@@ -52,7 +53,7 @@ pub(super) const APP_INSTRUCTION_COLUMNS_ROLE: &str = "step_columns";
 pub struct ResumeWritesConfig {
     pub late_worker: LateWorkerBehaviour,
     pub staging_charges: NonProductionChargeModes,
-    /// Whether the steps of [`payments::recovery::Correction`] are turned on.
+    /// Whether the steps of [`payments::resume::Correction`] are turned on.
     pub corrections: bool,
     pub uncharged: UnchargedTerms,
     pub steps: BTreeMap<DirectWriteAction, FinishStepWrites>,

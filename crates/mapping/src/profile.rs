@@ -5,20 +5,19 @@ pub(crate) mod header;
 
 use std::collections::BTreeMap;
 
-use super::library;
-use super::named_query::NamedQuery;
-use super::own_rules::QueryFileOutcome;
-use super::statement::Checked;
+use crate::named_query::NamedQuery;
+use crate::own_rules::QueryFileOutcome;
+use crate::statement::Checked;
 use crate::working_set::KeyQueries;
-use crate::{Relation, Schema};
+use crate::{Relation, Schema, library};
 use monitor::snapshot::Signal;
 use monitor::store_error::StoreError;
-use payments::application::FinishViaApplicationConfig;
 use payments::policy::RuleParameters;
+use payments::record::FinishValues;
 use payments::terms::{
-    BookedIn, ColumnWriteOnResume, Corrections, FinishValues, IdempotencyRecordWriteOnResume,
-    NonProductionChargeModes, OrderPaymentModel, PaidState, PaymentRowInsertTiming,
-    ServiceRowWriteSupport, TableMappingVersion, UnchargedTerms,
+    BookedIn, ColumnWriteOnResume, Corrections, FinishViaApplicationConfig,
+    IdempotencyRecordWriteOnResume, NonProductionChargeModes, OrderPaymentModel, PaidState,
+    PaymentRowInsertTiming, ServiceRowWriteSupport, TableMappingVersion, UnchargedTerms,
 };
 use payments::time::Seconds;
 use reconcile::rule::RuleMetadata;

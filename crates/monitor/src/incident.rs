@@ -11,12 +11,13 @@ use std::collections::{BTreeMap, HashSet};
 use crate::lookup_summary::{PaymentLookupSummary, PaymentTally};
 use crate::snapshot::Snapshot;
 use guard::payment_state::PaymentState;
-use payments::balance::{FindingKind, State};
+use payments::balance::State;
+use payments::finding::FindingKind;
 use payments::ids::{OrderId, RecordId};
 use payments::money::{Money, Totals};
-use payments::next_step::{NextStep, ResumeKind};
+use payments::next_step::NextStep;
 use payments::record::Record;
-use payments::recovery::Correction;
+use payments::resume::{Correction, ResumeKind};
 use reconcile::ReconciliationFinding;
 
 pub use findings::{FindingsByPurchase, PurchaseFindings};

@@ -6,9 +6,10 @@ use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
 use payments::ids::{RecordId, Version};
 use payments::money::{Money, Totals};
-use payments::next_step::{NextStep, UnchargedStep};
+use payments::next_step::NextStep;
 use payments::policy::OperatorContext;
 use payments::record::Record;
+use payments::resume::UnchargedStep;
 use payments::time::Instant;
 
 /// A summary of the provider lookup of one payment. It applies to the version of the record that was looked up.
@@ -118,7 +119,7 @@ impl PaymentTally {
 mod tests {
     use guard::samples::sample_record_with_look_ups;
     use payments::evidence::ChargeStatusClass;
-    use payments::next_step::ResumeKind;
+    use payments::resume::ResumeKind;
     use payments::samples::{
         charge_of_sample_payment, sample_lookup_with_charges, sample_operator_context,
         stuck_record_detail,

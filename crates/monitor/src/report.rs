@@ -11,9 +11,9 @@ use payments::balance::{Balance, State};
 use payments::ids::{ProviderRef, RecordId};
 use payments::money::{Money, Totals};
 use payments::names::PaymentDisplayInfo;
-use payments::next_step::ResumeKind;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
+use payments::resume::ResumeKind;
 use payments::time::Instant;
 use reconcile::ReconciliationFinding;
 

@@ -4,76 +4,21 @@
 //! filled in, or run as the team's command or as a resent webhook, and the rows are only watched.
 
 mod command;
-mod event;
 mod quoting;
 mod resend;
-mod template;
+mod values;
 
-use std::collections::BTreeMap;
-
-use serde::{Deserialize, Serialize};
-
-use crate::evidence::ObservedCharge;
-use crate::fingerprint::join_length_prefixed;
+use crate::evidence::{ChargeEvents, ObservedCharge};
 use crate::payment::PaymentStatus;
 use crate::record::{RecordDetail, RecordStatus};
-use crate::recovery::RecoveryStep;
-use crate::terms::ResumeExecutor;
+use crate::terms::{FinishViaApplicationConfig, ResumeExecutor, SecondDelivery};
 
-pub use command::{
-    CommandNotRunnable, ExternalResumeCommand, FinishCommandOutcome, FinishCommandTemplate,
-    ResumeCommand,
-};
-pub use event::format_retry_end;
-pub use event::{
-    ChargeEvents, Delivery, EventSearch, STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, WebhookEvent,
-};
+pub use command::{CommandNotRunnable, ExternalResumeCommand, FinishCommandOutcome, ResumeCommand};
 pub use resend::{
-    CONCURRENT_RESENDS, EndpointState, RESEND_COMPARES_BACK, RESEND_TIMEOUT, Redelivery,
-    ResendCommand, ResendRoute, STRIPE_CLI, STRIPE_CLI_MISSING, WebhookEndpoint, is_stripe_id,
+    CONCURRENT_RESENDS, RESEND_COMPARES_BACK, RESEND_TIMEOUT, Redelivery, ResendCommand,
+    STRIPE_CLI, STRIPE_CLI_MISSING, is_stripe_id,
 };
-use template::PlaceholderValues;
-pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
-
-/// The settings of the `[finish]` section that say how the team's own application finishes a payment.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FinishViaApplicationConfig {
-    /// The type of the provider's event that makes the application record a payment.
-    pub event: Option<String>,
-    pub step: Option<Template>,
-    /// The instruction that is used instead of `event` and `step` when the payment has no stored provider id.
-    pub step_without_ref: Option<Template>,
-    pub command: Option<FinishCommandTemplate>,
-    /// The id of the webhook endpoint to which Stripe's CLI sends a payment's events again.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub resend: Option<String>,
-    /// The largest number of payments whose events are on their way together, if the team has lowered it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub resend_at_once: Option<usize>,
-    #[serde(default)]
-    pub second_delivery: SecondDelivery,
-}
-
-/// What a person has declared about an event that arrives after its payment was finished.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum SecondDelivery {
-    #[default]
-    MayRepeatWork,
-    ChangesNothing,
-}
-
-/// The values from a payment's rows that are needed only when the team's application, rather than `unstuck`, completes
-/// the payment.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct ApplicationInstructionValues {
-    pub order_code: Option<String>,
-    /// Whether the order is paid. It is `None` if `orders.paid` is not mapped or the order has no row.
-    pub is_order_paid: Option<bool>,
-    /// The values of the payment columns that `{payment.COLUMN}` placeholders refer to, by column name.
-    pub columns: BTreeMap<String, Option<String>>,
-}
+use values::PlaceholderValues;
 
 /// The instructions for finishing one payment through the team's application, with its ids filled in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -98,53 +43,6 @@ pub enum RecordedPaidState {
     PaymentAlone,
     OrderNotPaid,
     PaymentNotPaid,
-}
-
-impl FinishViaApplicationConfig {
-    /// Returns the payment columns that the templates in `[finish]` refer to with `{payment.COLUMN}`.
-    pub fn referenced_payment_columns(&self) -> impl Iterator<Item = &str> {
-        self.templates().flat_map(Template::referenced_columns)
-    }
-
-    /// Whether the `[finish]` configuration refers to a webhook event, which the provider then has to be asked for.
-    pub fn needs_webhook_event(&self) -> bool {
-        let event = TemplatePart::Value(Placeholder::Event);
-        self.resend.is_some()
-            || self.event.is_some()
-            || self.templates().any(|text| text.0.contains(&event))
-    }
-
-    /// Returns a text that changes whenever this `[finish]` configuration does. It goes into a plan's hash.
-    pub fn fingerprint_text(&self) -> String {
-        let text = |template: &Template| {
-            let parts = template.0.iter().map(|part| match part {
-                TemplatePart::Text(text) => join_length_prefixed(["text", text]),
-                TemplatePart::Value(name) => join_length_prefixed(["value", &name.to_string()]),
-            });
-            join_length_prefixed(parts)
-        };
-        let command = self.command.iter().flat_map(|command| {
-            let head = [command.program.clone(), command.timeout.0.to_string()];
-            head.into_iter().chain(command.arguments.iter().map(text))
-        });
-        let mut parts = vec![
-            join_length_prefixed(&self.event),
-            join_length_prefixed(self.step.iter().map(text)),
-            join_length_prefixed(self.step_without_ref.iter().map(text)),
-            join_length_prefixed(command),
-        ];
-        if let Some(endpoint) = &self.resend {
-            let is_idempotent = self.second_delivery == SecondDelivery::ChangesNothing;
-            parts.push(format!("resend {endpoint} {is_idempotent}"));
-        }
-        join_length_prefixed(parts)
-    }
-
-    fn templates(&self) -> impl Iterator<Item = &Template> {
-        let arguments = self.command.iter().flat_map(|command| &command.arguments);
-        let texts = self.step.iter().chain(&self.step_without_ref);
-        texts.chain(arguments)
-    }
 }
 
 impl RecordDetail {
@@ -183,32 +81,7 @@ impl RecordDetail {
     }
 }
 
-impl ApplicationInstructionValues {
-    pub fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
-}
-
 impl FinishViaAppInstruction {
-    /// Returns what the team's application has to do for a recovery step, if anything.
-    pub fn for_recovery_step(detail: &RecordDetail, step: &RecoveryStep) -> Option<Self> {
-        match step {
-            RecoveryStep::Adopt { charge } => Self::for_recording_charge(detail, charge),
-            RecoveryStep::Correct { correction, charge } if correction.marks_paid() => {
-                Self::for_recording_charge(detail, charge)
-            }
-            RecoveryStep::Correct { .. }
-            | RecoveryStep::FinishAsFailed { .. }
-            | RecoveryStep::FinishAsReversed { .. }
-            | RecoveryStep::FinishAsNotCharged => Self::for_failing_payment(detail),
-            RecoveryStep::LetRetry
-            | RecoveryStep::LookUpFirst { .. }
-            | RecoveryStep::Wait { .. }
-            | RecoveryStep::NothingToDo
-            | RecoveryStep::Refuse(_) => None,
-        }
-    }
-
     /// Returns the instructions that make the team's application record `charge` as paid.
     pub fn for_recording_charge(detail: &RecordDetail, charge: &ObservedCharge) -> Option<Self> {
         if detail.terms.adopt != ResumeExecutor::Service {

@@ -4,8 +4,8 @@
 //! tickets, the Overview, plans and reports get their input from [`Purchase::new`], and only format the result.
 //! Nothing changes a [`Balance`] afterwards, so doubts about the evidence are part of the input.
 
+mod charge_owner;
 mod count;
-mod decisions;
 mod discrepancy;
 mod holds;
 mod keep;
@@ -14,6 +14,7 @@ mod look_alike;
 mod method;
 mod open_ends;
 mod operation;
+mod other_records;
 mod owner;
 mod pairing;
 mod purchase;
@@ -25,9 +26,9 @@ mod state;
 mod stored;
 mod total;
 
+pub use charge_owner::ChargeOwner;
 pub use count::Charged;
-pub use decisions::{Choice, ChoiceReach, Decisions, FindingAcknowledgementKey, MoneyRule};
-pub use discrepancy::{Discrepancy, FindingKind};
+pub use discrepancy::Discrepancy;
 pub use limits::{
     CHECKOUT_ABANDONED_AFTER, HOLD_EXPIRY_WARNING, MAX_PROVIDER_CLOCK_SKEW, ORDER_UPDATE_GRACE,
     REFUND_SENDING_GRACE,
@@ -37,17 +38,18 @@ pub use method::is_offline_payment_method;
 pub use open_ends::OpenEnd;
 pub use owner::{Owner, Tie};
 pub use purchase::{
-    Basis, Books, Coverage, Doubt, DoubtKind, OrderState, PaymentRowState, PaymentsPerOrder,
-    Purchase, Readers, RecordState, RefundBooking, Row, RowReading, RowSource, ShortPayment, Terms,
-    UncapturedOrderState, UnpaidAttemptState,
+    Basis, Coverage, Doubt, DoubtKind, PaymentsPerOrder, Purchase, Readers, RecordState, Row,
+    RowReading, RowSource, ShortPayment, Terms, UnpaidAttemptState,
 };
 pub use refund_obstacle::RefundObstacle;
 pub use state::State;
-pub use stored::{ReadCharges, ReadRow, Relevance, StoredPurchases, StoredRow};
+pub use stored::{ReadCharges, ReadRow, Relevance};
 pub use total::TotalFit;
 
 use crate::evidence::ObservedCharge;
+use crate::finding::FindingKind;
 use crate::money::{Money, Totals};
+use crate::record::Choice;
 use crate::time::Instant;
 
 /// A charge, and its place in the purchase.

@@ -72,3 +72,26 @@ impl Environment {
         }
     }
 }
+
+/// The provider's test or live mode. A charge in the wrong mode proves nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::Display)]
+#[serde(from = "bool", into = "bool")]
+#[strum(serialize_all = "lowercase")]
+pub enum LiveOrTestMode {
+    Live,
+    /// The provider's test mode.
+    Test,
+}
+
+impl From<bool> for LiveOrTestMode {
+    /// Converts a provider's `livemode` flag: `true` is live mode, and `false` is test mode.
+    fn from(live: bool) -> Self {
+        if live { Self::Live } else { Self::Test }
+    }
+}
+
+impl From<LiveOrTestMode> for bool {
+    fn from(mode: LiveOrTestMode) -> Self {
+        mode == LiveOrTestMode::Live
+    }
+}

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::calibration::LookUpCalibrationResult;
+use super::environment::LiveOrTestMode;
 use super::ids::{
     EvidenceId, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef,
 };
@@ -14,9 +14,9 @@ use super::time::{self, Instant};
 mod adding;
 mod amounts;
 mod attribution;
+mod calibration;
 mod details;
-mod other_records;
-mod owner;
+mod events;
 mod proof;
 pub mod reported;
 mod serial_ids;
@@ -24,11 +24,15 @@ mod subject;
 mod unknown_id;
 
 pub use attribution::LinkedRowIds;
+pub use calibration::LookUpCalibrationResult;
 pub use details::{
     ChargeDetails, ChargeExtras, ChargeMatchBasis, DisputeState, Refund, RefundState,
     RefundVisibility, RowStoringChargeId,
 };
-pub use owner::ChargeOwner;
+pub use events::{
+    ChargeEvents, Delivery, EndpointState, EventSearch, ResendRoute, STRIPE_KEEPS_EVENTS_FOR,
+    STRIPE_RETRIES_FOR, WebhookEndpoint, WebhookEvent, format_retry_end,
+};
 pub use proof::AbsenceProofSource;
 pub use proof::{AbsenceProof, OrderChargeSearchCoverage, OrderTimeSpan};
 pub use serial_ids::{FirstRow, REUSED_ID, SerialIds};
@@ -96,29 +100,6 @@ impl ChargeStatusClass {
             Self::Settled => "SETTLED WITHOUT A CHARGE",
             Self::Unrecognised => "NOT RECOGNISED",
         }
-    }
-}
-
-/// The provider's test or live mode. A charge in the wrong mode proves nothing.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::Display)]
-#[serde(from = "bool", into = "bool")]
-#[strum(serialize_all = "lowercase")]
-pub enum LiveOrTestMode {
-    Live,
-    /// The provider's test mode.
-    Test,
-}
-
-impl From<bool> for LiveOrTestMode {
-    /// Converts a provider's `livemode` flag: `true` is live mode, and `false` is test mode.
-    fn from(live: bool) -> Self {
-        if live { Self::Live } else { Self::Test }
-    }
-}
-
-impl From<LiveOrTestMode> for bool {
-    fn from(mode: LiveOrTestMode) -> Self {
-        mode == LiveOrTestMode::Live
     }
 }
 

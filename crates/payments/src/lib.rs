@@ -9,6 +9,7 @@ pub mod calibration;
 pub mod command_line;
 pub mod environment;
 pub mod evidence;
+pub mod finding;
 pub mod fingerprint;
 pub mod ids;
 pub mod links;
@@ -20,6 +21,8 @@ pub mod policy;
 pub mod query;
 pub mod record;
 pub mod recovery;
+pub mod refusal;
+pub mod resume;
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
 pub mod spelling;

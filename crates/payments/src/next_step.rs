@@ -12,7 +12,9 @@ use serde::{Deserialize, Serialize};
 use crate::application::FinishViaAppInstruction;
 use crate::balance::{Balance, State};
 use crate::record::{RecordDetail, RecordStatus};
-use crate::recovery::{Correction, Decision, RecoveryStep, StepRefusal, TableRow};
+use crate::recovery::{Decision, RecoveryStep, TableRow};
+use crate::refusal::StepRefusal;
+use crate::resume::{Correction, ResumeKind, UnchargedStep};
 use crate::terms::PaymentRowInsertTiming;
 
 pub use in_plan::StepInPlan;
@@ -31,69 +33,6 @@ pub enum NextStep {
     /// The provider, a worker or the service has the next move.
     Wait,
     Nothing,
-}
-
-/// What a resume does. Plans, decisions and the audit log store these names.
-#[derive(
-    Debug,
-    Clone,
-    Copy,
-    Default,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Serialize,
-    Deserialize,
-    strum::EnumString,
-    strum::IntoStaticStr,
-    strum::VariantArray,
-)]
-#[serde(rename_all = "snake_case")]
-#[strum(serialize_all = "snake_case")]
-pub enum ResumeKind {
-    Adopt,
-    Fail,
-    Reverse,
-    NotCharged,
-    /// The service may retry the payment. This is the only kind of resume that can cause a charge.
-    #[default]
-    #[serde(rename = "hand_back")]
-    #[strum(serialize = "hand_back")]
-    LetRetry,
-}
-
-/// The two ways to end a record that has no charge. A plan for many payments has one only if it was asked for by name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum UnchargedStep {
-    NotCharged,
-    LetRetry,
-}
-
-/// A step that is planned only if the operator asks for it by name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NamedStep {
-    Uncharged(UnchargedStep),
-    /// Resend webhooks, including those that Stripe has delivered.
-    Resend,
-}
-
-impl UnchargedStep {
-    pub fn kind(self) -> ResumeKind {
-        match self {
-            Self::NotCharged => ResumeKind::NotCharged,
-            Self::LetRetry => ResumeKind::LetRetry,
-        }
-    }
-
-    #[must_use]
-    pub fn other(self) -> Self {
-        match self {
-            Self::NotCharged => Self::LetRetry,
-            Self::LetRetry => Self::NotCharged,
-        }
-    }
 }
 
 /// What an operator has already begun for a payment.
@@ -116,21 +55,6 @@ impl Underway {
             Self::Nothing => false,
             Self::Request => !is_refused && decision.step != RecoveryStep::NothingToDo,
             Self::RetryOrHold => decision.step == RecoveryStep::LetRetry,
-        }
-    }
-}
-
-impl ResumeKind {
-    /// Whether the resume only records a charge that the provider has reported.
-    pub fn records_a_charge(self) -> bool {
-        self.uncharged().is_none()
-    }
-
-    pub fn uncharged(self) -> Option<UnchargedStep> {
-        match self {
-            Self::NotCharged => Some(UnchargedStep::NotCharged),
-            Self::LetRetry => Some(UnchargedStep::LetRetry),
-            Self::Adopt | Self::Fail | Self::Reverse => None,
         }
     }
 }

@@ -8,12 +8,10 @@ use std::collections::BTreeMap;
 use regex_lite::Regex;
 use serde::{Deserialize, Serialize};
 
-use super::environment::Environment;
-use super::evidence::LiveOrTestMode;
-use super::ids::{Holder, Operator, ProviderName};
-use super::money::{Currency, Money};
-use super::record::Record;
-use super::time::Seconds;
+use crate::environment::{Environment, LiveOrTestMode};
+use crate::ids::{Holder, Operator, ProviderName};
+use crate::money::{Currency, Money};
+use crate::time::Seconds;
 
 pub use filter::ChargeFilter;
 
@@ -177,15 +175,6 @@ impl OperatorContext {
     /// Returns the current operator as the holder of an idempotency record's lease.
     pub fn operator_as_lease_holder(&self) -> Holder {
         Holder::for_operator(&self.operator)
-    }
-
-    pub fn provider_guarantees_for_record(&self, record: &Record) -> ProviderGuarantees {
-        record
-            .provider
-            .as_ref()
-            .and_then(|name| self.terms.get(name))
-            .copied()
-            .unwrap_or_default()
     }
 }
 

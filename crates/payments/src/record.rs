@@ -1,5 +1,12 @@
 //! An idempotency record and its payment, as read from the database.
 
+mod decisions;
+mod order_effect;
+mod plan_facts;
+mod query;
+mod rows;
+mod stored;
+
 use serde::{Deserialize, Serialize};
 
 use super::ids::{
@@ -8,9 +15,23 @@ use super::ids::{
 };
 use super::money::Money;
 use super::payment::PaymentStatus;
-use super::policy::Policy;
+use super::policy::{OperatorContext, Policy, ProviderGuarantees};
 use super::terms::{OperatorHoldKind, PaymentMappingDetails};
 use super::time::Instant;
+
+pub(crate) use decisions::has_id;
+pub use decisions::{Choice, ChoiceReach, Decisions};
+pub use order_effect::ResumeEffectOnOrder;
+pub use plan_facts::{FinishValues, InsertedRow, PlanFacts, StepValues, UnappliedWebhook};
+pub use rows::{
+    ApplicationInstructionValues, DatabaseApprovalLimit, FinalPaymentFacts, OrderRowState,
+    OrderStatusCategory, OtherPurchases, PaymentWithSameIdempotencyKey,
+    ProviderIdempotencyKeyOwner, RowDataForResumeChecks,
+};
+pub use stored::{
+    Books, OrderState, PaymentRowState, RefundBooking, StoredPurchases, StoredRow,
+    UncapturedOrderState,
+};
 
 /// The status of an idempotency record, which says whether the payment's final outcome is stored.
 #[derive(
@@ -227,5 +248,16 @@ impl RecordDetail {
                 .worker_life?
                 .after(lease.map_or(changed_at, |until| until.max(changed_at))),
         )
+    }
+}
+
+impl OperatorContext {
+    pub fn provider_guarantees_for_record(&self, record: &Record) -> ProviderGuarantees {
+        record
+            .provider
+            .as_ref()
+            .and_then(|name| self.terms.get(name))
+            .copied()
+            .unwrap_or_default()
     }
 }

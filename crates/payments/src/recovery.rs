@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 mod absent;
 mod charge_match;
+mod client_retry;
 mod correcting;
-mod correction;
 mod done;
 mod environment;
 mod found;
@@ -23,19 +23,22 @@ mod resending;
 mod row;
 mod served;
 
-use super::calibration::LookUpCalibrationResult;
 use super::evidence::reported::{self, ReportedChargeChange};
-use super::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
-use super::ids::{EvidenceId, Holder};
-use super::next_step::UnchargedStep;
-use super::policy::{Policy, ProviderGuarantees};
-use super::record::{RecordDetail, RecordStatus, RecoveryPoint};
 use super::time::{self, Instant, Seconds};
+use crate::application::FinishViaAppInstruction;
+use crate::balance::ChargeOwner;
+use crate::evidence::{
+    ChargeStatusClass, Evidence, LookUpCalibrationResult, LookupOutcome, ObservedCharge,
+};
+use crate::ids::{EvidenceId, Holder};
+use crate::policy::{Policy, ProviderGuarantees};
+use crate::record::{RecordDetail, RecordStatus, RecoveryPoint};
+use crate::refusal::StepRefusal;
+use crate::resume::{Correction, UnchargedStep};
 
 use other_attempts::OrderCover;
 
-pub use charge_match::ChargeMismatch;
-pub use correction::Correction;
+pub use client_retry::ClientRetry;
 pub use environment::next_step_in_environment;
 pub use not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 pub use overdue::explain_unprovable_charge_absence;
@@ -85,59 +88,32 @@ pub enum RecoveryStep {
     },
 }
 
+impl FinishViaAppInstruction {
+    /// Returns what the team's application has to do for a recovery step, if anything.
+    pub fn for_recovery_step(detail: &RecordDetail, step: &RecoveryStep) -> Option<Self> {
+        match step {
+            RecoveryStep::Adopt { charge } => Self::for_recording_charge(detail, charge),
+            RecoveryStep::Correct { correction, charge } if correction.marks_paid() => {
+                Self::for_recording_charge(detail, charge)
+            }
+            RecoveryStep::Correct { .. }
+            | RecoveryStep::FinishAsFailed { .. }
+            | RecoveryStep::FinishAsReversed { .. }
+            | RecoveryStep::FinishAsNotCharged => Self::for_failing_payment(detail),
+            RecoveryStep::LetRetry
+            | RecoveryStep::LookUpFirst { .. }
+            | RecoveryStep::Wait { .. }
+            | RecoveryStep::NothingToDo
+            | RecoveryStep::Refuse(_) => None,
+        }
+    }
+}
+
 impl RecoveryStep {
     /// Whether the step records a charge as the payment of its order.
     pub fn marks_paid(&self) -> bool {
         matches!(self, Self::Adopt { .. })
             || matches!(self, Self::Correct { correction, .. } if correction.marks_paid())
-    }
-}
-
-/// A refusal, with its reason and what to do instead. Nothing was sent.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[error("{why} {way_out}")]
-pub struct StepRefusal {
-    pub why: String,
-    pub way_out: String,
-    /// How the charge differs from the payment, if that is the reason. It is not stored.
-    #[serde(skip)]
-    pub mismatch: Option<ChargeMismatch>,
-    /// Whether `way_out` itself says that nothing was sent or changed.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub states_no_effect: bool,
-}
-
-impl StepRefusal {
-    pub fn new(why: impl Into<String>, way_out: impl Into<String>) -> Self {
-        Self {
-            why: why.into(),
-            way_out: way_out.into(),
-            mismatch: None,
-            states_no_effect: false,
-        }
-    }
-
-    /// Refuses an action that the user may believe to be under way. The advice may be empty.
-    pub fn unsent(why: impl Into<String>, advice: &str) -> Self {
-        Self {
-            states_no_effect: true,
-            ..Self::new(why, format!("Nothing was sent. {advice}").trim_end())
-        }
-    }
-
-    /// The same for a saved plan.
-    pub fn unapplied(why: impl Into<String>, advice: &str) -> Self {
-        Self {
-            states_no_effect: true,
-            ..Self::new(why, format!("Nothing was changed. {advice}"))
-        }
-    }
-
-    fn with_mismatch(self, mismatch: ChargeMismatch) -> Self {
-        Self {
-            mismatch: Some(mismatch),
-            ..self
-        }
     }
 }
 

@@ -2,20 +2,19 @@
 
 use chrono::DateTime;
 
-use super::environment::{Environment, EnvironmentKind};
-use super::evidence::{
-    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
-    ObservedCharge,
+use crate::environment::{Environment, EnvironmentKind, LiveOrTestMode};
+use crate::evidence::{
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
 };
-use super::ids::{
+use crate::ids::{
     Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
     ProviderRef, RecordId, Scope, Version,
 };
-use super::money::Money;
-use super::payment::PaymentStatus;
-use super::policy::{OperatorContext, Policy, ProviderGuarantees};
-use super::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, SiblingPayment};
-use super::time::{Instant, Seconds};
+use crate::money::Money;
+use crate::payment::PaymentStatus;
+use crate::policy::{OperatorContext, Policy, ProviderGuarantees};
+use crate::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, SiblingPayment};
+use crate::time::{Instant, Seconds};
 
 pub mod any;
 

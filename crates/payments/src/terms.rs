@@ -4,30 +4,23 @@
 //! The defaults describe a service with a record, an attempt counter and a payment row that is
 //! written first.
 
-mod client_retry;
+mod application;
 mod corrections;
-mod order_effect;
-mod plan_facts;
-mod rows;
+mod template;
 mod uncharged;
 
 use serde::{Deserialize, Serialize};
 
-use super::application::{
-    ApplicationInstructionValues, FinishViaApplicationConfig, Redelivery, SecondDelivery,
+use crate::application::Redelivery;
+use crate::record::{
+    ApplicationInstructionValues, PlanFacts, ProviderIdempotencyKeyOwner, RowDataForResumeChecks,
 };
-use super::ids::{OrderId, ProviderKey, RecordId};
-use super::time::{Instant, Seconds};
+use crate::time::{Instant, Seconds};
 
-pub use client_retry::ClientRetry;
-pub use corrections::{CorrectionTerms, Corrections, FinalPaymentFacts};
-pub use order_effect::ResumeEffectOnOrder;
-pub use plan_facts::{FinishValues, InsertedRow, PlanFacts, StepValues, UnappliedWebhook};
-pub use rows::{
-    DatabaseApprovalLimit, OrderRowState, OrderStatusCategory, PaymentWithSameIdempotencyKey,
-    RowDataForResumeChecks,
-};
-pub use uncharged::{OtherPurchases, SendFence, UnchargedTerms};
+pub use application::{FinishCommandTemplate, FinishViaApplicationConfig, SecondDelivery};
+pub use corrections::{CorrectionTerms, Corrections};
+pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
+pub use uncharged::{SendFence, UnchargedTerms};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentMappingDetails {
@@ -263,14 +256,6 @@ impl PaidState {
     pub fn is_known(&self) -> bool {
         *self == Self::Known
     }
-}
-
-/// The payment operation that sends a given idempotency key to the provider.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ProviderIdempotencyKeyOwner {
-    pub provider_key: ProviderKey,
-    pub id: RecordId,
-    pub order: Option<OrderId>,
 }
 
 impl Default for PaymentMappingDetails {

@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::FixedOffset;
 use reqwest::header::{HeaderMap, HeaderName};
 
-use payments::evidence::{ChargeStatusClass, LiveOrTestMode};
+use payments::environment::LiveOrTestMode;
+use payments::evidence::ChargeStatusClass;
 use payments::ids::{ProviderKey, ProviderName, ProviderRef};
 use payments::links::{ChargeFieldLinks, FurtherLinks};
 use payments::policy::ProviderGuarantees;

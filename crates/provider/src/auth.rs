@@ -1,6 +1,6 @@
 //! `[auth]` of an adapter: which credentials a provider takes, and how they are sent.
 
-use payments::evidence::LiveOrTestMode;
+use payments::environment::LiveOrTestMode;
 
 use super::fixed::{SignedStatusQuery, TokenLoginKind};
 

@@ -9,13 +9,14 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
+use payments::calibration::ProviderCalibrationReport;
 use payments::calibration::probe::{
     CALIBRATION_SAMPLE_SIZE, CalibrationTarget, KnownPaidPaymentLookup, PaidPaymentSample,
     PaidRowLookupOutcome, build_calibration_report,
 };
-use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
+use payments::environment::LiveOrTestMode;
 use payments::evidence::{
-    FirstRow, LiveOrTestMode, LookupOutcome, LookupTraceEntry, ObservedCharge, ResponseUse,
+    FirstRow, LookUpCalibrationResult, LookupOutcome, LookupTraceEntry, ObservedCharge, ResponseUse,
 };
 use payments::ids::ProviderRef;
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};

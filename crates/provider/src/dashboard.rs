@@ -1,6 +1,6 @@
 //! The address of a charge in the provider's dashboard. It is shown, and never requested.
 
-use payments::evidence::LiveOrTestMode;
+use payments::environment::LiveOrTestMode;
 use payments::ids::ProviderRef;
 
 use super::json::{Json, JsonPointer};

@@ -5,7 +5,7 @@ mod search;
 mod stage;
 mod undelivered;
 
-use payments::application::EventSearch;
+use payments::evidence::EventSearch;
 use payments::ids::ProviderAccount;
 use payments::time::Instant;
 

@@ -13,7 +13,8 @@ mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use payments::evidence::{LiveOrTestMode, RefundVisibility};
+use payments::environment::LiveOrTestMode;
+use payments::evidence::RefundVisibility;
 use payments::ids::ProviderName;
 use payments::links::{ChargeFieldLinks, FurtherLinks};
 use payments::policy::ProviderGuarantees;

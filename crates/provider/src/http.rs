@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
 
-use payments::evidence::{Evidence, LiveOrTestMode};
+use payments::environment::LiveOrTestMode;
+use payments::evidence::Evidence;
 use payments::fingerprint::join_length_prefixed;
 use payments::ids::{ProviderAccount, ProviderName};
 use payments::policy::ProviderGuarantees;

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::adapter::LookUpConsistency;
 use failpoint::step;
-use payments::evidence::LiveOrTestMode;
+use payments::environment::LiveOrTestMode;
 
 /// The longest time that a request waits for the rate limiter.
 const MAX_RATE_LIMIT_WAIT: Duration = Duration::from_secs(10);

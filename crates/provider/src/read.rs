@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime};
 
+use payments::environment::LiveOrTestMode;
 use payments::evidence::{
-    ChargeAmounts, ChargeDetails, ChargeExtras, ChargeStatusClass, DisputeState, LiveOrTestMode,
-    ObservedCharge, Refund, RefundState,
+    ChargeAmounts, ChargeDetails, ChargeExtras, ChargeStatusClass, DisputeState, ObservedCharge,
+    Refund, RefundState,
 };
 use payments::ids::{NO_ORDER_PLACEHOLDERS, OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::links::{ChargeMetadataFields, further_ids};

@@ -20,10 +20,10 @@ use crate::purchases::{ChargeAttribution, MatchedPurchase};
 use crate::rows::RowMatchStrength;
 use crate::shared::Shared;
 use crate::tracked::{ChargeFetchMethod, Custody, TrackedCharge};
-use payments::balance::PaymentRowState;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::{DEFAULT_CHARGE_REQUEST_WINDOW, TimeWindow};
+use payments::record::PaymentRowState;
 use payments::time::{Instant, Seconds};
 
 pub use candidates::{CandidateCharge, CandidateMatchStrength, LookedUpPayment};

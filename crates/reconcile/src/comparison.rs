@@ -15,13 +15,11 @@ use crate::shared::Shared;
 use crate::tracked::{
     ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, PurchaseKey, TrackedCharge,
 };
-use payments::balance::MoneyRule;
-use payments::balance::{
-    Balance, Choice, Decisions, Discrepancy, Entry, FindingKind, OpenEnd, OrderState,
-    PaymentRowState, RowReading,
-};
+use payments::balance::{Balance, Discrepancy, Entry, OpenEnd, RowReading};
 use payments::evidence::{ChargeStatusClass, ObservedCharge, REUSED_ID};
+use payments::finding::{FindingKind, MoneyRule};
 use payments::ids::{PaymentId, ProviderName, ProviderRef};
+use payments::record::{Choice, Decisions, OrderState, PaymentRowState};
 use payments::time::{Instant, Seconds};
 
 /// The result of comparing a tracked charge with our rows.

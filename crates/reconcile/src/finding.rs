@@ -3,8 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::rule::RuleViolation;
-use payments::balance::FindingAcknowledgementKey;
-use payments::balance::FindingKind;
+use payments::finding::{FindingAcknowledgementKey, FindingKind};
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Version};
 use payments::money::Money;
 use payments::record::{Lease, Record, RecordStatus};

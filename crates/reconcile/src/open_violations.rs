@@ -12,8 +12,8 @@ use crate::open_items::OpenItems;
 use crate::rule::{
     PAYMENT_VS_ORDER_RULE_IDS, RuleCheckCoverage, RuleReport, RuleState, RuleViolation,
 };
-use payments::balance::MoneyRule;
 use payments::balance::ORDER_UPDATE_GRACE;
+use payments::finding::MoneyRule;
 use payments::fingerprint::join_length_prefixed;
 use payments::ids::{Key, OrderId, PaymentId, Scope};
 use payments::query::TimeWindow;

@@ -3,11 +3,12 @@
 use crate::rows::{ChargeRowMatch, DatabaseRowMatches, OrderWithoutPayment, RowMatchStrength};
 use crate::tracked::{PurchaseKey, TrackedCharge};
 use payments::balance::{
-    Balance, Basis, Coverage, Decisions, OrderState, PaymentRowState, PaymentsPerOrder, Purchase,
-    ReadCharges, ReadRow, RecordState, Relevance, RowReading, RowSource, State, StoredRow, Terms,
+    Balance, Basis, Coverage, PaymentsPerOrder, Purchase, ReadCharges, ReadRow, RecordState,
+    Relevance, RowReading, RowSource, State, Terms,
 };
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::OrderId;
+use payments::record::{Decisions, OrderState, PaymentRowState, StoredRow};
 use payments::time::Instant;
 
 /// Says which of our purchases, if any, a provider's charge belongs to, according to the ids on the charge.

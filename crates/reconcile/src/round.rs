@@ -27,12 +27,12 @@ use crate::state::{
     RECONCILIATION_START_TOLERANCE, ReconciliationFailure, ReconciliationState,
 };
 use crate::tracked::{ChargeId, PurchaseKey, TrackedCharge};
-use payments::balance::Choice;
-use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
-use payments::evidence::ObservedCharge;
+use payments::calibration::ProviderCalibrationReport;
+use payments::evidence::{LookUpCalibrationResult, ObservedCharge};
 use payments::ids::{PaymentId, ProviderAccount, ProviderRef};
 use payments::links::ChargeMetadataFields;
 use payments::query::TimeWindow;
+use payments::record::Choice;
 use payments::time::{Instant, Seconds};
 
 pub use changes::{ChangeListPage, ChangeListRequest};

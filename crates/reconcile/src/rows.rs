@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use payments::balance::{Decisions, OrderState, PaymentRowState, StoredPurchases, StoredRow};
 use payments::evidence::{NamedRow, ObservedCharge, SerialIds};
 use payments::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId, Tenant};
 use payments::money::Money;
 use payments::query::TimeWindow;
+use payments::record::{Decisions, OrderState, PaymentRowState, StoredPurchases, StoredRow};
 use payments::time::Instant;
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::finding::ReconciliationFinding;
 use crate::rule::{RuleReport, RuleState, RuleViolation};
 use crate::summary::LiveReconciliationSummary;
-use payments::balance::{FindingKind, MoneyRule};
+use payments::finding::{FindingKind, MoneyRule};
 use payments::ids::{PaymentId, ProviderRef};
 use payments::money::Totals;
 use payments::time::{Instant, Seconds};

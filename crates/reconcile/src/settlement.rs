@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use payments::balance::FindingAcknowledgementKey;
+use payments::finding::FindingAcknowledgementKey;
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId};
 use payments::money::{Money, Totals};
 use payments::time::Instant;

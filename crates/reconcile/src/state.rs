@@ -39,13 +39,13 @@ use crate::tracked::{
     ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, Custody, TrackedCharge,
 };
 use crate::webhooks::UndeliveredWebhooks;
-use payments::balance::Choice;
-use payments::balance::FindingAcknowledgementKey;
-use payments::calibration::{LookUpCalibrationResult, ProviderCalibrationReport};
-use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::calibration::ProviderCalibrationReport;
+use payments::evidence::{ChargeStatusClass, LookUpCalibrationResult, ObservedCharge};
+use payments::finding::FindingAcknowledgementKey;
 use payments::ids::{PaymentId, ProviderAccount, ProviderName, ProviderRef};
 use payments::policy::ChargeFilter;
 use payments::query::TimeWindow;
+use payments::record::Choice;
 use payments::time::{Instant, Seconds};
 
 pub use items::ChargeItems;
@@ -85,7 +85,7 @@ pub struct LiveReconciliationSettings {
     /// The name of the list of payments that failed after they were pending. Nothing else depends on it.
     pub failure_list: Option<String>,
     /// Whether the key is a live or a test one, if that is known before a request.
-    pub mode: Option<payments::evidence::LiveOrTestMode>,
+    pub mode: Option<payments::environment::LiveOrTestMode>,
 }
 
 impl LiveReconciliationSettings {

@@ -7,7 +7,7 @@ use crate::capabilities::ReconciliationBlindSpot;
 use crate::finding::ReconciliationFinding;
 use crate::rule::{RuleCheckCoverage, RuleMetadata, RuleReport, RuleState, Severity};
 use crate::webhooks::UndeliveredWebhooks;
-use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::LookUpCalibrationResult;
 use payments::ids::ProviderName;
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds, age, format_duration_for_prose};

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::finding::ReconciliationFinding;
 use crate::shared::Shared;
-use payments::balance::FindingKind;
 use payments::evidence::{ChargeDetails, ChargeStatusClass, ObservedCharge};
+use payments::finding::FindingKind;
 use payments::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, Tenant};
 use payments::time::{Instant, Seconds, age};
 

@@ -1,11 +1,10 @@
 //! Decides whether a success event that Stripe has not delivered keeps an incident open.
 
 use crate::{ChargeRowMatch, OrderWithoutPayment, RowMatchStrength};
-use payments::application::{STRIPE_RETRIES_FOR, format_retry_end};
-use payments::balance::{OrderState, PaymentRowState};
 use payments::command_line::CommandLine;
-use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::evidence::{ChargeStatusClass, ObservedCharge, STRIPE_RETRIES_FOR, format_retry_end};
 use payments::ids::{ProviderRef, RecordId};
+use payments::record::{OrderState, PaymentRowState};
 use payments::time::Instant;
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -8,12 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::tracked::PurchaseKey;
 use crate::{ReconciliationFinding, ReconciliationState};
-use payments::application::{
-    EndpointState, STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, format_retry_end,
+use payments::evidence::{
+    EndpointState, ObservedCharge, STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, format_retry_end,
 };
-use payments::balance::FindingAcknowledgementKey;
-use payments::balance::FindingKind;
-use payments::evidence::ObservedCharge;
+use payments::finding::{FindingAcknowledgementKey, FindingKind};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::time;
 use payments::time::{Instant, Seconds};

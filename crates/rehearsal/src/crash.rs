@@ -1,9 +1,10 @@
 //! Turns a finished operation back into the one that a crash after the provider's call would have left.
 
-use payments::balance::StoredPurchases;
 use payments::payment::PaymentStatus;
-use payments::record::{RecordDetail, RecordStatus, RecoveryPoint};
-use payments::terms::{OperatorHoldKind, OrderStatusCategory};
+use payments::record::{
+    OrderStatusCategory, RecordDetail, RecordStatus, RecoveryPoint, StoredPurchases,
+};
+use payments::terms::OperatorHoldKind;
 use payments::time::{Instant, Seconds};
 
 /// Describes which data of a payment operation would survive if the service crashed after calling the provider.

@@ -1,12 +1,12 @@
 //! Judges whether the lookup of a rewound operation finds its charge, and the recovery table chooses the service's step.
 
-use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
+use payments::balance::ChargeOwner;
+use payments::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{OrderId, ProviderKey};
 use payments::policy::OperatorContext;
 use payments::record::RecordDetail;
-use payments::recovery::{
-    ChargeMismatch, Decision, RecoveryStep, StepRefusal, TableRow, next_step,
-};
+use payments::recovery::{Decision, RecoveryStep, TableRow, next_step};
+use payments::refusal::{ChargeMismatch, StepRefusal};
 use payments::terms::{OperatorHoldKind, ResumeExecutor};
 use payments::time::age;
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use payments::policy::OperatorContext;
-use payments::recovery::{ChargeMismatch, StepRefusal};
+use payments::refusal::{ChargeMismatch, StepRefusal};
 use payments::time::{Instant, age};
 use safetext::mask::SensitiveDataMasker;
 use serde::Serialize;

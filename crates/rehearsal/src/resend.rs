@@ -1,6 +1,6 @@
 //! Rehearses `[finish] resend`: the event of each recent paid payment has to be found. Nothing is sent.
 
-use payments::application::{ChargeEvents, EndpointState, EventSearch};
+use payments::evidence::{ChargeEvents, EndpointState, EventSearch};
 
 use crate::report::RehearsalReportBuilder;
 

@@ -15,8 +15,8 @@ use serde_json::json;
 
 use super::postgres::PgStore;
 use guard::plan::hash_plan_parts;
-use payments::balance::{Choice, ChoiceReach, Decisions, StoredPurchases};
 use payments::ids::{OrderId, PaymentId, ProviderRef};
+use payments::record::{Choice, ChoiceReach, Decisions, StoredPurchases};
 use payments::time::Instant;
 use reconcile::OpenItems;
 

@@ -1,6 +1,6 @@
 //! Remembers the results that contradicted their plans, so that no later run repeats the mistake.
 
-use payments::next_step::ResumeKind;
+use payments::resume::ResumeKind;
 use serde_json::json;
 
 use crate::act::call::{GuardedCallOutcome, call_guarded_function};

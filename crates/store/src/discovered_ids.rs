@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use super::lock_ignoring_poison;
 use super::postgres::PgStore;
-use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, ObservedCharge};
+use payments::balance::ChargeOwner;
+use payments::evidence::{ChargeStatusClass, Evidence, ObservedCharge};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderName, RecordId};
-use payments::record::{RecordDetail, RecordStatus};
-use payments::terms::PaymentWithSameIdempotencyKey;
+use payments::record::{PaymentWithSameIdempotencyKey, RecordDetail, RecordStatus};
 
 /// The maximum number of payment operations whose discovered ids are cached. Beyond that, the cache is cleared, and the
 /// next provider lookups fill it again.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chrono::SecondsFormat;
-use payments::balance::StoredPurchases;
+use payments::record::StoredPurchases;
 use serde::Serialize;
 
 use super::options::ConnectionTarget;
@@ -15,8 +15,8 @@ use super::{lock_ignoring_poison, rows};
 use mapping::named_query::NamedQuery;
 use mapping::{Mapping, Relation};
 use monitor::store_error::StoreError;
-use payments::balance::FindingAcknowledgementKey;
 use payments::evidence::ObservedCharge;
+use payments::finding::FindingAcknowledgementKey;
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};

@@ -6,8 +6,7 @@ use crate::rows;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::{Key, Scope};
-use payments::record::Record;
-use payments::terms::OtherPurchases;
+use payments::record::{OtherPurchases, Record};
 
 /// The row limit of `get_other_purchases`.
 const RECORDS_PER_QUERY: usize = 1_000;

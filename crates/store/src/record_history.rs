@@ -18,17 +18,16 @@ use mapping::Relation;
 use mapping::named_query::NamedQuery;
 use mapping::profile::{QueryProfile, ResumeFunctionWrites};
 use monitor::store_error::StoreError;
-use payments::application::ApplicationInstructionValues;
 use payments::application::Redelivery;
 use payments::environment::Environment;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
-use payments::record::RecordDetail;
+use payments::record::{ApplicationInstructionValues, RecordDetail, RowDataForResumeChecks};
 use payments::terms::{
     BookedIn, ColumnWriteOnResume, IdempotencyRecordWriteOnResume, OperatorHoldKind,
     PaymentMappingDetails, PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor,
-    RowDataForResumeChecks, RowWritesOnResume,
+    RowWritesOnResume,
 };
 
 pub use related::RecordUse;

@@ -20,8 +20,7 @@ use monitor::snapshot::{
 };
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
-use payments::record::{Lease, Record};
-use payments::terms::ProviderIdempotencyKeyOwner;
+use payments::record::{Lease, ProviderIdempotencyKeyOwner, Record};
 use payments::timeline::TimelineEntry;
 use reconcile::rule::RuleViolation;
 use reconcile::settlement::{LoadedSettlementReport, SettlementBreak};

@@ -12,11 +12,12 @@ use serde::{Deserialize, Serialize};
 use crate::next::SupportNextStep;
 use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict};
 use crate::zone::ShopTimeZone;
-use payments::balance::{Decisions, UnpaidAttemptState};
-use payments::calibration::LookUpCalibrationResult;
+use payments::balance::UnpaidAttemptState;
+use payments::evidence::LookUpCalibrationResult;
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::money::Money;
 use payments::payment::PaymentStatus;
+use payments::record::Decisions;
 use payments::time::{Instant, Seconds};
 
 mod amount;

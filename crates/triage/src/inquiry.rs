@@ -15,7 +15,7 @@ mod outdated;
 
 pub use lookup_summary::summarise_provider_lookups;
 
-use super::case::{
+use crate::case::{
     ChargeWarning, OrderStateAfterSuccessfulPayment, PayerCharges, Payment,
     RecommendedRecoveryStep, SupportCase,
 };
@@ -23,22 +23,24 @@ use crate::verdict::{
     DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep, decide_support_case_verdict,
 };
 use payments::application::FinishViaAppInstruction;
-use payments::calibration::LookUpCalibrationResult;
+use payments::balance::ChargeOwner;
 use payments::evidence::reported::{
     ChargeSettlementLine, ReportedChargeChange, charge_change_from_webhook_name,
 };
 use payments::evidence::{
-    AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
-    UnknownIdReason,
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookUpCalibrationResult, LookupOutcome,
+    ObservedCharge, UnknownIdReason,
 };
 use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::next_step::{NextStep, Underway, check_resumable};
 use payments::policy::{OperatorContext, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
+use payments::recovery;
 use payments::recovery::{
-    self, Decision, NoChargeVerdict, RecoveryStep, StepRefusal, evaluate_no_charge_proof,
+    Decision, NoChargeVerdict, RecoveryStep, evaluate_no_charge_proof,
     explain_unprovable_charge_absence,
 };
+use payments::refusal::StepRefusal;
 use payments::time::{Instant, Seconds};
 
 /// The provider lookups that were made when a support ticket was opened, and the time zone for the reply to the

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use payments::balance::ChoiceReach;
+use payments::record::ChoiceReach;
 use serde::{Deserialize, Serialize};
 
 use payments::ids::{OrderId, ProviderAccount, ProviderName, ProviderRef, RecordId};

@@ -1,7 +1,7 @@
 //! Answers whether a customer was charged twice, and why. The balance judges each purchase of the case, and this module
 //! words the result and finds its cause.
 
-use payments::balance::Choice;
+use payments::record::Choice;
 use serde::{Deserialize, Serialize};
 
 use super::case::SupportCase;

@@ -1,6 +1,6 @@
 -- After an entry `its` with one operation's `scope`, `key` and `order_id`: `order_standing` says what a resume may do with that order.
 -- It has no row if the operation has no order. The values of `standing` are those of `OrderStatusCategory` in
--- crates/payments/src/terms/rows.rs. The plan and the installed function both read this part, so they agree.
+-- crates/payments/src/record/rows.rs. The plan and the installed function both read this part, so they agree.
 -- if orders
 order_row AS MATERIALIZED (
   SELECT o.id_raw, o.tenant, o.code, o.is_served, o.is_cancelled, o.is_waiting, coalesce(o.guarded_status, '') AS order_status,

@@ -2,7 +2,8 @@
 
 use super::DoctorFinding;
 use engine::resend::StripeCli;
-use payments::application::{FinishViaApplicationConfig, STRIPE_CLI_MISSING, SecondDelivery};
+use payments::application::STRIPE_CLI_MISSING;
+use payments::terms::{FinishViaApplicationConfig, SecondDelivery};
 use provider::HttpProvider;
 
 pub(super) async fn check(

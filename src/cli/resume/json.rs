@@ -6,7 +6,8 @@ use super::plan::{PaidStateByRecord, PlanSaveOutcome};
 use crate::shell::report::money_json;
 use guard::approval::ApprovalRequirement;
 use guard::saved_plan::{ChargedLeftOut, PlanSummary, ProposedRecoveryStep, Subtotal};
-use payments::application::{ChargeEvents, FinishViaAppInstruction};
+use payments::application::FinishViaAppInstruction;
+use payments::evidence::ChargeEvents;
 
 pub fn plan_json(
     proposals: &[ProposedRecoveryStep],

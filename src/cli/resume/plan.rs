@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::ResumeArgs;
 use super::page::PlanPage;
 use super::plan_files::PlanFiles;
-use super::{comparison, json, progress, proof, results, rowless, watch};
+use super::{ResumeArgs, comparison, json, progress, proof, results, rowless, watch};
 use crate::cli::order_number::{self, IfSeveral};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::rehearse::last_result::LastRehearsalResult;
@@ -24,7 +23,8 @@ use guard::uncharged::Chosen;
 use monitor::readiness::comparison::Occasion;
 use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
-use payments::next_step::{NamedStep, NextStep, ResumeKind};
+use payments::next_step::NextStep;
+use payments::resume::{NamedStep, ResumeKind};
 use payments::terms::Corrections;
 use payments::time::{Instant, Seconds, format_duration};
 use pgconnect::EnvVarReader;

@@ -12,7 +12,8 @@ use crate::cli::out::{ExitCode, Out};
 use document::plan::status_label;
 use document::{Document, Text, Tone};
 use guard::saved_plan::{ApprovalReview, PlanStepReport, PlanStepStatus};
-use payments::next_step::{ResumeKind, StepInPlan};
+use payments::next_step::StepInPlan;
+use payments::resume::ResumeKind;
 use payments::time::{self, Seconds};
 
 pub fn print_waiting_notice(limit: Seconds, out: &mut Out<'_>) {

@@ -2,7 +2,8 @@
 
 use demo::incident::ActualChargeOutcome;
 use demo::world::DemoEnvironment;
-use payments::evidence::{AbsenceCertainty, ChargeOwner, ChargeStatusClass, LookupOutcome};
+use payments::balance::ChargeOwner;
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, LookupOutcome};
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::query::ProviderLookUpQuery;
 use provider::{HttpProvider, ProviderRequestLimits, built_in_adapter};

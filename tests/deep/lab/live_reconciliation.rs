@@ -12,7 +12,7 @@ use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use futures_util::StreamExt as _;
-use payments::balance::FindingKind;
+use payments::finding::FindingKind;
 use payments::ids::ProviderName;
 use payments::policy::Policy;
 use payments::query::TimeWindow;

@@ -1,8 +1,7 @@
 //! An empty response counts only after the provider has found payments that are known to be paid.
 
 use engine::calibration::calibrate_provider;
-use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::AbsenceCertainty;
+use payments::evidence::{AbsenceCertainty, LookUpCalibrationResult};
 use serde_json::json;
 
 use super::{Shop, absence};

@@ -8,9 +8,10 @@ use guard::action::RequestedAction;
 use guard::log::{Outcome, RefusedActionEvent};
 use guard::plan::{Armed, OperatorInput, plan_requested_action};
 use guard::record_history::RecordWithHistory;
+use payments::environment::LiveOrTestMode;
 use payments::evidence::{
-    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
-    LookupSubject, LookupTraceEntry, ObservedCharge,
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LookupOutcome, LookupSubject,
+    LookupTraceEntry, ObservedCharge,
 };
 use payments::ids::{Operator, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId};
 use payments::policy::OperatorContext;

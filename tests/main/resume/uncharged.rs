@@ -1,7 +1,7 @@
 //! `resume --all --step`: the two ways to end records that have no charge.
 
 use payments::ids::RecordId;
-use payments::terms::OtherPurchases;
+use payments::record::OtherPurchases;
 use serde_json::Value;
 
 use crate::support::keyed_service::{FENCED, KeyedService, Mishap, RETRIED, SENT, UNSENT};

@@ -8,7 +8,7 @@ use crate::settings::{
 use crate::{Config, parse_config};
 use console::data::WriteMode;
 use console::ui::theme::ThemeOrigin;
-use payments::evidence::LiveOrTestMode;
+use payments::environment::LiveOrTestMode;
 use safetext::glyphs::Charset;
 
 fn parse_test_config(text: &str) -> Config {

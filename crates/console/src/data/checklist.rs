@@ -7,10 +7,11 @@ use guard::payment_state::PaymentState;
 use monitor::incident::{Incident, LineKey, NextSteps, PurchaseFindings, Subject};
 use monitor::lookup_summary::PaymentLookupSummary;
 use monitor::snapshot::Snapshot;
-use payments::balance::FindingKind;
+use payments::finding::FindingKind;
 use payments::ids::RecordId;
-use payments::next_step::{NextStep, ResumeKind};
+use payments::next_step::NextStep;
 use payments::record::Record;
+use payments::resume::ResumeKind;
 
 impl NextSteps for ConsoleData {
     fn newest_lookup(&self, record: &Record) -> Option<PaymentLookupSummary> {

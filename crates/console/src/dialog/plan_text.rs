@@ -10,7 +10,7 @@ use guard::plan::{PlanAssumptions, planned_external_command};
 use guard::plan_line::PlanLine;
 use guard::saved_plan::Subtotal;
 use payments::ids::PlanHash;
-use payments::next_step::ResumeKind;
+use payments::resume::ResumeKind;
 
 /// The maximum number of problems that are listed. Further problems are only counted.
 const MAX_PROBLEMS_LISTED: usize = 50;

@@ -11,8 +11,9 @@ use crate::screen::overview::next_step::{SuggestedAction, suggest_next_action};
 use monitor::incident::Incident;
 use monitor::plans::{OpenPlan, open_plans};
 use payments::ids::RecordId;
-use payments::next_step::{NextStep, ResumeKind};
+use payments::next_step::NextStep;
 use payments::recovery::RecoveryStep;
+use payments::resume::ResumeKind;
 use payments::time::{Now, time_until};
 
 const APPROVER_HINT: &str = "The demo has a simulated approver.";

@@ -2,8 +2,8 @@
 
 use console::WriteMode;
 use monitor::snapshot::Snapshot;
-use payments::balance::FindingKind;
-use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::LookUpCalibrationResult;
+use payments::finding::FindingKind;
 use payments::ids::{PaymentId, ProviderName, ProviderRef};
 use payments::money::Money;
 use payments::query::TimeWindow;

@@ -8,14 +8,15 @@ use guard::payment_state::PaymentState;
 use monitor::lookup_summary::{BackgroundProviderLookups, PaymentLookupSummary};
 use monitor::snapshot::{ConsoleOnlySnapshotData, Signal, SignalCount, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
-use payments::balance::FindingKind;
-use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::LookUpCalibrationResult;
+use payments::finding::FindingKind;
 use payments::ids::{LogId, Operator, OrderId, ProviderName, ProviderRef};
 use payments::money::{ExactOrCappedCount, MoneyAtRisk, Totals};
 use payments::names::PaymentDisplayInfo;
-use payments::next_step::{NextStep, ResumeKind, UnchargedStep};
+use payments::next_step::NextStep;
 use payments::query::TimeWindow;
 use payments::record::{Lease, Record, RecoveryPoint};
+use payments::resume::{ResumeKind, UnchargedStep};
 use reconcile::rule::RuleState;
 use reconcile::{
     LiveReconciliationStatus, LiveReconciliationSummary, OpenPaymentCountsWithoutRisk,

@@ -6,7 +6,8 @@ use console::texts::{PASTE_DISABLED_NOTICE, PHRASE_INCOMPLETE_HINT, TYPED_TOO_FA
 use guard::log::Outcome;
 use guard::plan::PLAN_EXPIRED_MESSAGE;
 use payments::answer::DatabaseQueryOutcome;
-use payments::evidence::{AbsenceCertainty, LiveOrTestMode, LookupOutcome};
+use payments::environment::LiveOrTestMode;
+use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::ids::{Key, LogId, Version};
 use payments::time::Seconds;
 

@@ -2,11 +2,10 @@
 //!
 //! Pictures of every state are in `service_retry/screenshots.rs`.
 
-use console::Msg;
 use console::data::ApproverConsoleAvailability;
 use console::keys::key::all_key_chords;
 use console::msg::SnapshotPollResult;
-use console::retry_text;
+use console::{Msg, retry_text};
 use guard::approval::{ResumeRequest, ResumeRequestState};
 use guard::log::Outcome;
 use monitor::snapshot::Snapshot;
@@ -67,7 +66,7 @@ pub fn requested_retry(state: ResumeRequestState) -> ResumeRequest {
     };
     ResumeRequest {
         number: ResumeId(7),
-        action: payments::next_step::ResumeKind::LetRetry,
+        action: payments::resume::ResumeKind::LetRetry,
         provider_ref: None,
         at,
         id: record.id,
@@ -440,7 +439,7 @@ fn one_that_ended_before_it_was_first_seen_is_reported_all_the_same() {
         .track_own_retry_request(id(), Some(ResumeId(6)));
     let older = ResumeRequest {
         number: ResumeId(6),
-        action: payments::next_step::ResumeKind::LetRetry,
+        action: payments::resume::ResumeKind::LetRetry,
         provider_ref: None,
         ..requested_retry(ResumeRequestState::Refused)
     };
@@ -483,7 +482,7 @@ fn what_others_released_for_retry_is_shown_and_not_announced() {
 fn two_ends_in_one_poll_are_one_notice_that_names_the_worse() {
     let other = |state| ResumeRequest {
         number: ResumeId(8),
-        action: payments::next_step::ResumeKind::LetRetry,
+        action: payments::resume::ResumeKind::LetRetry,
         provider_ref: None,
         id: stuck_records().remove(1).id,
         ..requested_retry(state)
@@ -689,7 +688,7 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
     shows_not(&console, "released for retry ");
     let two = ResumeRequest {
         number: ResumeId(8),
-        action: payments::next_step::ResumeKind::LetRetry,
+        action: payments::resume::ResumeKind::LetRetry,
         provider_ref: None,
         ..requested_retry(ResumeRequestState::Taken)
     };
@@ -726,7 +725,7 @@ fn the_audit_screen_lists_them_open_ones_first() {
     let mut console = console(ResumeRequestState::Waiting);
     let done = ResumeRequest {
         number: ResumeId(9),
-        action: payments::next_step::ResumeKind::LetRetry,
+        action: payments::resume::ResumeKind::LetRetry,
         provider_ref: None,
         id: stuck_records().remove(1).id,
         ..requested_retry(ResumeRequestState::Finished)

@@ -2,9 +2,9 @@
 use console::navigation::{ConsolePage, ScreenId};
 use console::screen::ticket::Identity;
 use console::{Msg, WriteMode};
+use payments::environment::LiveOrTestMode;
 use payments::evidence::{
-    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, LiveOrTestMode, LookupOutcome,
-    ObservedCharge,
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, LookupOutcome, ObservedCharge,
 };
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::record::Record;

@@ -19,7 +19,7 @@ pub(crate) mod table;
 use std::collections::BTreeSet;
 
 use mapping::Relation;
-use payments::evidence::LiveOrTestMode;
+use payments::environment::LiveOrTestMode;
 
 use super::ChargeComparison;
 use super::basis::Claim;

@@ -1,7 +1,6 @@
 //! Writes `[environments.NAME]`, which `--act` and `install` need.
 
-use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::LiveOrTestMode;
+use payments::environment::{Environment, EnvironmentKind, LiveOrTestMode};
 use toml_edit::Value;
 
 /// Proposes staging for payments in test mode, and otherwise production, which has the strictest

@@ -3,8 +3,8 @@
 //! Only a [`Finish`] can be added to the configuration, and its fields are private. One comes from a [`Trial`] that has
 //! passed its rehearsal, or from a person who has named the webhook handler. A step that holds a guess never becomes a trial.
 
-use payments::application::{CONCURRENT_RESENDS, SecondDelivery};
-use payments::terms::SendFence;
+use payments::application::CONCURRENT_RESENDS;
+use payments::terms::{SecondDelivery, SendFence};
 use rehearsal::footprint::table::names_table;
 use rehearsal::history::RehearsedRecoveryStep;
 use rehearsal::report::RehearsalReport;

@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use futures_util::future::join;
 
-use payments::calibration::LookUpCalibrationResult;
 use payments::evidence::{
-    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, LookupSubject, LookupTraceEntry,
-    ObservedCharge,
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookUpCalibrationResult, LookupOutcome,
+    LookupSubject, LookupTraceEntry, ObservedCharge,
 };
 use payments::ids::ProviderRef;
 use payments::query::TimeWindow;

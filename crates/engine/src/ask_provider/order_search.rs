@@ -4,9 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use payments::calibration::LookUpCalibrationResult;
 use payments::calibration::probe::PaidPaymentSample;
-use payments::evidence::{ObservedCharge, OrderChargeSearchCoverage};
+use payments::evidence::{LookUpCalibrationResult, ObservedCharge, OrderChargeSearchCoverage};
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds, format_timestamp};

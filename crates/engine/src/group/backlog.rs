@@ -15,8 +15,8 @@ use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
-use payments::next_step::NamedStep;
 use payments::record::Record;
+use payments::resume::NamedStep;
 use reconcile::is_live_reconciliation_rule;
 use reconcile::rule::RuleState;
 

@@ -10,13 +10,12 @@ use guard::saved_plan::{KnownFinding, LeftOut, ProposedRecoveryStep, select_bulk
 use guard::uncharged::{Chosen, ProofWait};
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderName, RecordId};
-use payments::next_step::{NamedStep, ResumeKind, UnchargedStep};
+use payments::resume::{NamedStep, ResumeKind, UnchargedStep};
 use payments::time::Seconds;
 
-use crate::clock;
 use crate::executor::LookupStorage;
 use crate::session::{OperatorSession, RecordLookupResult};
-use crate::{other_purchases, payer};
+use crate::{clock, other_purchases, payer};
 use reconcile::ReconciliationFinding;
 
 /// The number of payments that are looked up together, and share the provider's lists.

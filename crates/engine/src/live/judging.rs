@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 
 use super::databases::SharedDatabases;
 use crate::account::ProviderAccountContext;
-use payments::balance::Choice;
+use payments::record::Choice;
 use payments::time::Instant;
 use reconcile::{DatabaseRowMatches, ReconciliationState};
 

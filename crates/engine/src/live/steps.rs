@@ -9,7 +9,7 @@ use super::judging;
 use super::slices::{ListedPages, SliceQueue, split_into_slices};
 use crate::account::ProviderAccountContext;
 use crate::calibration::calibrate_provider;
-use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::LookUpCalibrationResult;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 use payments::time::Instant;

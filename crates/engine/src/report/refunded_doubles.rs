@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use monitor::store_error::StoreError;
-use payments::balance::PaymentRowState;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::RecordId;
 use payments::query::TimeWindow;
+use payments::record::PaymentRowState;
 use reconcile::{BookedRefundSelection, DatabaseRowMatches, RowMatchStrength, RuleCheck};
 
 use crate::session::OperatorSession;

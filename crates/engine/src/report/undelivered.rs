@@ -8,13 +8,12 @@ use std::collections::BTreeSet;
 use futures_util::future::join_all;
 use monitor::report::IncidentReport;
 use monitor::snapshot::Snapshot;
-use payments::balance::FindingAcknowledgementKey;
-use payments::balance::{FindingKind, PaymentRowState};
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::finding::{FindingAcknowledgementKey, FindingKind};
 use payments::ids::{ProviderRef, RecordId};
+use payments::record::PaymentRowState;
 use provider::ListNotRead;
-use reconcile::RowMatchStrength;
-use reconcile::{PurchaseOfEvent, UndeliveredEvent};
+use reconcile::{PurchaseOfEvent, RowMatchStrength, UndeliveredEvent};
 
 use crate::account::ProviderAccountContext;
 use crate::rowless::CONCURRENT_READS;

@@ -12,8 +12,8 @@ use crate::record_history::RecordWithHistory;
 use crate::saved_plan::PlanSummary;
 use payments::environment::Environment;
 use payments::ids::{EvidenceId, Holder, RecordId};
-use payments::next_step::ResumeKind;
 use payments::policy::OperatorContext;
+use payments::resume::ResumeKind;
 use payments::time::{self, Instant};
 
 /// An approval request, an approver's decision or a withdrawal that has passed the safety checks. Sending it to the

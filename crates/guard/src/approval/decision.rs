@@ -8,9 +8,9 @@ use super::retry_result::EffectVerification;
 use crate::plan_line::PlanEffectVerification;
 use crate::record_history::RecordWithHistory;
 use payments::ids::ResumeId;
-use payments::next_step::ResumeKind;
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
+use payments::resume::ResumeKind;
 
 /// The label, on every screen and in every command, of a resume decision that the payment service has yet to carry out.
 pub const WAITING_FOR_SERVICE: &str = "waiting for your service";

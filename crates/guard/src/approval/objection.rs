@@ -5,7 +5,8 @@
 use super::request::ResumeRequest;
 use crate::record_history::RecordWithHistory;
 use payments::next_step::{NextStep, Underway};
-use payments::recovery::{Decision, RecoveryStep, StepRefusal};
+use payments::recovery::{Decision, RecoveryStep};
+use payments::refusal::StepRefusal;
 
 impl ResumeRequest {
     /// Whether the payment's next step speaks against this request. Lists then show that step in

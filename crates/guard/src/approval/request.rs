@@ -1,24 +1,23 @@
 //! Approval requests and retry requests, as they are stored.
 
-use payments::next_step::ResumeKind;
+use payments::resume::ResumeKind;
 use serde::{Deserialize, Serialize};
 
-use super::super::action::{ApprovalRule, GuardedChange};
-use super::super::plan_line::PlanLine;
+use crate::action::{ApprovalRule, GuardedChange};
 use crate::plan::expect::{ExpectedPaymentValues, PlanAssumptions};
+use crate::plan_line::PlanLine;
 use crate::record_history::RecordWithHistory;
-use payments::application::SecondDelivery;
-use payments::calibration::LookUpCalibrationResult;
+use payments::balance::ChargeOwner;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::{ChargeOwner, Evidence};
+use payments::evidence::{Evidence, LookUpCalibrationResult};
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Operator, OrderId, PaymentId, PlanHash, ProviderRef, RecordId,
     ResumeId, Version,
 };
 use payments::money::Money;
 use payments::policy::Policy;
-use payments::record::Record;
-use payments::terms::OrderStatusCategory;
+use payments::record::{OrderStatusCategory, Record};
+use payments::terms::SecondDelivery;
 use payments::time::Instant;
 
 /// Whether a change needs approval.

@@ -4,10 +4,11 @@
 //! The recoverer's own report is not trusted. The result is verified against the record and the
 //! provider.
 
-use super::super::approval::request::ResumeRequest;
-use super::super::plan_line::{PlanEffectVerification, PlanLine};
-use super::super::record_history::RecordWithHistory;
-use payments::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
+use crate::approval::request::ResumeRequest;
+use crate::plan_line::{PlanEffectVerification, PlanLine};
+use crate::record_history::RecordWithHistory;
+use payments::balance::ChargeOwner;
+use payments::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::time;

@@ -1,27 +1,28 @@
 //! Makes a plan from a request and a freshly read record.
 
-use super::super::action::{GuardedChange, NoChargeProof, ProviderKeyLimits, RequestedAction};
-use super::super::approval::request::approval_needed;
-use super::super::plan_line::{CorrectionNotice, PlanLine, retries_by_command};
-use super::super::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use super::binding::{mapping_version_for_change, plan_hash_inputs_for_mapping_and_order};
 use super::{
     ConfirmationPhrase, Plan, StepRefusal, hash_plan_parts, plan_hash_part_for_external_command,
     plan_lines_for_uncharged_payment, plan_lines_to_record_charge, planned_external_command,
     planned_resend, planned_writes, redelivers,
 };
+use crate::action::{GuardedChange, NoChargeProof, ProviderKeyLimits, RequestedAction};
+use crate::approval::request::approval_needed;
 use crate::plan::expect::{PlanAssumptions, RetriedPurchase};
+use crate::plan_line::{CorrectionNotice, PlanLine, retries_by_command};
+use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use crate::uncharged::refuse_without_search;
-use payments::application::{FinishViaAppInstruction, Redelivery, ResumeCommand, SecondDelivery};
-use payments::balance::PaymentRowState;
+use payments::application::{FinishViaAppInstruction, Redelivery, ResumeCommand};
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{EvidenceId, Holder};
 use payments::next_step::{NextStep, Underway, check_resumable};
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
-use payments::record::{Record, RecordStatus};
-use payments::recovery::{self, Correction, Decision, RecoveryStep};
-use payments::terms::{OperatorHoldKind, OtherPurchases};
+use payments::record::{OtherPurchases, PaymentRowState, Record, RecordStatus};
+use payments::recovery;
+use payments::recovery::{Decision, RecoveryStep};
+use payments::resume::Correction;
+use payments::terms::{OperatorHoldKind, SecondDelivery};
 use payments::time::{self, Instant, Now};
 
 /// The format of a plan's hash, named after the release that introduced it. It does not follow the

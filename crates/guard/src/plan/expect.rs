@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::PlannedWrite;
 use payments::ids::{OrderId, PaymentId, ProviderRef, Version};
-use payments::recovery::Correction;
+use payments::resume::Correction;
 use payments::time::Seconds;
 
 /// The assumptions and guarantees of a plan, as the operator reads them.

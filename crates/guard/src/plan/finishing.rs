@@ -3,10 +3,10 @@
 use crate::plan_line::PlanLine;
 use payments::ids::{ProviderRef, ResumeId, Version};
 use payments::payment::PaymentStatus;
-use payments::record::Record;
+use payments::record::{Record, ResumeEffectOnOrder};
 use payments::terms::{
-    IdempotencyRecordWriteOnResume, PaymentMappingDetails, PaymentRowWriteOnResume,
-    ResumeEffectOnOrder, ResumeExecutor, RowWritesOnResume,
+    IdempotencyRecordWriteOnResume, PaymentMappingDetails, PaymentRowWriteOnResume, ResumeExecutor,
+    RowWritesOnResume,
 };
 
 /// Returns the plan lines for marking a payment as paid or failed with an existing charge. `charge` is the line with

@@ -3,7 +3,7 @@
 use super::{Armed, GuardedCallArguments};
 use crate::plan_line::PlanLine;
 use payments::application::{ResendCommand, ResumeCommand};
-use payments::next_step::{NamedStep, ResumeKind};
+use payments::resume::{NamedStep, ResumeKind};
 
 /// The team's external command, after it has passed the safety checks. Only an [`Armed`] creates one, and the database
 /// lets the command start once per resume decision.

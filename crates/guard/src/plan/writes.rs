@@ -7,10 +7,8 @@ use serde::{Deserialize, Serialize};
 use crate::action::GuardedChange;
 use crate::plan_line::PlanLine;
 use payments::payment::PaymentStatus;
-use payments::record::Record;
-use payments::terms::{
-    InsertedRow, PaymentMappingDetails, PlanFacts, ResumeEffectOnOrder, StepValues,
-};
+use payments::record::{InsertedRow, PlanFacts, Record, ResumeEffectOnOrder, StepValues};
+use payments::terms::PaymentMappingDetails;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "write")]

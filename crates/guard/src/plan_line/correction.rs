@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::PlanEffectVerification;
 use crate::approval::ApprovalState;
 use crate::record_history::RecordWithHistory;
-use payments::recovery::Correction;
+use payments::resume::Correction;
 use payments::terms::PaymentMappingDetails;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

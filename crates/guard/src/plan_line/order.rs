@@ -2,7 +2,7 @@
 
 use super::PlanEffectVerification;
 use payments::ids::OrderId;
-use payments::terms::{OrderRowState, ResumeEffectOnOrder};
+use payments::record::{OrderRowState, ResumeEffectOnOrder};
 
 pub(super) fn describe_order_effect(effect: &ResumeEffectOnOrder, order: &OrderId) -> String {
     match effect {

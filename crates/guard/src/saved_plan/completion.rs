@@ -5,7 +5,7 @@ use crate::plan_line::{PlanEffectVerification, PlanLine};
 use crate::record_history::RecordWithHistory;
 use payments::application::RecordedPaidState;
 use payments::record::RecordStatus;
-use payments::terms::ClientRetry;
+use payments::recovery::ClientRetry;
 use payments::time;
 
 /// The result of verifying a plan step's effects after the database reported the step as done.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{BulkSelection, ProposedRecoveryStep};
 use crate::payment_state::PaymentState;
-use payments::balance::FindingKind;
+use payments::finding::FindingKind;
 use payments::ids::{OrderId, RecordId};
 use payments::money::{Money, Totals};
 use payments::next_step::NextStep;

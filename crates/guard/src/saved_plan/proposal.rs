@@ -15,11 +15,12 @@ use payments::command_line::CommandLine;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{OrderId, ProviderRef, Tenant};
 use payments::money::Money;
-use payments::next_step::{NextStep, ResumeKind, UnchargedStep};
+use payments::next_step::NextStep;
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
-use payments::recovery::{Correction, Decision, RecoveryStep};
-use payments::terms::{ClientRetry, ResumeExecutor};
+use payments::recovery::{ClientRetry, Decision, RecoveryStep};
+use payments::resume::{Correction, ResumeKind, UnchargedStep};
+use payments::terms::ResumeExecutor;
 use payments::time::{self, Instant, Now};
 
 const PROOF_ADVICE: &str = "This lookup is not stored, so it does not count as proof. With --act and --step hand_back or \

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use payments::next_step::{ResumeKind, StepInPlan};
+use payments::next_step::StepInPlan;
+use payments::resume::ResumeKind;
 use serde::{Deserialize, Serialize};
 
 use super::{LeftOut, ProposedRecoveryStep};

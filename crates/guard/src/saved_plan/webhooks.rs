@@ -10,7 +10,7 @@ use crate::plan::planned_resend;
 use crate::plan_line::PlanLine;
 use crate::record_history::RecordWithHistory;
 use payments::balance::Role;
-use payments::terms::OrderStatusCategory;
+use payments::record::OrderStatusCategory;
 
 /// The undelivered events of a purchase that must not be served. Stripe's own retries do not know that.
 #[derive(Debug, Clone, PartialEq, Eq)]

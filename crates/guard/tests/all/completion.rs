@@ -7,9 +7,9 @@ use guard::record_history::RecordWithHistory;
 use guard::samples::sample_record_with_look_ups;
 use guard::saved_plan::VerifiedPlanStepOutcome;
 use payments::ids::{ProviderRef, ResumeId};
-use payments::next_step::ResumeKind;
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
+use payments::resume::ResumeKind;
 use payments::samples::stuck_record_detail;
 use payments::terms::ServiceRowWriteSupport;
 

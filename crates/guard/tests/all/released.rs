@@ -4,14 +4,13 @@ use guard::action::RequestedAction;
 use guard::plan::plan_requested_action;
 use guard::samples::sample_record_with_look_ups;
 use payments::evidence::{ChargeStatusClass, Evidence};
-use payments::next_step::{NextStep, ResumeKind};
-use payments::record::RecordDetail;
-use payments::recovery::Correction;
+use payments::next_step::NextStep;
+use payments::record::{RecordDetail, RowDataForResumeChecks};
+use payments::resume::{Correction, ResumeKind};
 use payments::samples::{
     charge_of_sample_payment, empty_lookup, paid_sibling_payment, sample_lookup_with_charges,
     sample_now, sample_operator_context, seconds_before_sample_now, stuck_record_detail,
 };
-use payments::terms::RowDataForResumeChecks;
 use payments::time::Now;
 use serde_json::{Value, json};
 

@@ -52,7 +52,7 @@ pub fn requested_retry(state: ResumeRequestState, age: u64) -> ResumeRequest {
     };
     ResumeRequest {
         number: ResumeId(7),
-        action: payments::next_step::ResumeKind::LetRetry,
+        action: payments::resume::ResumeKind::LetRetry,
         provider_ref: None,
         at: seconds_before_sample_now(age + 60),
         id: record.id,

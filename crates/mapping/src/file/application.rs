@@ -1,9 +1,10 @@
 //! Reads the keys of `[schemas.NAME.finish]` that describe the application's own step.
 
 use declared::TomlSection;
-use payments::application::{
-    CONCURRENT_RESENDS, FinishCommandTemplate, FinishViaApplicationConfig, Placeholder,
-    SecondDelivery, Template, TemplatePart, is_stripe_id,
+use payments::application::{CONCURRENT_RESENDS, is_stripe_id};
+use payments::terms::{
+    FinishCommandTemplate, FinishViaApplicationConfig, Placeholder, SecondDelivery, Template,
+    TemplatePart,
 };
 use payments::time::Seconds;
 

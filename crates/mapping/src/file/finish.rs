@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use declared::TomlSection;
-use payments::terms::{NonProductionChargeModes, SendFence, UnchargedTerms};
+use payments::terms::{
+    NonProductionChargeModes, Placeholder, SecondDelivery, SendFence, UnchargedTerms,
+};
 use strum::VariantArray as _;
 use toml::de::DeValue;
 
@@ -13,7 +15,6 @@ use crate::finish::{
     LateWorkerBehaviour, ResumeWritesConfig, RowInsert,
 };
 use crate::{Mapping, Relation, UNFINISHED_PAYMENT_STATES};
-use payments::application::{Placeholder, SecondDelivery};
 
 /// The mapped tables whose rows a step of `[finish]` may update.
 const TABLES_UPDATABLE_ON_RESUME: &[Relation] = &[

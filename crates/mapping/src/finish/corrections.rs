@@ -9,7 +9,8 @@ use super::{DirectWriteAction, DuplicateRowCheck, application_mark_paid_config};
 use crate::sql::quote_literal;
 use crate::template::QueryTemplates;
 use crate::{Relation, Schema};
-use payments::recovery::{Correction, StepRefusal};
+use payments::refusal::StepRefusal;
+use payments::resume::Correction;
 use payments::terms::{CorrectionTerms, Corrections};
 
 impl Schema {

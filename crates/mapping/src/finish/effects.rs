@@ -6,9 +6,8 @@ use super::statement::{
 use super::{ConfiguredValue, DirectWriteAction, DuplicateRowCheck, Placeholder};
 use crate::profile::ResumeFunctionWrites;
 use crate::{Relation, Schema};
-use payments::terms::{
-    ColumnWriteOnResume, FinishValues, IdempotencyRecordWriteOnResume, InsertedRow, StepValues,
-};
+use payments::record::{FinishValues, InsertedRow, StepValues};
+use payments::terms::{ColumnWriteOnResume, IdempotencyRecordWriteOnResume};
 
 /// Returns what the installed database function writes for one recovery step of the `[finish]` section, or `None` if
 /// that step is left to the payment service.

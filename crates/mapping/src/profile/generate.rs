@@ -13,8 +13,10 @@ use crate::vet::referenced_table_names;
 use crate::working_set::KeyQueries;
 use crate::{ColumnRoleSource, Mapping, Relation, RelationMapping, Schema};
 use monitor::snapshot::Signal;
-use payments::application::FinishViaApplicationConfig;
-use payments::terms::{BookedIn, OrderPaymentModel, ServiceRowWriteSupport, TableMappingVersion};
+use payments::terms::{
+    BookedIn, FinishViaApplicationConfig, OrderPaymentModel, ServiceRowWriteSupport,
+    TableMappingVersion,
+};
 use payments::time::Seconds;
 use reconcile::rule::PAYMENT_VS_ORDER_RULE_IDS;
 use triage::case::PaymentsAllowedPerOrder;

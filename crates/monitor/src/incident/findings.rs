@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, HashMap};
 use super::{NextSteps, Subject};
 use crate::lookup_summary::PaymentLookupSummary;
 use guard::payment_state::PaymentState;
-use payments::balance::FindingKind;
+use payments::finding::FindingKind;
 use payments::ids::RecordId;
 use payments::money::Money;
-use payments::next_step::{NextStep, ResumeKind};
+use payments::next_step::NextStep;
 use payments::record::Record;
+use payments::resume::ResumeKind;
 use reconcile::ReconciliationFinding;
 
 #[derive(Debug, Clone)]

@@ -5,9 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use payments::balance::FindingKind;
-use payments::balance::MoneyRule;
 use payments::command_line::CommandLine;
+use payments::finding::{FindingKind, MoneyRule};
 use payments::ids::{OrderId, RecordId};
 use payments::record::Record;
 use payments::time::{Instant, format_timestamp};

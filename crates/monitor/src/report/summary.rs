@@ -7,7 +7,7 @@ use guard::payment_state::PaymentState;
 use guard::saved_plan::PlanId;
 use payments::balance::State;
 use payments::money::{Money, Totals};
-use payments::next_step::ResumeKind;
+use payments::resume::ResumeKind;
 use payments::time::{age, format_duration_for_prose, format_timestamp};
 
 use super::{

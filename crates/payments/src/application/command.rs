@@ -6,17 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::quoting::{CommandWords, Position, is_plain, literal_texts};
 use super::resend::{RESEND_TIMEOUT, ResendCommand};
-use super::template::{Placeholder, PlaceholderValues, Template, TemplatePart};
+use super::values::PlaceholderValues;
 use crate::command_line;
+use crate::terms::{FinishCommandTemplate, Placeholder, Template, TemplatePart};
 use crate::time::{self, Seconds};
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FinishCommandTemplate {
-    /// The program to run. It may not contain a placeholder, so that the data in a row can never choose the program.
-    pub program: String,
-    pub arguments: Vec<Template>,
-    pub timeout: Seconds,
-}
 
 /// A command with every value filled in. It is run without a shell.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

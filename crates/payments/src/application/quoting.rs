@@ -3,7 +3,7 @@
 //! A client chooses its idempotency key, and the argument may be a script for a shell or another interpreter. Which
 //! language that is cannot be known, so a value is never escaped. One that could become code is refused.
 
-use super::template::{Template, TemplatePart};
+use crate::terms::{Template, TemplatePart};
 
 /// These join their arguments into one line for a shell, which removes our quotes before it reads the value.
 const PASSES_TO_SHELL: &[&str] = &["ssh", "rsh", "su", "runuser", "make", "dokku", "kamal"];

@@ -1,11 +1,11 @@
-//! `[finish] resend`: the endpoint at Stripe, and the command with which Stripe's CLI sends events to it.
+//! `[finish] resend`: the command with which Stripe's CLI sends events to an endpoint again.
 
 use serde::{Deserialize, Serialize};
 
 use super::ExternalResumeCommand;
-use crate::evidence::{LiveOrTestMode, ObservedCharge};
+use crate::environment::LiveOrTestMode;
+use crate::evidence::ObservedCharge;
 use crate::ids::ProviderAccount;
-use crate::recovery::StepRefusal;
 use crate::time::Seconds;
 
 /// The name of Stripe's CLI on PATH.
@@ -22,72 +22,6 @@ pub const CONCURRENT_RESENDS: usize = 8;
 
 /// The time limit for sending one event.
 pub const RESEND_TIMEOUT: Seconds = Seconds(30);
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WebhookEndpoint {
-    pub id: String,
-    /// The address without its query and credentials, which may hold a secret.
-    pub url: String,
-    pub is_enabled: bool,
-    /// The types that it subscribes to, of those that announce a success.
-    pub success_types: Vec<String>,
-    /// The types that it subscribes to, of those that may lead up to a success.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub earlier_types: Vec<String>,
-}
-
-/// Whether the endpoint of `[finish] resend` can be sent an event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum EndpointState {
-    Ready,
-    Disabled,
-    NotSubscribed,
-    Missing,
-    Forbidden,
-    NotKnown,
-}
-
-impl EndpointState {
-    /// Returns what keeps events from reaching the endpoint `id`, and the way on.
-    pub fn obstacle(self, id: &str) -> Option<StepRefusal> {
-        Some(match self {
-            Self::Ready => return None,
-            Self::Disabled => StepRefusal::new(
-                format!("The webhook endpoint {id} is disabled."),
-                "Repair it, and enable it in Stripe's Dashboard.",
-            ),
-            Self::NotSubscribed => StepRefusal::new(
-                format!(
-                    "The webhook endpoint {id} takes no event that announces a successful payment."
-                ),
-                "Check its events in Stripe's Dashboard, and `resend` and `event` in [finish].",
-            ),
-            Self::Missing => StepRefusal::new(
-                format!("Stripe has no webhook endpoint {id} in this account and mode."),
-                "Correct `resend` in [finish].",
-            ),
-            Self::Forbidden => StepRefusal::new(
-                "The API key may not read webhook endpoints.",
-                "Give it that permission in Stripe's Dashboard.",
-            ),
-            Self::NotKnown => StepRefusal::new(
-                format!("Stripe gave no usable response about the webhook endpoint {id}."),
-                "Try again.",
-            ),
-        })
-    }
-}
-
-/// Where the events of one charge would be sent.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ResendRoute {
-    pub endpoint: EndpointState,
-    /// The connected account that has the events.
-    pub account: Option<ProviderAccount>,
-    /// The provider's address, if that is a mock on this machine.
-    pub api_base: Option<String>,
-}
 
 /// The runs of Stripe's CLI for one payment. Events are sent one after another, oldest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

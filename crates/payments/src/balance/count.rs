@@ -7,11 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::keep::preference_to_keep;
 use super::limits::{MAX_GAP_BETWEEN_ATTEMPTS, MIN_SUBSCRIPTION_PERIOD, is_card_verification};
 use super::total::{self, Cover, EXCEEDS_TOTAL, REPEATS_BELOW_TOTAL};
-use super::{
-    Entry, OrderState, PaymentRowState, PaymentsPerOrder, Purchase, Role, Row, RowReading,
-};
+use super::{Entry, PaymentsPerOrder, Purchase, Role, Row, RowReading};
 use crate::ids::RecordId;
 use crate::money::Money;
+use crate::record::{OrderState, PaymentRowState};
 use crate::time::{Seconds, age};
 
 /// How often the customer has paid for a purchase. Refunded charges and card verifications do not count.

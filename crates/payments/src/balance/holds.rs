@@ -2,8 +2,10 @@
 //! until its last day, and leaves the order without money once it lapses.
 
 use super::limits::HOLD_EXPIRY_WARNING;
-use super::{Discrepancy, Entry, FindingKind, Ledger, PaymentRowState, Row, UncapturedOrderState};
+use super::{Discrepancy, Entry, Ledger, Row};
 use crate::evidence::ChargeStatusClass;
+use crate::finding::FindingKind;
+use crate::record::{PaymentRowState, UncapturedOrderState};
 use crate::time::format_timestamp;
 
 #[derive(Clone, Copy)]

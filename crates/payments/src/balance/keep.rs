@@ -4,11 +4,11 @@
 //! finding knows none. If each preferred the charge of the record that it knows, their answers together would refund both.
 
 use super::pairing::pair_charges_with_rows;
-use super::{
-    Entry, FindingKind, PaymentRowState, Purchase, Readers, RecordState, Row, RowReading, RowSource,
-};
+use super::{Entry, Purchase, Readers, RecordState, Row, RowReading, RowSource};
 use crate::evidence::ObservedCharge;
+use crate::finding::FindingKind;
 use crate::ids::ProviderRef;
+use crate::record::PaymentRowState;
 
 /// Orders charges by which to keep: the one that was named before, else that of the oldest paid row, else a row's own
 /// with the row's amount, else the oldest. A charge that is still whole comes before one whose refund has begun.

@@ -1,12 +1,12 @@
 //! Finds what may still change in a purchase without anybody's help.
 
-use super::RowReading;
 use super::holds::is_hold_of_placed_order;
 use super::{
-    Basis, CHECKOUT_ABANDONED_AFTER, Entry, Ledger, PaymentRowState, RecordState, Row,
+    Basis, CHECKOUT_ABANDONED_AFTER, Entry, Ledger, RecordState, Row, RowReading,
     UnpaidAttemptState,
 };
 use crate::evidence::ChargeStatusClass;
+use crate::record::PaymentRowState;
 use crate::time::Instant;
 
 /// Something that is not final. The number is the index of a charge or, where it says so, of a row.

@@ -2,19 +2,21 @@
 
 use super::owner::Owners;
 use super::{
-    Balance, Basis, Books, Coverage, Doubt, DoubtKind, OrderState, PaymentRowState,
-    PaymentsPerOrder, Purchase, ReadCharges, ReadRow, RecordState, Relevance, RowReading,
-    RowSource, StoredRow, Terms,
+    Balance, Basis, Coverage, Doubt, DoubtKind, PaymentsPerOrder, Purchase, ReadCharges, ReadRow,
+    RecordState, Relevance, RowReading, RowSource, Terms,
 };
-use crate::calibration::LookUpCalibrationResult;
+use crate::balance::ChargeOwner;
 use crate::evidence::{
-    AbsenceCertainty, ChargeOwner, Evidence, LookupOutcome, ObservedCharge,
+    AbsenceCertainty, Evidence, LookUpCalibrationResult, LookupOutcome, ObservedCharge,
     OrderChargeSearchCoverage,
 };
 use crate::ids::RecordId;
 use crate::payment::PaymentStatus;
-use crate::record::{RecordDetail, RecordStatus, SiblingPayment};
-use crate::terms::{BookedIn, OrderPaymentModel, OrderStatusCategory};
+use crate::record::{
+    Books, OrderState, OrderStatusCategory, PaymentRowState, RecordDetail, RecordStatus,
+    SiblingPayment, StoredRow,
+};
+use crate::terms::{BookedIn, OrderPaymentModel};
 use crate::time::Instant;
 
 impl Balance {

@@ -4,7 +4,8 @@
 use std::collections::HashMap;
 
 use super::{Purchase, Row};
-use crate::evidence::{ChargeOwner, ObservedCharge, RowStoringChargeId};
+use crate::balance::ChargeOwner;
+use crate::evidence::{ObservedCharge, RowStoringChargeId};
 use crate::ids::{OrderId, PaymentId, RecordId};
 use crate::spelling::{OrderIdSimilarity, compare_order_ids};
 

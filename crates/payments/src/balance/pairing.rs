@@ -4,8 +4,9 @@ use std::collections::{HashMap, HashSet, VecDeque};
 
 use super::limits::MAX_PROVIDER_CLOCK_SKEW;
 use super::owner::Owners;
-use super::{Entry, Owner, PaymentRowState, Purchase, Role, Row, RowReading, Tie};
+use super::{Entry, Owner, Purchase, Role, Row, RowReading, Tie};
 use crate::evidence::ObservedCharge;
+use crate::record::PaymentRowState;
 
 /// The number of charges that name no row among which a paid row without an id looks for its own.
 const MAX_UNNAMED_CANDIDATES: usize = 64;

@@ -2,11 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Decisions;
 use crate::evidence::{AbsenceProof, ObservedCharge};
 use crate::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId};
 use crate::money::Money;
-use crate::terms::ProviderIdempotencyKeyOwner;
+use crate::record::{
+    Books, Decisions, OrderState, PaymentRowState, ProviderIdempotencyKeyOwner,
+    UncapturedOrderState,
+};
 use crate::time::Instant;
 
 /// An order, or a payment that has none.
@@ -31,19 +33,6 @@ impl Purchase {
     pub(super) fn is_unknown_to_database(&self) -> bool {
         self.order_state == OrderState::Missing && self.rows.iter().all(Row::is_only_a_charge)
     }
-}
-
-/// What our database says about an order, the most serious last.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum OrderState {
-    /// The order is paid, or nothing shows that it should be and is not.
-    #[default]
-    Served,
-    #[serde(rename = "unpaid")]
-    Waiting,
-    Cancelled,
-    Missing,
 }
 
 /// Where the facts of a row come from. Only those of a payment row are known to every reader.
@@ -124,25 +113,6 @@ impl Row {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::EnumString)]
-#[serde(rename_all = "snake_case")]
-#[strum(serialize_all = "snake_case")]
-pub enum PaymentRowState {
-    Paid,
-    Refunded,
-    Unfinished,
-    Failed,
-    /// The mapping does not list the row's status.
-    Unrecognised,
-}
-
-impl PaymentRowState {
-    /// Whether the row says that money was taken at some time.
-    pub fn was_paid(self) -> bool {
-        matches!(self, Self::Paid | Self::Refunded)
-    }
-}
-
 /// The state of a row's idempotency record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RecordState {
@@ -174,56 +144,6 @@ pub enum UnpaidAttemptState {
     Over,
     /// The attempt can still be paid, because the provider is waiting for the customer.
     Payable,
-}
-
-/// Whether the application has placed an order although its payment is unfinished. Shops that capture the payment when
-/// they ship do this.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum UncapturedOrderState {
-    /// The payment is already finished, or there is no sign that its order was placed before the capture.
-    None,
-    OrderPlaced,
-    /// The payment row's own status says that the payment is authorised, and its order is no longer just a shopping
-    /// cart.
-    HoldRecorded,
-}
-
-/// What other rows and tables say about a payment row.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Books {
-    pub refund_booking: RefundBooking,
-    /// The sum of the row's succeeded and pending refunds, in minor units.
-    pub refunded: i64,
-    /// The part of that sum whose rows store a provider's id.
-    pub refunded_with_id: i64,
-    /// The time of the newest of those refunds.
-    pub refunded_at: Option<Instant>,
-    /// Numbers the customers that share the row's order id. It is `None` if an order's own row proves that the id
-    /// names one order.
-    pub buyer: Option<u32>,
-    /// The order's total, in minor units of the row's currency.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub order_total: Option<i64>,
-    /// Whether another payment has the same id, so that a charge which names it may be a stranger's.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub is_id_shared: bool,
-    /// Whether the order has so many payments that some were not read, although they have not failed.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub is_order_cut: bool,
-}
-
-/// The refunds that a shop's tables can show.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum RefundBooking {
-    /// The table `refunds` is mapped.
-    #[default]
-    Any,
-    /// Payments have the state `refunded`.
-    Whole,
-    None,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use super::count::Count;
 use super::keep::is_choice_shared;
-use super::{Doubt, DoubtKind, Entry, FindingKind, Ledger, Owner, Role, Row};
+use super::{Doubt, DoubtKind, Entry, Ledger, Owner, Role, Row};
 use crate::evidence::ChargeStatusClass;
+use crate::finding::FindingKind;
 
 /// The reason why no charge of a double charge is named for a refund.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,12 +6,11 @@
 use std::collections::{BTreeMap, HashSet};
 
 use super::count::Count;
-use super::{
-    Discrepancy, Entry, FindingKind, Ledger, OrderState, PaymentRowState, REFUND_SENDING_GRACE,
-    RefundBooking, Role, Row,
-};
+use super::{Discrepancy, Entry, Ledger, REFUND_SENDING_GRACE, Role, Row};
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::finding::FindingKind;
 use crate::money::{Money, Totals};
+use crate::record::{OrderState, PaymentRowState, RefundBooking};
 use crate::time::Instant;
 
 impl Row {

@@ -4,11 +4,13 @@ use std::collections::{HashMap, HashSet};
 
 use super::count::Count;
 use super::{
-    Charged, Discrepancy, Doubt, DoubtKind, Entry, FindingKind, Ledger, ORDER_UPDATE_GRACE,
-    OrderState, PaymentRowState, Role, Row, RowReading, ShortPayment,
+    Charged, Discrepancy, Doubt, DoubtKind, Entry, Ledger, ORDER_UPDATE_GRACE, Role, Row,
+    RowReading, ShortPayment,
 };
 use crate::evidence::ChargeStatusClass;
+use crate::finding::FindingKind;
 use crate::money::Money;
+use crate::record::{OrderState, PaymentRowState};
 use crate::time::{Instant, Seconds};
 
 impl Discrepancy {

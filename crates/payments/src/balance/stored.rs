@@ -1,109 +1,21 @@
-//! What our database holds about a purchase, and the one constructor that makes the balance's input of it.
+//! The one constructor that makes the balance's input of the stored rows.
 //!
-//! `queries/questions/parts/purchases.sql` gives every reader the same [`StoredPurchases`]. Readers differ only in their
-//! evidence: the charges that they have seen, and how far those can be trusted.
+//! Every reader has the same rows. Readers differ only in their evidence: the charges that they have seen, and how far
+//! those can be trusted.
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Deserializer, Serialize};
-
 use super::owner::Owners;
 use super::{
-    Books, Coverage, Decisions, Doubt, DoubtKind, OrderState, PaymentRowState, PaymentsPerOrder,
-    Purchase, RecordState, RefundBooking, Row, RowReading, RowSource, Terms, UncapturedOrderState,
-    UnpaidAttemptState, is_offline_payment_method,
+    Coverage, Doubt, DoubtKind, PaymentsPerOrder, Purchase, RecordState, Row, RowReading,
+    RowSource, Terms, UnpaidAttemptState, is_offline_payment_method,
 };
 use crate::evidence::ObservedCharge;
-use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderRef, RecordId, Tenant};
+use crate::ids::{OrderId, PaymentId, ProviderKey};
 use crate::money::Money;
-use crate::terms::ProviderIdempotencyKeyOwner;
-use crate::time::Instant;
-
-/// The rows of one or more purchases, oldest first, and what people have decided since they began.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct StoredPurchases {
-    pub rows: Vec<StoredRow>,
-    pub decisions: Decisions,
-}
-
-impl StoredPurchases {
-    pub fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
-}
-
-/// A payment row, or an idempotency record that has none.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredRow {
-    pub payment: Option<PaymentId>,
-    pub operation: Option<RecordId>,
-    pub order: Option<OrderId>,
-    /// The tenant within which the id of the row's purchase is unique.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tenant: Option<Tenant>,
-    /// The provider or payment method, in lower case. It is empty if the row names neither.
-    pub method: String,
-    pub account: Option<ProviderAccount>,
-    pub provider_ref: Option<ProviderRef>,
-    pub state: PaymentRowState,
-    pub money: Option<Money>,
-    #[serde(default, deserialize_with = "time_if_valid")]
-    pub created_at: Option<Instant>,
-    #[serde(default, deserialize_with = "time_if_valid")]
-    pub changed_at: Option<Instant>,
-    pub order_state: OrderState,
-    pub placement: UncapturedOrderState,
-    pub books: Books,
-}
-
-impl StoredRow {
-    /// Returns the pending row that a charge would have, had the shop written one before it.
-    pub fn of_charge(charge: &ObservedCharge, order_state: OrderState, total: Option<i64>) -> Self {
-        let mut row = Self::of_record(
-            RecordId::of_charge(&charge.provider_ref),
-            PaymentRowState::Unfinished,
-        );
-        let price = total.map(|minor| Money::new(minor, &charge.money.currency));
-        row.money = price
-            .filter(|price| charge.is_for_price(price))
-            .or_else(|| charge.requested());
-        row.order.clone_from(&charge.order);
-        row.provider_ref = Some(charge.provider_ref.clone());
-        row.order_state = order_state;
-        row.books.order_total = total;
-        row
-    }
-
-    /// Returns the stand-in for an operation whose payment row does not exist yet. No other table can refer to it.
-    pub fn of_record(operation: RecordId, state: PaymentRowState) -> Self {
-        Self {
-            payment: None,
-            operation: Some(operation),
-            order: None,
-            tenant: None,
-            method: String::new(),
-            account: None,
-            provider_ref: None,
-            state,
-            money: None,
-            created_at: None,
-            changed_at: None,
-            order_state: OrderState::Served,
-            placement: UncapturedOrderState::None,
-            books: Books {
-                refund_booking: RefundBooking::None,
-                ..Books::default()
-            },
-        }
-    }
-}
-
-/// Reads a time that no calendar has, such as `infinity`, as not known. One odd row must not hide the others.
-fn time_if_valid<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Instant>, D::Error> {
-    let text = Option::<String>::deserialize(from)?;
-    Ok(text.and_then(|text| text.parse().ok()))
-}
+use crate::record::{
+    Decisions, OrderState, PaymentRowState, ProviderIdempotencyKeyOwner, StoredRow, has_id,
+};
 
 /// A stored row, and what one reader has learned about its attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -286,5 +198,18 @@ impl From<ReadRow> for Row {
             reading,
             attempt,
         }
+    }
+}
+
+impl Decisions {
+    fn about(&self, rows: &[Row], charges: &[ObservedCharge]) -> Self {
+        self.naming(
+            |id| {
+                rows.iter()
+                    .flat_map(|row| &row.payment)
+                    .any(|payment| payment.as_str() == id)
+            },
+            |id| charges.iter().any(|charge| has_id(charge, id)),
+        )
     }
 }

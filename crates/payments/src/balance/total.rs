@@ -1,8 +1,9 @@
 //! Compares what was paid for an order, by any method, with the order's total.
 
-use super::{Balance, Charged, Entry, PaymentRowState, Purchase, Row, RowReading};
+use super::{Balance, Charged, Entry, Purchase, Row, RowReading};
 use crate::evidence::ObservedCharge;
 use crate::money::Money;
+use crate::record::PaymentRowState;
 
 /// What the total says about the kept charges of an order.
 pub(super) enum Cover {

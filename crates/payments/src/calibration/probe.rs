@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strum::VariantArray as _;
 
-use super::{LookUpCalibrationResult, ProviderCalibrationReport};
-use crate::evidence::{LiveOrTestMode, ObservedCharge, SAME_MOMENT};
+use super::ProviderCalibrationReport;
+use crate::environment::LiveOrTestMode;
+use crate::evidence::{LookUpCalibrationResult, ObservedCharge, SAME_MOMENT};
 use crate::ids::{
     Operator, OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId,
 };

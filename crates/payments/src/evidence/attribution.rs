@@ -8,7 +8,7 @@ use super::{
     ObservedCharge, OrderTimeSpan, RowStoringChargeId, SerialIds,
 };
 use crate::ids::{OrderId, PaymentId, Tenant};
-use crate::query::ProviderLookUpQuery;
+use crate::query::{ProviderLookUpQuery, TimeWindow};
 use crate::time::Instant;
 
 /// The payment and the order in our database that the ids on a charge refer to.
@@ -27,6 +27,22 @@ pub struct LinkedRowIds {
 impl LinkedRowIds {
     fn excludes(&self, tenant: Option<&Tenant>) -> bool {
         !self.tenants.is_empty() && tenant.is_some_and(|tenant| !self.tenants.contains(tenant))
+    }
+}
+
+impl ProviderLookUpQuery {
+    /// Returns a copy of this query that fetches one charge by its id.
+    #[must_use]
+    pub fn for_single_charge(&self, charge: &ObservedCharge) -> Self {
+        Self {
+            provider_ref: Some(charge.provider_ref.clone()),
+            provider_key: None,
+            payment: None,
+            order: None,
+            money: Some(charge.money()),
+            window: charge.created_at.map(|at| TimeWindow { from: at, to: at }),
+            ..self.clone()
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::ObservedCharge;
-use crate::application::ChargeEvents;
+use crate::evidence::ChargeEvents;
 use crate::ids::{OrderId, PaymentId, ProviderRef};
 use crate::links::FurtherIds;
 use crate::time::Instant;

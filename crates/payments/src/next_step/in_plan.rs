@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{NextStep, ResumeKind};
+use super::NextStep;
+use crate::resume::ResumeKind;
 
 /// Plan files, requests for approval and the JSON of `resume` have the name that [`Self::as_str`] returns.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,36 +2,9 @@
 
 use strum::VariantArray as _;
 
-use super::{NextStep, ResumeKind};
+use super::NextStep;
 use crate::balance::{Balance, State};
-use crate::recovery::Correction;
-
-impl ResumeKind {
-    pub fn as_str(self) -> &'static str {
-        self.into()
-    }
-
-    pub fn label(self) -> &'static str {
-        match self {
-            Self::Adopt => "mark as paid",
-            Self::Fail => "mark as failed",
-            Self::Reverse => "mark as reversed",
-            Self::NotCharged => "mark as not charged",
-            Self::LetRetry => "let the service retry",
-        }
-    }
-
-    /// Returns what became of the payments, in words that follow their number.
-    pub fn result(self) -> &'static str {
-        match self {
-            Self::Adopt => "marked as paid",
-            Self::Fail => "marked as failed",
-            Self::Reverse => "marked as reversed",
-            Self::NotCharged => "marked as not charged",
-            Self::LetRetry => "left to the service's retry",
-        }
-    }
-}
+use crate::resume::{Correction, ResumeKind};
 
 impl NextStep {
     /// Returns the step's name in `list`, `show` and exported lists.

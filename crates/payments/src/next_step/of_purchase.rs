@@ -1,7 +1,8 @@
 //! The next step of a whole purchase, whose payments may each have their own.
 
 use super::NextStep;
-use crate::balance::{Balance, FindingKind, OpenEnd};
+use crate::balance::{Balance, OpenEnd};
+use crate::finding::FindingKind;
 
 impl NextStep {
     /// Returns the step that a purchase's money calls for, whatever its payments need. A refund on top of a pending one

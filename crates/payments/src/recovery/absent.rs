@@ -1,19 +1,20 @@
 //! Rows 14 to 18: the provider says there is no charge.
 
-use super::super::evidence::{Evidence, UnknownIdReason};
-use super::super::payment::PaymentStatus;
-use super::super::record::{MAX_SIBLING_PAYMENTS, RecoveryPoint};
-use super::super::terms::{OrderPaymentModel, OrderStatusCategory, SendFence};
-use super::super::time;
 use super::not_found::{
     NoChargeVerdict, evaluate_no_charge_proof, is_strongly_consistent_not_found,
 };
 use super::{
     Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, OrderCover, Proof, RecoveryInputs,
-    RecoveryStep, StepRefusal, TableRow, refuse_if_calibration_failed,
+    RecoveryStep, TableRow, refuse_if_calibration_failed,
 };
 use crate::balance::{Balance, TotalFit};
-use crate::next_step::UnchargedStep;
+use crate::evidence::{Evidence, UnknownIdReason};
+use crate::payment::PaymentStatus;
+use crate::record::{MAX_SIBLING_PAYMENTS, OrderStatusCategory, RecoveryPoint};
+use crate::refusal::StepRefusal;
+use crate::resume::UnchargedStep;
+use crate::terms::{OrderPaymentModel, SendFence};
+use crate::time;
 
 impl RecoveryInputs<'_> {
     pub(super) fn decide_when_no_charge(&self, latest: &Evidence) -> Decision {

@@ -1,19 +1,12 @@
 //! Checks that a charge can decide a payment: its owner, mode and amount, and any refund or
 //! dispute.
 
-use super::super::evidence::{ChargeOwner, ChargeStatusClass, ObservedCharge, REUSED_ID};
-use super::super::money::Money;
 use super::hits::Hit;
-use super::{ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, StepRefusal};
-
-/// A reason for refusing a charge that a mistake in the configuration can also cause.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ChargeMismatch {
-    /// The amount or the currency differs from the payment's, or cannot be compared with it.
-    Amount,
-    /// The mode (test or live) differs from the environment's, or is not known.
-    Mode,
-}
+use super::{ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs};
+use crate::balance::ChargeOwner;
+use crate::evidence::{ChargeStatusClass, ObservedCharge, REUSED_ID};
+use crate::money::Money;
+use crate::refusal::{ChargeMismatch, StepRefusal};
 
 impl RecoveryInputs<'_> {
     /// Refuses a charge that may be somebody else's, or is in the wrong mode (row 7 of the recovery table). Charges that

@@ -1,16 +1,15 @@
 //! Decides when a step is a correction, and what rules one out.
 
-use super::super::balance::DoubtKind;
-use super::super::evidence::{ChargeStatusClass, ObservedCharge};
-use super::super::payment::PaymentStatus;
-use super::super::record::{RecordDetail, RecordStatus};
-use super::super::terms::{OrderPaymentModel, OrderStatusCategory, ResumeExecutor};
 use super::found::LookupWithCharges;
 use super::hits::Hit;
-use super::{
-    ChargeMismatch, Correction, Decision, ESCALATION_ADVICE, RecoveryInputs, RecoveryStep,
-    StepRefusal, TableRow,
-};
+use super::{Decision, ESCALATION_ADVICE, RecoveryInputs, RecoveryStep, TableRow};
+use crate::balance::DoubtKind;
+use crate::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::payment::PaymentStatus;
+use crate::record::{OrderStatusCategory, RecordDetail, RecordStatus};
+use crate::refusal::{ChargeMismatch, StepRefusal};
+use crate::resume::Correction;
+use crate::terms::{OrderPaymentModel, ResumeExecutor};
 
 const RECOVERER_ADVICE: &str =
     "Escalate the record: a correction needs [finish], and is never given to a recoverer.";

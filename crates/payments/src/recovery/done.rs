@@ -1,13 +1,14 @@
 //! Rows 2 and 3: the record is done.
 
-use super::super::balance::{Discrepancy, FindingKind, OpenEnd, Owner};
-use super::super::evidence::{Evidence, LookupOutcome, ObservedCharge};
-use super::super::payment::PaymentStatus;
-use super::super::terms::BookedIn;
-use super::super::time;
 use super::hits::OperationBalance;
 use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, RecoveryStep, TableRow};
+use crate::balance::{Discrepancy, OpenEnd, Owner};
+use crate::evidence::{Evidence, LookupOutcome, ObservedCharge};
+use crate::finding::FindingKind;
+use crate::payment::PaymentStatus;
+use crate::terms::BookedIn;
+use crate::time;
 
 impl RecoveryInputs<'_> {
     pub(super) fn decide_when_done(&self) -> Decision {

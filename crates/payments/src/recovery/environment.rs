@@ -1,13 +1,14 @@
 //! Runs the recovery table for an operator's environment. Tickets and plans both decide here, so that a ticket advises no
 //! resume that a plan would refuse.
 
-use super::{ChargeMismatch, Decision, RecoveryStep, StepRefusal, next_step};
-use crate::environment::EnvironmentKind;
+use super::{Decision, RecoveryStep, next_step};
+use crate::environment::{EnvironmentKind, LiveOrTestMode};
+use crate::evidence::Evidence;
 use crate::evidence::reported::ReportedChargeChange;
-use crate::evidence::{Evidence, LiveOrTestMode};
 use crate::ids::Holder;
 use crate::policy::OperatorContext;
 use crate::record::RecordDetail;
+use crate::refusal::{ChargeMismatch, StepRefusal};
 use crate::time::Instant;
 
 /// Decides as [`next_step`] does, with the policy and the providers of the operator's environment.

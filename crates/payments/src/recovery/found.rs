@@ -3,14 +3,16 @@
 use super::hits::{Hit, OperationBalance};
 use super::{
     Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, PROVIDER_RETRY_DELAY_SECONDS,
-    RecoveryInputs, RecoveryStep, StepRefusal, TableRow, is_dead_beside_paid_order,
+    RecoveryInputs, RecoveryStep, TableRow, is_dead_beside_paid_order,
     refuse_if_calibration_failed,
 };
-use crate::balance::{FindingKind, HOLD_EXPIRY_WARNING, Role};
+use crate::balance::{HOLD_EXPIRY_WARNING, Role};
 use crate::command_line::CommandLine;
 use crate::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, ObservedCharge};
+use crate::finding::FindingKind;
 use crate::payment::PaymentStatus;
 use crate::record::MAX_SIBLING_PAYMENTS;
+use crate::refusal::StepRefusal;
 use crate::terms::{
     OrderPaymentModel, PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor,
     RowWritesOnResume,

@@ -1,12 +1,14 @@
 //! A lookup as one operation sees it: the balance of its purchase, and the charges that bear on its step.
 
-use crate::balance::{Balance, Discrepancy, Entry, FindingKind, OpenEnd, Owner, Role, Row};
-use crate::evidence::{ChargeOwner, ChargeStatusClass, Evidence, ObservedCharge, RefundState};
+use crate::balance::{Balance, ChargeOwner, Discrepancy, Entry, OpenEnd, Owner, Role, Row};
+use crate::evidence::{ChargeStatusClass, Evidence, ObservedCharge, RefundState};
+use crate::finding::FindingKind;
 use crate::record::RecordDetail;
 use crate::terms::OrderPaymentModel;
 use crate::time::Instant;
 
-use super::{MANUAL_RECONCILIATION_ADVICE, StepRefusal};
+use super::MANUAL_RECONCILIATION_ADVICE;
+use crate::refusal::StepRefusal;
 
 /// The balance of an operation's purchase. Its first row is the operation's own.
 pub(super) struct OperationBalance<'a> {

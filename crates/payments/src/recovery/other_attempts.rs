@@ -5,10 +5,11 @@
 
 use std::borrow::Cow;
 
-use crate::evidence::{ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
-use crate::next_step::UnchargedStep;
+use crate::balance::ChargeOwner;
+use crate::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use crate::payment::PaymentStatus;
 use crate::record::{RecordDetail, RecordStatus, SiblingPayment};
+use crate::resume::UnchargedStep;
 use crate::terms::OrderPaymentModel;
 
 /// Whether other payments have paid all of an order that is paid once, and still hold that money.

@@ -1,11 +1,10 @@
 //! Limits how long a payment may wait, for a provider whose terms have `escalate_after`.
 
-use super::super::evidence::{
-    AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome,
-};
-use super::super::policy::{Policy, ProviderGuarantees};
-use super::super::time::Instant;
 use super::{Decision, RecoveryInputs, RecoveryStep, TableRow};
+use crate::balance::ChargeOwner;
+use crate::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome};
+use crate::policy::{Policy, ProviderGuarantees};
+use crate::time::Instant;
 
 const CHECK_DASHBOARD_ADVICE: &str =
     "Check the payment in the provider's dashboard, and escalate the record.";

@@ -1,14 +1,15 @@
 //! Row 4: another payment has paid the order, and this payment was charged as well.
 
-use super::super::balance::FindingKind;
-use super::super::evidence::{ChargeOwner, ChargeStatusClass, ObservedCharge};
-use super::super::payment::PaymentStatus;
-use super::super::record::SiblingPayment;
-use super::super::terms::OrderPaymentModel;
 use super::found::{LookupWithCharges, refuse_charge_stored_elsewhere};
 use super::hits::Hit;
-use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryStep, StepRefusal, TableRow};
-use crate::balance::{Charged, TotalFit};
+use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryStep, TableRow};
+use crate::balance::{ChargeOwner, Charged, TotalFit};
+use crate::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::finding::FindingKind;
+use crate::payment::PaymentStatus;
+use crate::record::SiblingPayment;
+use crate::refusal::StepRefusal;
+use crate::terms::OrderPaymentModel;
 
 impl<'a> LookupWithCharges<'a> {
     /// Whether this payment's charge is the last part of the order's total.

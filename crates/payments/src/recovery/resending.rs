@@ -3,16 +3,15 @@
 //! A handler trusts its event, so nothing is sent that it could apply twice, unless a person has declared it idempotent
 //! or has asked for that by name.
 
-use super::{
-    Correction, Decision, PROVIDER_RETRY_DELAY_SECONDS, RecoveryInputs, RecoveryStep, StepRefusal,
-};
-use crate::application::{
-    ChargeEvents, EndpointState, EventSearch, ResendCommand, STRIPE_KEEPS_EVENTS_FOR,
-    SecondDelivery,
-};
+use super::{Decision, PROVIDER_RETRY_DELAY_SECONDS, RecoveryInputs, RecoveryStep};
+use crate::application::ResendCommand;
 use crate::command_line::CommandLine;
-use crate::evidence::ObservedCharge;
-use crate::terms::OrderPaymentModel;
+use crate::evidence::{
+    ChargeEvents, EndpointState, EventSearch, ObservedCharge, STRIPE_KEEPS_EVENTS_FOR,
+};
+use crate::refusal::StepRefusal;
+use crate::resume::Correction;
+use crate::terms::{OrderPaymentModel, SecondDelivery};
 use crate::time::Seconds;
 
 const BY_HAND: &str = "Record the payment in your application by hand, or refund the charge.";

@@ -3,15 +3,16 @@
 //! The installed function makes the same checks under its locks, and undoes a change that fails
 //! them. They are made here too, so that no plan promises such a change.
 
-use super::super::evidence::ObservedCharge;
-use super::super::payment::PaymentStatus;
-use super::super::terms::{
-    ColumnWriteOnResume, IdempotencyRecordWriteOnResume, OrderPaymentModel, OrderStatusCategory,
-    PaymentRowWriteOnResume, ResumeExecutor, RowWritesOnResume,
-};
 use super::{
     Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, RecoveryStep,
-    StepRefusal,
+};
+use crate::evidence::ObservedCharge;
+use crate::payment::PaymentStatus;
+use crate::record::OrderStatusCategory;
+use crate::refusal::StepRefusal;
+use crate::terms::{
+    ColumnWriteOnResume, IdempotencyRecordWriteOnResume, OrderPaymentModel,
+    PaymentRowWriteOnResume, ResumeExecutor, RowWritesOnResume,
 };
 
 impl RecoveryInputs<'_> {

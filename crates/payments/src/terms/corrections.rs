@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::recovery::{Correction, StepRefusal};
+use crate::refusal::StepRefusal;
+use crate::resume::Correction;
 
 /// The setting `corrections` of `[finish]`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,15 +38,4 @@ pub struct CorrectionTerms {
     pub gaps: BTreeMap<Correction, StepRefusal>,
     /// The rows that `[finish.fail]` inserts and that the service may react to, such as `outbox (payment.failed)`.
     pub failure_events: Vec<String>,
-}
-
-/// What the rows of a final payment show, from `queries/questions/parts/correction_facts.sql`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct FinalPaymentFacts {
-    pub failure_reason: Option<String>,
-    /// A sentence that says what shows that the payment's state is meant, or that its customer has moved on.
-    pub obstacle: Option<String>,
-    /// Whether the payment has an idempotency record, in any state.
-    pub has_record: bool,
 }

@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::application::FinishCommandTemplate;
-use crate::next_step::UnchargedStep;
+use crate::record::OtherPurchases;
+use crate::resume::UnchargedStep;
+use crate::terms::FinishCommandTemplate;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -17,20 +18,6 @@ pub struct UnchargedTerms {
     /// This is searched for after a lookup has shown no charge, and is never stored with a record.
     #[serde(skip)]
     pub other_purchases: OtherPurchases,
-}
-
-/// Whether the customer whom a retry would charge may have bought the same again. `get_other_purchases.sql` has the rule.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum OtherPurchases {
-    #[default]
-    NotSearched,
-    /// The search failed for this reason.
-    SearchFailed(String),
-    /// No row names the customer.
-    PayerNotKnown,
-    None,
-    /// The name of a purchase that may have been charged, such as `payment 4401`.
-    Found(String),
 }
 
 /// `[finish] fenced_send`.

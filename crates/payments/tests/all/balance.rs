@@ -1,13 +1,16 @@
 //! The balance of a purchase, state by state.
 
 use payments::balance::{
-    Balance, Basis, Books, Charged, Coverage, Decisions, Doubt, DoubtKind, FindingKind, OrderState,
-    PaymentRowState, PaymentsPerOrder, Purchase, RecordState, RefundBooking, RefundObstacle, Row,
-    RowReading, RowSource, State, Terms, UncapturedOrderState,
+    Balance, Basis, Charged, Coverage, Doubt, DoubtKind, PaymentsPerOrder, Purchase, RecordState,
+    RefundObstacle, Row, RowReading, RowSource, State, Terms,
 };
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::finding::FindingKind;
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::money::Money;
+use payments::record::{
+    Books, Decisions, OrderState, PaymentRowState, RefundBooking, UncapturedOrderState,
+};
 use payments::samples::{sample_now, seconds_before_sample_now};
 
 use ChargeStatusClass::{Authorised, Disputed, Failed, Open, Pending, Refunding, Succeeded};
@@ -448,7 +451,7 @@ fn the_charge_that_was_named_first_is_kept() {
 
 #[test]
 fn an_acknowledged_purchase_keeps_its_finding_and_owes_no_refund() {
-    let key = payments::balance::FindingAcknowledgementKey::new("stripe:charged_twice:ch_1:5000");
+    let key = payments::finding::FindingAcknowledgementKey::new("stripe:charged_twice:ch_1:5000");
     let balance = paid_twice_after(Decisions {
         acknowledged: vec![key],
         ..Decisions::default()

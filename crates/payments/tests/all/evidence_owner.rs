@@ -184,7 +184,7 @@ fn a_record_that_was_never_sent_is_not_escalated_for_the_charge_of_another_recor
     detail
         .terms
         .key_owners
-        .push(payments::terms::ProviderIdempotencyKeyOwner {
+        .push(payments::record::ProviderIdempotencyKeyOwner {
             provider_key: ProviderKey::new("theirs"),
             id: RecordId::new("shop-eu", "other"),
             order: None,

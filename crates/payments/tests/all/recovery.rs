@@ -1,6 +1,7 @@
+use payments::balance::ChargeOwner;
+use payments::environment::LiveOrTestMode;
 use payments::evidence::{
-    AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
-    ObservedCharge,
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
 };
 use payments::ids::{Holder, PaymentId, ProviderRef};
 use payments::payment::PaymentStatus;

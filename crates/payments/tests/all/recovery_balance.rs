@@ -1,20 +1,20 @@
 //! What the recovery table takes from the balance: double charges, abandoned checkouts and done records.
 
-use payments::balance::{PaymentRowState, StoredRow};
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::{Holder, PaymentId, ProviderRef, RecordId};
 use payments::payment::PaymentStatus;
 use payments::policy::Policy;
-use payments::record::{RecordDetail, RecordStatus};
-use payments::recovery::{Decision, RecoveryStep, StepRefusal, next_step};
+use payments::record::{
+    OrderRowState, OrderStatusCategory, PaymentRowState, PaymentWithSameIdempotencyKey,
+    RecordDetail, RecordStatus, StoredRow,
+};
+use payments::recovery::{Decision, RecoveryStep, next_step};
+use payments::refusal::StepRefusal;
 use payments::samples::{
     charge_matching_order_only, charge_of_sample_payment, sample_lookup_with_charges, sample_now,
     sample_provider_guarantees, seconds_before_sample_now, stuck_record_detail,
 };
-use payments::terms::{
-    ColumnWriteOnResume, OrderPaymentModel, OrderRowState, OrderStatusCategory,
-    PaymentWithSameIdempotencyKey, ResumeExecutor,
-};
+use payments::terms::{ColumnWriteOnResume, OrderPaymentModel, ResumeExecutor};
 
 pub fn decide(detail: &RecordDetail, charges: &[ObservedCharge]) -> Decision {
     next_step(

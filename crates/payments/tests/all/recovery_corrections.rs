@@ -1,15 +1,15 @@
 //! The corrections in the recovery table.
 
-use payments::balance::FindingAcknowledgementKey;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::finding::FindingAcknowledgementKey;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
-use payments::record::{RecordDetail, SiblingPayment};
-use payments::recovery::{Correction, RecoveryStep, StepRefusal};
+use payments::record::{FinalPaymentFacts, OrderStatusCategory, RecordDetail, SiblingPayment};
+use payments::recovery::RecoveryStep;
+use payments::refusal::StepRefusal;
+use payments::resume::Correction;
 use payments::samples::{charge_of_sample_payment, paid_sibling_payment, stuck_record_detail};
-use payments::terms::{
-    CorrectionTerms, Corrections, FinalPaymentFacts, OrderPaymentModel, OrderStatusCategory,
-};
+use payments::terms::{CorrectionTerms, Corrections, OrderPaymentModel};
 
 use super::recovery_balance::{decide, done, paid, refusal, with_order};
 

@@ -1,7 +1,8 @@
 //! The recovery table where charges name only the order, are unattributed, or were looked for with an uncalibrated key.
 
-use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::{ChargeMatchBasis, ChargeStatusClass, Evidence, ObservedCharge};
+use payments::evidence::{
+    ChargeMatchBasis, ChargeStatusClass, Evidence, LookUpCalibrationResult, ObservedCharge,
+};
 use payments::ids::Holder;
 use payments::payment::PaymentStatus;
 use payments::policy::Policy;

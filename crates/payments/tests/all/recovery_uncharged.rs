@@ -1,24 +1,25 @@
 //! Rows 16 and 18 when they are asked for by name: `retry_command`, and marking as not charged before the key expires.
 
-use payments::application::{FinishCommandTemplate, Placeholder, Template, TemplatePart};
 use payments::evidence::{
     AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
 };
 use payments::ids::{EvidenceId, Holder, ProviderRef};
 use payments::money::Money;
-use payments::next_step::UnchargedStep;
 use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
-use payments::record::{RecordDetail, RecoveryPoint};
+use payments::record::{OrderRowState, OrderStatusCategory, RecordDetail, RecoveryPoint};
 use payments::recovery::{
     RecoveryStep, is_dead_beside_paid_order, lookups_proving_no_charge, next_step, step_once_proven,
 };
+use payments::resume::UnchargedStep;
 use payments::samples::{
     charge_matching_order_only, charge_of_sample_payment, empty_lookup, paid_sibling_payment,
     sample_lookup_with_charges, sample_now, sample_provider_guarantees, seconds_before_sample_now,
     stuck_record_detail,
 };
-use payments::terms::{OrderPaymentModel, OrderRowState, OrderStatusCategory, SendFence};
+use payments::terms::{
+    FinishCommandTemplate, OrderPaymentModel, Placeholder, SendFence, Template, TemplatePart,
+};
 use payments::time::Seconds;
 
 /// The name of an obstacle, and the change that brings it about.

@@ -6,17 +6,18 @@
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::{ProviderRef, Version};
 use payments::payment::PaymentStatus;
-use payments::record::{RecordDetail, RecordStatus, SiblingPayment};
-use payments::recovery::{Correction, Decision, RecoveryStep, next_step};
+use payments::record::{
+    FinalPaymentFacts, OrderRowState, OrderStatusCategory, RecordDetail, RecordStatus,
+    SiblingPayment,
+};
+use payments::recovery::{Decision, RecoveryStep, next_step};
+use payments::resume::Correction;
 use payments::samples::{
     charge_matching_order_only, charge_of_sample_payment, paid_sibling_payment,
     sample_lookup_with_charges, sample_now, sample_operator_context, sample_provider_guarantees,
     seconds_before_sample_now, stuck_record_detail,
 };
-use payments::terms::{
-    ColumnWriteOnResume, Corrections, FinalPaymentFacts, OrderRowState, OrderStatusCategory,
-    ResumeExecutor,
-};
+use payments::terms::{ColumnWriteOnResume, Corrections, ResumeExecutor};
 use stateright::{Checker, Model, Property};
 
 const WAITING_ONLY: &str = "only an order that waits becomes paid";

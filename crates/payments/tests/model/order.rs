@@ -6,16 +6,14 @@
 use payments::evidence::ChargeStatusClass;
 use payments::ids::Version;
 use payments::payment::PaymentStatus;
-use payments::record::SiblingPayment;
+use payments::record::{OrderRowState, OrderStatusCategory, ResumeEffectOnOrder, SiblingPayment};
 use payments::recovery::{RecoveryStep, next_step};
 use payments::samples::{
     charge_of_sample_payment, paid_sibling_payment, sample_lookup_with_charges, sample_now,
     sample_operator_context, sample_provider_guarantees, seconds_before_sample_now,
     stuck_record_detail,
 };
-use payments::terms::{
-    ColumnWriteOnResume, OrderRowState, OrderStatusCategory, ResumeEffectOnOrder, ResumeExecutor,
-};
+use payments::terms::{ColumnWriteOnResume, ResumeExecutor};
 use payments::time::Seconds;
 use stateright::{Checker, Model, Property};
 

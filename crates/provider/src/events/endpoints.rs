@@ -1,6 +1,6 @@
 //! Reads Stripe's webhook endpoints.
 
-use payments::application::{EndpointState, WebhookEndpoint};
+use payments::evidence::{EndpointState, WebhookEndpoint};
 use reqwest::Url;
 
 use super::ListNotRead;

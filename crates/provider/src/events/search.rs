@@ -5,10 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use payments::application::{
-    ChargeEvents, Delivery, EndpointState, EventSearch, ResendRoute, WebhookEvent,
+use payments::evidence::{
+    ChargeEvents, Delivery, EndpointState, EventSearch, ObservedCharge, ResendRoute, WebhookEvent,
 };
-use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};

@@ -1,7 +1,8 @@
 //! Reads Stripe's events without asking about any charge: all that are undelivered, or just the newest.
 
-use payments::application::{Redelivery, ResendCommand, STRIPE_KEEPS_EVENTS_FOR, is_stripe_id};
-use payments::evidence::LiveOrTestMode;
+use payments::application::{Redelivery, ResendCommand, is_stripe_id};
+use payments::environment::LiveOrTestMode;
+use payments::evidence::STRIPE_KEEPS_EVENTS_FOR;
 use payments::ids::ProviderRef;
 use payments::query::TimeWindow;
 use reconcile::UndeliveredEvent;

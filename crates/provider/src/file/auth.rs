@@ -1,6 +1,6 @@
 //! Parses `[auth]` of an adapter.
 
-use payments::evidence::LiveOrTestMode;
+use payments::environment::LiveOrTestMode;
 
 use super::{
     headers, optional_text, parse_keyword, parse_optional_value, parse_plain_text,

@@ -15,10 +15,10 @@ use crate::rows::{DatabaseRowMatches, PaymentRow, RowMatchStrength};
 use crate::state::{ChargeFilterValidity, MAX_TRACKED_CHARGES, ReconciliationFailure};
 use crate::tracked::{ChargeId, TrackedCharge};
 use payments::balance::is_offline_payment_method;
-use payments::balance::{PaymentRowState, UncapturedOrderState};
 use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
+use payments::record::{PaymentRowState, UncapturedOrderState};
 use payments::time::Instant;
 
 /// What each database has said about a period whose charges were listed. `None` stands for one that has not responded.

@@ -10,9 +10,9 @@ use crate::open_payments::{
 };
 use crate::summary::PartialReconciliationPolicy;
 use crate::tracked::{ChargePresenceAtProvider, TrackedCharge};
-use payments::balance::FindingAcknowledgementKey;
 use payments::balance::is_offline_payment_method;
 use payments::evidence::ChargeStatusClass;
+use payments::finding::FindingAcknowledgementKey;
 use payments::time::Instant;
 
 impl ReconciliationState {

@@ -9,8 +9,8 @@ use super::{LiveReconciliationPhase, LiveReconciliationSettings, ReconciliationS
 use crate::open_items::OpenItems;
 use crate::shared::Shared;
 use crate::tracked::{Custody, TrackedCharge};
-use payments::balance::FindingAcknowledgementKey;
 use payments::evidence::ChargeStatusClass;
+use payments::finding::FindingAcknowledgementKey;
 use payments::ids::{ProviderName, ProviderRef};
 use payments::time::Instant;
 

@@ -2,7 +2,7 @@
 
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use payments::terms::PlanFacts;
+use payments::record::PlanFacts;
 
 use super::{NamedQuery, QueryTransaction, SqlParameter};
 use crate::rows::{Field, ResultRowReader};

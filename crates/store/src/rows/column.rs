@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use payments::next_step::ResumeKind;
+use payments::resume::ResumeKind;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::ResultRowReader;
 use guard::approval::{ApprovalState, ResumeRequestState, StoredPlan};
 use monitor::store_error::StoreError;
-use payments::balance::PaymentRowState;
 use payments::environment::EnvironmentKind;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,
@@ -18,7 +17,7 @@ use payments::ids::{
 };
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
-use payments::record::{RecordStatus, RecoveryPoint};
+use payments::record::{PaymentRowState, RecordStatus, RecoveryPoint};
 use payments::time::Instant;
 use payments::timeline::TimelineEvent;
 use reconcile::settlement::BreakKind;

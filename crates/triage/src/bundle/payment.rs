@@ -7,9 +7,9 @@ use crate::case::{
     Payment, ProviderNotQueryableReason, money_if_known, serde_names,
 };
 use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict};
-use payments::balance::{Books, OrderState, PaymentRowState, StoredRow, UncapturedOrderState};
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope, Tenant};
 use payments::payment::PaymentStatus;
+use payments::record::{Books, OrderState, PaymentRowState, StoredRow, UncapturedOrderState};
 use payments::time::Instant;
 
 /// A [`Payment`] in a bundle.

@@ -9,9 +9,9 @@ use crate::case::{
     SupportCase, Webhook,
 };
 use crate::zone::ShopTimeZone;
-use payments::balance::Decisions;
-use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::LookUpCalibrationResult;
 use payments::ids::RecordId;
+use payments::record::Decisions;
 use payments::time::Instant;
 
 /// A case as a file holds it. [`SupportCase`] describes the fields.

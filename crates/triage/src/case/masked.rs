@@ -3,11 +3,10 @@
 use std::borrow::Cow;
 
 use super::{Charge, ChargeWarning, Operations, Payment, SupportCase};
-use payments::balance::FindingAcknowledgementKey;
-use payments::balance::StoredRow;
-use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::{ChargeExtras, ObservedCharge};
+use payments::evidence::{ChargeExtras, LookUpCalibrationResult, ObservedCharge};
+use payments::finding::FindingAcknowledgementKey;
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope, Tenant};
+use payments::record::StoredRow;
 use safetext::mask::SensitiveDataMasker;
 
 /// Masks personal data in ids. Equal ids stay equal.

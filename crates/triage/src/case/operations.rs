@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::{IdempotencyKeyRecord, Payment, SupportCase};
-use payments::balance::{ReadRow, StoredPurchases, StoredRow};
+use payments::balance::ReadRow;
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, RecordId};
-use payments::record::{RecordDetail, RecordStatus};
-use payments::terms::ProviderIdempotencyKeyOwner;
+use payments::record::{
+    ProviderIdempotencyKeyOwner, RecordDetail, RecordStatus, StoredPurchases, StoredRow,
+};
 
 /// What ties a provider's idempotency keys to our rows. A bundle has none of it, so its keys are matched as text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

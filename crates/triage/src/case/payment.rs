@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::{IncompleteAmount, serde_names};
-use payments::balance::{OrderState, PaymentRowState, StoredRow};
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, Scope};
 use payments::money::Money;
 use payments::payment::PaymentStatus;
+use payments::record::{OrderState, PaymentRowState, StoredRow};
 use payments::time::Instant;
 
 /// Nothing acts on this state of the mapping, so it has no `PaymentStatus` of its own.

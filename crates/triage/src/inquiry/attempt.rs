@@ -6,10 +6,10 @@
 use super::{IdempotencyKeyEvidence, latest_lookup_with_response};
 use crate::case::{RecommendedRecoveryStep, SupportCase};
 use crate::verdict::SupportNextStep;
-use payments::balance::{CHECKOUT_ABANDONED_AFTER, UnpaidAttemptState};
-use payments::calibration::LookUpCalibrationResult;
+use payments::balance::{CHECKOUT_ABANDONED_AFTER, ChargeOwner, UnpaidAttemptState};
 use payments::evidence::{
-    AbsenceCertainty, ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookUpCalibrationResult, LookupOutcome,
+    ObservedCharge,
 };
 use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};

@@ -12,7 +12,7 @@ use super::{
     SupportNextStep, declined, nearby, payer, unattributed,
 };
 use crate::case::LoggedApiRequest;
-use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::LookUpCalibrationResult;
 use payments::money::Totals;
 use payments::next_step::NextStep;
 use payments::time::{Seconds, age};

@@ -9,8 +9,9 @@ use super::{
     ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, SupportNextStep,
     caveats, exits, findings, labels, note, order, other_method, proof, unattributed,
 };
-use payments::balance::{Balance, Charged, DoubtKind, FindingKind, OpenEnd, Role};
+use payments::balance::{Balance, Charged, DoubtKind, OpenEnd, Role};
 use payments::evidence::ChargeStatusClass;
+use payments::finding::FindingKind;
 use payments::ids::ProviderRef;
 use payments::next_step::NextStep;
 

@@ -6,8 +6,9 @@ use super::{contradictions, other_method};
 use crate::case::{ChargeWarning, RecommendedRecoveryStep, SupportCase};
 use crate::next::SupportNextStep;
 use payments::balance::{Basis, Coverage, Doubt, DoubtKind};
-use payments::calibration::LookUpCalibrationResult;
-use payments::evidence::{ChargeStatusClass, ObservedCharge, OrderChargeSearchCoverage};
+use payments::evidence::{
+    ChargeStatusClass, LookUpCalibrationResult, ObservedCharge, OrderChargeSearchCoverage,
+};
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, Seconds, age};

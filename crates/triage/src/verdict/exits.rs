@@ -9,11 +9,11 @@ use super::{
     findings, note,
 };
 use crate::case::RecommendedRecoveryStep;
-use payments::balance::{
-    Charged, OpenEnd, PaymentRowState, RefundObstacle, Role, UnpaidAttemptState,
-};
+use payments::balance::{Charged, OpenEnd, RefundObstacle, Role, UnpaidAttemptState};
 use payments::evidence::ChargeStatusClass;
-use payments::next_step::{NextStep, ResumeKind};
+use payments::next_step::NextStep;
+use payments::record::PaymentRowState;
+use payments::resume::ResumeKind;
 use payments::time::{age, format_time_of_day};
 
 /// Whether an open end of a purchase without money is settled by waiting.

@@ -4,8 +4,9 @@ use super::conclude::Ticket;
 use super::remark::Remark;
 use super::{Confidence, DoubleChargeVerdict};
 use crate::case::{OrderStateAfterSuccessfulPayment, Payment};
-use payments::balance::{FindingKind, OpenEnd, Role};
+use payments::balance::{OpenEnd, Role};
 use payments::evidence::ChargeStatusClass;
+use payments::finding::FindingKind;
 use payments::next_step::NextStep;
 use payments::time::format_time_of_day;
 

@@ -11,12 +11,14 @@ use crate::case::{
     IdempotencyKeyRecord, Origin, Payment, PaymentsAllowedPerOrder, ProviderNotQueryableReason,
     SupportCase,
 };
+use payments::balance;
 use payments::balance::{
-    self, Balance, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow, Readers, RecordState,
-    RowReading, ShortPayment, Terms,
+    Balance, PaymentsPerOrder, ReadCharges, ReadRow, Readers, RecordState, RowReading,
+    ShortPayment, Terms,
 };
 use payments::evidence::ObservedCharge;
 use payments::ids::OrderId;
+use payments::record::PaymentRowState;
 use payments::time::Instant;
 
 /// The rows and charges of a purchase. The first rows are its `payments`. The first charges are its own, and the

@@ -3,10 +3,11 @@
 use super::names::ChargeAliases;
 use super::report::{ChargeSettlementLines, group_lines_by_charge};
 use crate::case::{SupportCase, Webhook};
+use payments::environment::LiveOrTestMode;
 use payments::evidence::reported::{ChargeChangeKind, charge_change_from_webhook_name};
 use payments::evidence::{
-    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LiveOrTestMode, LookupOutcome,
-    LookupSubject, LookupTraceEntry, ObservedCharge,
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, Evidence, LookupOutcome, LookupSubject,
+    LookupTraceEntry, ObservedCharge,
 };
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::query::ProviderLookUpQuery;

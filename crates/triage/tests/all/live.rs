@@ -1,19 +1,19 @@
 //! A live ticket is judged by the stored rows and the looked-up charges, as a plan is.
 
-use payments::balance::{
-    Balance, Books, FindingKind, PaymentRowState, State, StoredPurchases, StoredRow,
-};
-use payments::calibration::LookUpCalibrationResult;
-use payments::environment::EnvironmentKind;
+use payments::balance::{Balance, State};
+use payments::environment::{EnvironmentKind, LiveOrTestMode};
 use payments::evidence::{
-    ChargeStatusClass, Evidence, LiveOrTestMode, ObservedCharge, RowStoringChargeId,
+    ChargeStatusClass, Evidence, LookUpCalibrationResult, ObservedCharge, RowStoringChargeId,
 };
+use payments::finding::FindingKind;
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Tenant};
 use payments::money::Money;
 use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
-use payments::record::{RecordDetail, RecordStatus};
+use payments::record::{
+    Books, PaymentRowState, RecordDetail, RecordStatus, StoredPurchases, StoredRow,
+};
 use payments::samples::{self, seconds_before_sample_now};
 use payments::terms::BookedIn;
 use triage::bundle::{case_to_masked_json, parse_support_case_document};

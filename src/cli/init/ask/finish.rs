@@ -6,8 +6,8 @@ use discover::commented::{RESUME_VALUE_SYNTAX_HELP, order_status_question};
 use discover::write::finish::{ASSUMED_WORKER_LIFE, Deliveries, Finish, Handler, LateWorker};
 use discover::{Candidate, CatalogueColumn, ColumnAnswer, DiscoveredOrderTable, OpenColumn};
 use mapping::finish::{ConfiguredValue as FinishValue, Expression};
-use payments::application::{SecondDelivery, WebhookEndpoint};
-use payments::terms::SendFence;
+use payments::evidence::WebhookEndpoint;
+use payments::terms::{SecondDelivery, SendFence};
 use serde_json::{Value, json};
 
 use super::typed::parse_command;

@@ -3,7 +3,8 @@
 use config::settings::Settings;
 use discover::write::finish::Trial;
 use mapping::Relation;
-use payments::application::{WebhookEndpoint, is_stripe_id};
+use payments::application::is_stripe_id;
+use payments::evidence::WebhookEndpoint;
 use pgconnect::EnvVarReader;
 use provider::ListNotRead;
 

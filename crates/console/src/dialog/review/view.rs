@@ -11,8 +11,8 @@ use crate::ui::{Line, StyleRole, document_lines};
 use document::{Text, plan};
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::saved_plan::{ApprovalReview, ApprovalVerdict, PlanStepStatus};
-use payments::next_step::ResumeKind;
 use payments::record::Record;
+use payments::resume::ResumeKind;
 use payments::time::{Now, format_time_of_day};
 
 impl ReviewDialog {

@@ -18,8 +18,8 @@ use monitor::incident::{Incident, Queue};
 use monitor::plans::{OpenPlan, open_plans};
 use monitor::snapshot::Snapshot;
 use payments::ids::ProviderName;
-use payments::next_step::{NextStep, ResumeKind};
-use payments::recovery::Correction;
+use payments::next_step::NextStep;
+use payments::resume::{Correction, ResumeKind};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SuggestedAction {

@@ -11,15 +11,14 @@ use crate::navigation::ScreenId;
 use crate::retry_text;
 use crate::ui::{Line, StyleRole};
 use monitor::alarm::{self, Alarm, AlarmAssessment};
-use monitor::approvals::pending_approvals_sentence;
-use monitor::approvals::pending_resume_decisions;
+use monitor::approvals::{pending_approvals_sentence, pending_resume_decisions};
 use monitor::cause::{self, RecordsWithSameCause};
 use monitor::incident::Incident;
 use monitor::outcomes::RecentOutcomes;
 use monitor::responses::ErrorStatus;
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
-use payments::balance::FindingKind;
+use payments::finding::FindingKind;
 use payments::time::{
     self, Instant, Now, Seconds, age, format_duration_for_prose, format_time_of_day,
 };

@@ -281,7 +281,7 @@ pub fn requested_retry(record_facts: &RecordWithHistory, at: Instant) -> ResumeR
         .first()
         .expect("a request for approval");
     ResumeRequest {
-        action: payments::next_step::ResumeKind::LetRetry,
+        action: payments::resume::ResumeKind::LetRetry,
         provider_ref: None,
         number: ResumeId(
             record_facts

@@ -19,8 +19,8 @@ use monitor::snapshot::{
     Signal, SignalCount, Snapshot,
 };
 use payments::answer::DatabaseQueryOutcome;
-use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::{ChargeAmounts, ChargeStatusClass, LiveOrTestMode, ObservedCharge};
+use payments::environment::{Environment, EnvironmentKind, LiveOrTestMode};
+use payments::evidence::{ChargeAmounts, ChargeStatusClass, ObservedCharge};
 use payments::ids::{
     Attempt, Holder, Key as IdempotencyKey, LogId, Operator, OrderId, PaymentId, ProviderKey,
     ProviderName, ProviderRef, RecordId, Scope, Version,

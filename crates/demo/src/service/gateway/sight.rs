@@ -5,9 +5,9 @@ use reqwest::StatusCode;
 
 use super::{Charge, ProviderCallResult, ProviderGateway};
 use crate::service::records::LeasedIdempotencyRecord;
+use payments::environment::LiveOrTestMode;
 use payments::evidence::{
-    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, LiveOrTestMode, LookupOutcome,
-    ObservedCharge,
+    AbsenceCertainty, ChargeAmounts, ChargeStatusClass, LookupOutcome, ObservedCharge,
 };
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 

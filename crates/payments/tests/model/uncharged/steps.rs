@@ -3,7 +3,7 @@
 //! A plan or a decision that a version check will refuse is dropped at the write that outdates it. An operator who is
 //! killed simply takes no further step.
 
-use payments::next_step::UnchargedStep;
+use payments::resume::UnchargedStep;
 use payments::terms::SendFence;
 
 use super::state::{Charge, Decision, InFlight, Mark, NewKey, Plan, Sender, State, Task};

@@ -3,13 +3,12 @@
 use std::collections::HashMap;
 use std::sync::Mutex;
 
-use payments::application::FinishCommandTemplate;
 use payments::evidence::{AbsenceCertainty, LookupOutcome};
-use payments::next_step::UnchargedStep;
 use payments::payment::PaymentStatus;
 use payments::record::{RecordDetail, SiblingPayment};
+use payments::resume::UnchargedStep;
 use payments::samples::charge_matching_order_only;
-use payments::terms::UnchargedTerms;
+use payments::terms::{FinishCommandTemplate, UnchargedTerms};
 use payments::time::Seconds;
 
 use super::state::{Lookup, NewKey, State};

@@ -4,7 +4,8 @@ use super::server::{Server, json};
 use super::{
     NO_SUCH_CHARGE, ask, charge, found, lab, only_ref, page, query, unreachable, without_ref,
 };
-use payments::evidence::{AbsenceCertainty, ChargeStatusClass, LiveOrTestMode, LookupOutcome};
+use payments::environment::LiveOrTestMode;
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, LookupOutcome};
 use payments::ids::{OrderId, PaymentId, ProviderKey};
 
 #[tokio::test]

@@ -5,12 +5,10 @@ use super::{Input, readers_of, record_state, with_attempt};
 use crate::case::{Charge, IdempotencyKeyRecord, Payment, SupportCase};
 use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use crate::verdict::names::non_empty_provider_ref;
-use payments::balance::{
-    Books, OrderState, PaymentRowState, ReadRow, Readers, RecordState, RefundBooking, Relevance,
-    RowReading, RowSource, StoredRow,
-};
+use payments::balance::{ReadRow, Readers, RecordState, Relevance, RowReading, RowSource};
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, ProviderKey, ProviderRef, RecordId};
+use payments::record::{Books, OrderState, PaymentRowState, RefundBooking, StoredRow};
 
 /// A bundle does not keep who paid, but only whether an unattributed charge has another payer than the purchase's own.
 const OWN_PAYER: &str = "this payer";

@@ -4,12 +4,14 @@
 use super::{Input, record_state, with_attempt};
 use crate::case::{IdempotencyKeyRecord, Payment, SupportCase};
 use crate::verdict::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
+use payments::balance;
 use payments::balance::{
-    self, Coverage, Decisions, OrderState, PaymentRowState, PaymentsPerOrder, ReadCharges, ReadRow,
-    RecordState, Relevance, RowReading, RowSource, StoredRow, Terms,
+    Coverage, PaymentsPerOrder, ReadCharges, ReadRow, RecordState, Relevance, RowReading,
+    RowSource, Terms,
 };
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, PaymentId, RecordId};
+use payments::record::{Decisions, OrderState, PaymentRowState, StoredRow};
 use payments::terms::BookedIn;
 
 /// Stands for the order of a purchase that has none, so that a report line can still be tied to the purchase.

@@ -12,7 +12,7 @@ mod shop;
 use std::collections::BTreeSet;
 
 use super::random::Dice;
-use payments::calibration::LookUpCalibrationResult;
+use payments::evidence::LookUpCalibrationResult;
 use payments::ids::ProviderRef;
 use shop::{Access, Fate, Shop};
 use triage::case::SupportCase;

@@ -4,13 +4,12 @@ use super::charge::{Charge, Time, Turn};
 use super::history::{History, Payment, Tells};
 use super::random::Dice;
 use super::truth::REPORT;
-use payments::balance::StoredRow;
 use payments::evidence::Evidence;
 use payments::ids::{Key, OrderId, PaymentId, ProviderRef, RecordId, Scope};
 use payments::money::Money;
 use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
-use payments::record::RecordDetail;
+use payments::record::{RecordDetail, StoredRow};
 use payments::samples;
 use payments::time::{Instant, Seconds};
 use triage::case::{

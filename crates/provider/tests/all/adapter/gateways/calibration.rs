@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use payments::calibration::LookUpCalibrationResult;
 use payments::calibration::probe::PaidPaymentSample;
+use payments::evidence::LookUpCalibrationResult;
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::money::Money;
 use provider::{ExpectedLiveOrTestMode, HttpProvider};

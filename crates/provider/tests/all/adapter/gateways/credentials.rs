@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::json;
 
-use payments::evidence::LiveOrTestMode;
+use payments::environment::LiveOrTestMode;
 use provider::{BUILT_IN_ADAPTERS, HttpProvider, built_in_adapter, read_adapter};
 
 use super::{SECRET, look_up, open, payment, serve};

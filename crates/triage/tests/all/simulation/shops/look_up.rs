@@ -1,18 +1,17 @@
 //! What the database and a lookup show of a shop.
 
 use super::shop::{ASKED, Access, Charge, Row, Shop, VISIT};
-use payments::balance::StoredRow;
-use payments::calibration::{LookUpCalibrationResult, find_charge_field_matching_column};
+use payments::calibration::find_charge_field_matching_column;
 use payments::evidence::{
     AbsenceCertainty, ChargeAmounts, ChargeDetails, ChargeMatchBasis, ChargeStatusClass, Evidence,
-    LookupOutcome, ObservedCharge, RowStoringChargeId,
+    LookUpCalibrationResult, LookupOutcome, ObservedCharge, RowStoringChargeId,
 };
 use payments::ids::{Key, OrderId, PaymentId, ProviderRef, RecordId, Scope};
 use payments::links::ChargeMetadataFields;
 use payments::money::Money;
 use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
-use payments::record::{Lease, Record, RecordDetail, RecordStatus, SiblingPayment};
+use payments::record::{Lease, Record, RecordDetail, RecordStatus, SiblingPayment, StoredRow};
 use payments::samples::{self, seconds_before_sample_now};
 use triage::case::{
     NearbyCustomerOrder, NearbyPayment, Payment, PaymentsAllowedPerOrder, SupportCase,

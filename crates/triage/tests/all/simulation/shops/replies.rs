@@ -3,10 +3,10 @@
 use super::look_up::{Operation, judge};
 use super::reply;
 use super::shop::{ASKED, Fate, Shop, VISIT};
-use payments::balance::RefundBooking;
 use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
+use payments::record::RefundBooking;
 use triage::case::{PayerCharges, SupportCase};
 use triage::page::summary::PurchaseSummary;
 use triage::reply::{ReplyLanguages, customer_reply_text};

@@ -1,8 +1,8 @@
 //! Drops the charges of a lookup that the record's own facts show to be somebody else's.
 
-use super::{
-    ChargeOwner, ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge,
-    OrderChargeSearchCoverage,
+use super::ChargeOwner;
+use crate::evidence::{
+    ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge, OrderChargeSearchCoverage,
 };
 use crate::record::{RecordDetail, RecordStatus};
 use crate::terms::{BookedIn, PaymentRowInsertTiming};

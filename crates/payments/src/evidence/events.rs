@@ -1,9 +1,9 @@
-//! The provider's events that announce a charge, which can be sent to the application again.
+//! The provider's events that announce a charge, and the endpoint to which they can be sent again.
 
 use serde::{Deserialize, Serialize};
 
-use super::resend::ResendRoute;
-use crate::ids::ProviderRef;
+use crate::ids::{ProviderAccount, ProviderRef};
+use crate::refusal::StepRefusal;
 use crate::time::{Instant, Seconds};
 
 /// Stripe retries a failed delivery for this long. A resend does not stop that.
@@ -75,7 +75,7 @@ pub fn format_retry_end(until: Instant) -> String {
 }
 
 impl ChargeEvents {
-    pub(super) fn not_searched(kind: &str) -> Self {
+    pub(crate) fn not_searched(kind: &str) -> Self {
         Self {
             kind: kind.to_owned(),
             id: EventSearch::NotKnown,
@@ -135,7 +135,7 @@ impl ChargeEvents {
     }
 
     /// Returns the text that names the events to resend and says how. The caller puts the verb "send" before it.
-    pub(super) fn resend_instructions(&self, charge: &ProviderRef) -> String {
+    pub(crate) fn resend_instructions(&self, charge: &ProviderRef) -> String {
         let kind = &self.kind;
         let unnamed = format!("the {kind} event of {charge} again.");
         let text = match &self.id {
@@ -161,4 +161,70 @@ impl ChargeEvents {
             None => text,
         }
     }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebhookEndpoint {
+    pub id: String,
+    /// The address without its query and credentials, which may hold a secret.
+    pub url: String,
+    pub is_enabled: bool,
+    /// The types that it subscribes to, of those that announce a success.
+    pub success_types: Vec<String>,
+    /// The types that it subscribes to, of those that may lead up to a success.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_types: Vec<String>,
+}
+
+/// Whether the endpoint of `[finish] resend` can be sent an event.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum EndpointState {
+    Ready,
+    Disabled,
+    NotSubscribed,
+    Missing,
+    Forbidden,
+    NotKnown,
+}
+
+impl EndpointState {
+    /// Returns what keeps events from reaching the endpoint `id`, and the way on.
+    pub fn obstacle(self, id: &str) -> Option<StepRefusal> {
+        Some(match self {
+            Self::Ready => return None,
+            Self::Disabled => StepRefusal::new(
+                format!("The webhook endpoint {id} is disabled."),
+                "Repair it, and enable it in Stripe's Dashboard.",
+            ),
+            Self::NotSubscribed => StepRefusal::new(
+                format!(
+                    "The webhook endpoint {id} takes no event that announces a successful payment."
+                ),
+                "Check its events in Stripe's Dashboard, and `resend` and `event` in [finish].",
+            ),
+            Self::Missing => StepRefusal::new(
+                format!("Stripe has no webhook endpoint {id} in this account and mode."),
+                "Correct `resend` in [finish].",
+            ),
+            Self::Forbidden => StepRefusal::new(
+                "The API key may not read webhook endpoints.",
+                "Give it that permission in Stripe's Dashboard.",
+            ),
+            Self::NotKnown => StepRefusal::new(
+                format!("Stripe gave no usable response about the webhook endpoint {id}."),
+                "Try again.",
+            ),
+        })
+    }
+}
+
+/// Where the events of one charge would be sent.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ResendRoute {
+    pub endpoint: EndpointState,
+    /// The connected account that has the events.
+    pub account: Option<ProviderAccount>,
+    /// The provider's address, if that is a mock on this machine.
+    pub api_base: Option<String>,
 }

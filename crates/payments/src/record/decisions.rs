@@ -1,13 +1,10 @@
 //! What people have decided or were told about a purchase. A later answer must not go against it.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
-use super::{FindingKind, Row};
 use crate::evidence::ObservedCharge;
-use crate::ids::{ProviderName, ProviderRef};
-use crate::money::Money;
+use crate::finding::{FindingAcknowledgementKey, FindingKind, MoneyRule};
+use crate::ids::ProviderRef;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -18,60 +15,6 @@ pub struct Decisions {
     /// Whether some stored choices could not be read.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub are_incomplete: bool,
-}
-
-/// Identifies a finding in an acknowledgement. The key changes with the kind and the amount, so
-/// that a finding that gets worse is raised again.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct FindingAcknowledgementKey(String);
-
-impl FindingAcknowledgementKey {
-    pub fn for_charge(
-        provider: &ProviderName,
-        kind: FindingKind,
-        charge: &ProviderRef,
-        money: Option<&Money>,
-    ) -> Self {
-        Self(format!(
-            "{provider}:{kind}:{charge}:{}",
-            money.map_or(0, |money| money.minor)
-        ))
-    }
-
-    pub fn new(text: impl Into<String>) -> Self {
-        Self(text.into())
-    }
-
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Display for FindingAcknowledgementKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-/// A question about a paid row that only its charge answers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum MoneyRule {
-    /// Rule I1: the order has several paid rows.
-    PaidTwice,
-    /// Rule I17: the order is not paid.
-    NoOrder,
-}
-
-impl MoneyRule {
-    pub fn with_id(id: &str) -> Option<Self> {
-        match id {
-            "I1" => Some(Self::PaidTwice),
-            "I17" => Some(Self::NoOrder),
-            _ => None,
-        }
-    }
 }
 
 /// A charge to keep, as it is stored.
@@ -114,7 +57,7 @@ impl<'k> Subject<'k> {
     }
 }
 
-fn has_id(charge: &ObservedCharge, id: &str) -> bool {
+pub(crate) fn has_id(charge: &ObservedCharge, id: &str) -> bool {
     charge.provider_ref.as_str() == id || charge.aliases.iter().any(|alias| alias.as_str() == id)
 }
 
@@ -154,17 +97,6 @@ impl Decisions {
             keep: keep.cloned().collect(),
             are_incomplete: self.are_incomplete,
         }
-    }
-
-    pub(super) fn about(&self, rows: &[Row], charges: &[ObservedCharge]) -> Self {
-        self.naming(
-            |id| {
-                rows.iter()
-                    .flat_map(|row| &row.payment)
-                    .any(|payment| payment.as_str() == id)
-            },
-            |id| charges.iter().any(|charge| has_id(charge, id)),
-        )
     }
 
     pub fn keeps(&self, charge: &ObservedCharge) -> bool {

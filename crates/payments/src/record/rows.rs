@@ -1,11 +1,14 @@
 //! The facts of an operation's rows that decide whether a resume would serve its customer.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
-use super::FinalPaymentFacts;
-use crate::balance::StoredPurchases;
-use crate::ids::{PaymentId, ProviderKey, ProviderRef, ResumeId, Tenant, Version};
+use crate::ids::{
+    OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, ResumeId, Tenant, Version,
+};
 use crate::payment::PaymentStatus;
+use crate::record::StoredPurchases;
 use crate::time::Instant;
 
 /// The facts about a payment operation's rows that are checked before a resume. They come from the column `row_facts`
@@ -138,4 +141,55 @@ pub struct PaymentWithSameIdempotencyKey {
     pub status: PaymentStatus,
     pub provider_ref: Option<ProviderRef>,
     pub provider_key: Option<ProviderKey>,
+}
+
+/// What the rows of a final payment show, from `queries/questions/parts/correction_facts.sql`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct FinalPaymentFacts {
+    pub failure_reason: Option<String>,
+    /// A sentence that says what shows that the payment's state is meant, or that its customer has moved on.
+    pub obstacle: Option<String>,
+    /// Whether the payment has an idempotency record, in any state.
+    pub has_record: bool,
+}
+
+/// The payment operation that sends a given idempotency key to the provider.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProviderIdempotencyKeyOwner {
+    pub provider_key: ProviderKey,
+    pub id: RecordId,
+    pub order: Option<OrderId>,
+}
+
+/// Whether the customer whom a retry would charge may have bought the same again. `get_other_purchases.sql` has the rule.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum OtherPurchases {
+    #[default]
+    NotSearched,
+    /// The search failed for this reason.
+    SearchFailed(String),
+    /// No row names the customer.
+    PayerNotKnown,
+    None,
+    /// The name of a purchase that may have been charged, such as `payment 4401`.
+    Found(String),
+}
+
+/// The values from a payment's rows that are needed only when the team's application, rather than `unstuck`, completes
+/// the payment.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ApplicationInstructionValues {
+    pub order_code: Option<String>,
+    /// Whether the order is paid. It is `None` if `orders.paid` is not mapped or the order has no row.
+    pub is_order_paid: Option<bool>,
+    /// The values of the payment columns that `{payment.COLUMN}` placeholders refer to, by column name.
+    pub columns: BTreeMap<String, Option<String>>,
+}
+
+impl ApplicationInstructionValues {
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }

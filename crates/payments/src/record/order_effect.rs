@@ -2,11 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    ColumnWriteOnResume, OrderPaymentModel, OrderStatusCategory, PaymentMappingDetails,
-    PaymentRowWriteOnResume, RowWritesOnResume,
-};
+use super::OrderStatusCategory;
 use crate::ids::Version;
+use crate::terms::{
+    ColumnWriteOnResume, OrderPaymentModel, PaymentMappingDetails, PaymentRowWriteOnResume,
+    RowWritesOnResume,
+};
 
 /// What a resume does to the payment's order. A variant with a `version` updates the order row, and only if the row
 /// still has that version.

@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
-use super::{IdempotencyRecordWriteOnResume, OperatorHoldKind, ResumeExecutor};
 use crate::record::RecordDetail;
 use crate::recovery::RecoveryStep;
+use crate::terms::{IdempotencyRecordWriteOnResume, OperatorHoldKind, ResumeExecutor};
 use crate::time::Instant;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]

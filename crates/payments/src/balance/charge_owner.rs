@@ -1,6 +1,6 @@
-//! Whose a charge is, as one operation sees it. The balance decides that.
+//! Whose a charge is, as one operation sees it.
 
-use super::ObservedCharge;
+use crate::evidence::ObservedCharge;
 use crate::record::RecordDetail;
 
 /// The owner of a charge, according to the ids on it.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::next_step::ResumeKind;
+use crate::resume::ResumeKind;
 
 /// A step that is off until `corrections = true` in `[finish]`, and always needs an approver.
 ///

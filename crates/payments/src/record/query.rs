@@ -1,0 +1,63 @@
+//! The query by which a record's charges are looked up.
+
+use super::RecordDetail;
+use crate::ids::Operator;
+use crate::money::Money;
+use crate::payment::PaymentStatus;
+use crate::policy::Policy;
+use crate::query::{DEFAULT_CHARGE_REQUEST_WINDOW, ProviderLookUpQuery, TimeWindow};
+
+impl ProviderLookUpQuery {
+    pub fn for_idempotency_record(detail: &RecordDetail, operator: Operator) -> Self {
+        let record = &detail.record;
+        let mut siblings = detail.siblings.iter();
+        let reported = detail.last_attempt_at.max(record.lease.until);
+        let last =
+            reported.unwrap_or_else(|| DEFAULT_CHARGE_REQUEST_WINDOW.after(record.changed_at));
+        Self {
+            id: record.id.clone(),
+            provider_ref: record.provider_ref.clone(),
+            provider_key: detail.provider_key.clone(),
+            payment: record.payment.clone(),
+            order: record.order.clone(),
+            tenant: detail.terms.rows.tenant.clone(),
+            money: detail.price(),
+            window: Some(TimeWindow {
+                from: record.first_key_use.unwrap_or(record.created_at),
+                to: last,
+            }),
+            account: None,
+            has_paid_sibling: siblings.any(|one| one.status == PaymentStatus::Succeeded),
+            operator,
+        }
+    }
+
+    /// Extends the lookup's time range to the last possible charge attempt. For a payment operation without a lease to
+    /// end its attempts, that is `[policy] last_send_after` after its creation.
+    #[must_use]
+    pub fn extend_window_to_last_attempt(mut self, detail: &RecordDetail, policy: &Policy) -> Self {
+        let record = &detail.record;
+        let declared = policy
+            .last_send_after
+            .filter(|_| record.lease.until.is_none());
+        let declared = declared.map(|after| after.after(record.created_at));
+        let last = declared.max(detail.latest_possible_charge_request_time(policy));
+        if let (Some(window), Some(last)) = (&mut self.window, last) {
+            window.to = window.to.max(last);
+        }
+        self
+    }
+}
+
+impl RecordDetail {
+    /// Returns what the shop asked for. A charge without a row has that only from its order.
+    fn price(&self) -> Option<Money> {
+        let mut money = self.record.money.clone()?;
+        if self.terms.rows.is_rowless_charge
+            && let Some(total) = self.terms.rows.order_total
+        {
+            money.minor = total;
+        }
+        Some(money)
+    }
+}

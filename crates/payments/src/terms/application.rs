@@ -1,0 +1,90 @@
+//! What `[finish]` says about the team's own way to finish or retry a payment.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Placeholder, Template, TemplatePart};
+use crate::fingerprint::join_length_prefixed;
+use crate::time::Seconds;
+
+/// The settings of the `[finish]` section that say how the team's own application finishes a payment.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FinishViaApplicationConfig {
+    /// The type of the provider's event that makes the application record a payment.
+    pub event: Option<String>,
+    pub step: Option<Template>,
+    /// The instruction that is used instead of `event` and `step` when the payment has no stored provider id.
+    pub step_without_ref: Option<Template>,
+    pub command: Option<FinishCommandTemplate>,
+    /// The id of the webhook endpoint to which Stripe's CLI sends a payment's events again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resend: Option<String>,
+    /// The largest number of payments whose events are on their way together, if the team has lowered it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resend_at_once: Option<usize>,
+    #[serde(default)]
+    pub second_delivery: SecondDelivery,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FinishCommandTemplate {
+    /// The program to run. It may not contain a placeholder, so that the data in a row can never choose the program.
+    pub program: String,
+    pub arguments: Vec<Template>,
+    pub timeout: Seconds,
+}
+
+/// What a person has declared about an event that arrives after its payment was finished.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SecondDelivery {
+    #[default]
+    MayRepeatWork,
+    ChangesNothing,
+}
+
+impl FinishViaApplicationConfig {
+    /// Returns the payment columns that the templates in `[finish]` refer to with `{payment.COLUMN}`.
+    pub fn referenced_payment_columns(&self) -> impl Iterator<Item = &str> {
+        self.templates().flat_map(Template::referenced_columns)
+    }
+
+    /// Whether the `[finish]` configuration refers to a webhook event, which the provider then has to be asked for.
+    pub fn needs_webhook_event(&self) -> bool {
+        let event = TemplatePart::Value(Placeholder::Event);
+        self.resend.is_some()
+            || self.event.is_some()
+            || self.templates().any(|text| text.0.contains(&event))
+    }
+
+    /// Returns a text that changes whenever this `[finish]` configuration does. It goes into a plan's hash.
+    pub fn fingerprint_text(&self) -> String {
+        let text = |template: &Template| {
+            let parts = template.0.iter().map(|part| match part {
+                TemplatePart::Text(text) => join_length_prefixed(["text", text]),
+                TemplatePart::Value(name) => join_length_prefixed(["value", &name.to_string()]),
+            });
+            join_length_prefixed(parts)
+        };
+        let command = self.command.iter().flat_map(|command| {
+            let head = [command.program.clone(), command.timeout.0.to_string()];
+            head.into_iter().chain(command.arguments.iter().map(text))
+        });
+        let mut parts = vec![
+            join_length_prefixed(&self.event),
+            join_length_prefixed(self.step.iter().map(text)),
+            join_length_prefixed(self.step_without_ref.iter().map(text)),
+            join_length_prefixed(command),
+        ];
+        if let Some(endpoint) = &self.resend {
+            let is_idempotent = self.second_delivery == SecondDelivery::ChangesNothing;
+            parts.push(format!("resend {endpoint} {is_idempotent}"));
+        }
+        join_length_prefixed(parts)
+    }
+
+    fn templates(&self) -> impl Iterator<Item = &Template> {
+        let arguments = self.command.iter().flat_map(|command| &command.arguments);
+        let texts = self.step.iter().chain(&self.step_without_ref);
+        texts.chain(arguments)
+    }
+}
