@@ -27,11 +27,12 @@ use demo::provider::{IdempotencySupport, ProviderFeatures};
 use demo::world::{
     self, ApproverInvitation as SecondOperatorFile, DemoEnvironment, DemoEnvironmentOptions, Pace,
 };
-use engine::account::{self, ProviderAccountContext};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
-use engine::observer::Observer;
-use engine::sources::ExternalDataSources;
+use engine::lookup::account;
+use engine::lookup::account::ProviderAccountContext;
+use engine::watch::observer::Observer;
+use engine::watch::sources::ExternalDataSources;
 use monitor::alarm::{self, Level};
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::{Operator, ProviderName};

@@ -21,7 +21,7 @@ use guard::chain::{
 use guard::server::DatabaseServerInfo;
 use monitor::store_error::StoreError;
 use payments::time::{self, Instant};
-use store::chain::AuditChainPage;
+use store::audit::chain::AuditChainPage;
 use store::postgres::PgStore;
 
 pub async fn run(args: &AuditArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {

@@ -11,20 +11,19 @@ use config::settings::{Settings, SettingsError};
 use console::data::lesson::PracticeDrillCatalogue;
 use console::data::team::TeamSettings;
 use console::data::{ApproverConsoleAvailability, ConsoleSettings};
-use engine::account::ProviderAccountContext;
-use engine::changes::DeployChangeFeed;
-use engine::item_storage::LocalState;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
-use engine::observer::Observer;
-use engine::open_violations::ViolationMemory;
+use engine::lookup::account::ProviderAccountContext;
 use engine::readiness::ReadinessCheck;
-use engine::responses::HttpResponseCountFeed;
-use engine::sources::ExternalDataSources;
+use engine::watch::changes::DeployChangeFeed;
+use engine::watch::item_storage::LocalState;
+use engine::watch::observer::Observer;
+use engine::watch::open_violations::ViolationMemory;
+use engine::watch::responses::HttpResponseCountFeed;
+use engine::watch::sources::ExternalDataSources;
 use monitor::rates::ResponseCountsPerMinute;
 use payments::ids::ProviderName;
 use payments::time::Seconds;
-use pgconnect::ConnectionPoolingMode;
-use pgconnect::EnvVarReader;
+use pgconnect::{ConnectionPoolingMode, EnvVarReader};
 use provider::{HttpProvider, ProviderRequestLimits, ProviderSetupError};
 use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 use store::options::{QueryCheck, StoreClientKind, StoreOptions};
@@ -287,7 +286,7 @@ fn build_provider_account(
     let names = settings.providers.iter().map(|other| other.name.clone());
     let mut unselected_databases = settings.environments_sharing_provider(provider.name());
     unselected_databases.retain(|name| databases.iter().all(|(selected, _)| selected != name));
-    ProviderAccountContext::new(engine::account::ProviderAccountSetup {
+    ProviderAccountContext::new(engine::lookup::account::ProviderAccountSetup {
         peers: usable
             .iter()
             .filter(|other| other.name() != provider.name())

@@ -26,8 +26,8 @@ use monitor::readiness::comparison::Occasion;
 use monitor::remark::Remark;
 use pgconnect::EnvVarReader;
 use rehearsal::summary::LastRehearsalStatus;
+use store::inspect::record_checks::IdempotencyMappingProblems;
 use store::postgres::PgStore;
-use store::record_checks::IdempotencyMappingProblems;
 
 /// The outcome of one check of `unstuck doctor`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

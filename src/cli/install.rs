@@ -13,17 +13,17 @@ use super::connect;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::rehearse::last_result::LastRehearsalResult;
 use config::ConfigSearchLocations;
-use config::settings::CommandLineOverrides;
-use config::settings::Settings;
+use config::settings::{CommandLineOverrides, Settings};
 use mapping::built_in;
 use monitor::readiness::Readiness;
 use monitor::readiness::comparison::Occasion;
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
-use store::install::{self, CitusWrites, SchemaInstallScript};
 use store::options::{StoreClientKind, StoreOptions};
 use store::postgres::PgStore;
+use store::schema::install;
+use store::schema::install::{CitusWrites, SchemaInstallScript};
 
 /// The environment variable that holds the database address with the owner's credentials.
 pub const INSTALL_URL_VARIABLE: &str = "UNSTUCK_INSTALL_DATABASE_URL";

@@ -21,7 +21,7 @@ use super::out::{CommandResult, Failure, Out};
 use crate::cli::connect;
 use approve::ApprovalSelector;
 use config::settings::Settings;
-use engine::session::OperatorSession;
+use engine::act::session::OperatorSession;
 use guard::saved_plan::PlanId;
 use payments::ids::OrderId;
 use payments::resume::{NamedStep, ResumeKind};

@@ -15,7 +15,7 @@ use crate::cli::several::{self, DatabaseSearchResult, MatchInOneDatabase};
 use ::guard::record_history::RecordWithHistory;
 use ::guard::{action, plan};
 use config::settings::Settings;
-use engine::inquiry::SupportCaseData;
+use engine::support::inquiry::SupportCaseData;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::recovery::Decision;

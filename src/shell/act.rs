@@ -19,12 +19,12 @@ use console::msg::{
     Msg, OperatorActionResult, PanelResponse, PlanDialogResponse, RefundList, ReportStatus,
     TicketScreenResponse,
 };
-use engine::account::ProviderAccountContext;
+pub use engine::act::executor::LookupStorage;
+use engine::act::worker::{ActionReport, Worker};
 use engine::clock;
-pub use engine::executor::LookupStorage;
-use engine::poller::ConnectedStoreReceiver;
+use engine::lookup::account::ProviderAccountContext;
 use engine::report::{IncidentReportScope, gather_incident_report};
-use engine::worker::{ActionReport, Worker};
+use engine::watch::poller::ConnectedStoreReceiver;
 use guard::log::Outcome;
 use monitor::alarm::AlarmThresholds;
 use monitor::document::Document;

@@ -9,13 +9,13 @@ use tokio::sync::mpsc;
 
 use console::effect::{BulkPaymentTask, DialogRunNumber, ProofAttempt, ReviewSubject};
 use console::msg::{BulkTaskResponse, Msg, PaymentLookUpResult, PlanDialogResponse};
+use engine::act::executor::LookupStorage;
+use engine::act::session::{OperatorSession, RecordLookupResult, is_provider_unreachable};
+use engine::act::worker::{Worker, as_action};
 use engine::clock;
-use engine::executor::LookupStorage;
 use engine::group::{
     ApplyPlanJob, BacklogJob, BulkApprovalJob, BulkProposals, Comparison, Need, PlanningJob,
 };
-use engine::session::{OperatorSession, RecordLookupResult, is_provider_unreachable};
-use engine::worker::{Worker, as_action};
 use guard::approval::ApprovalRequest;
 use guard::saved_plan::{
     ApprovalReview, ApprovalReviewDecision, BulkTaskProgress, ConfirmedPlan, DraftPlan,

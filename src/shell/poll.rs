@@ -3,9 +3,10 @@
 use tokio::sync::mpsc;
 
 use console::Msg;
-use engine::observer::Observer;
-pub use engine::poller::PollerHandle;
-use engine::poller::{self, PollerEvent};
+use engine::watch::observer::Observer;
+use engine::watch::poller;
+use engine::watch::poller::PollerEvent;
+pub use engine::watch::poller::PollerHandle;
 use payments::time::Seconds;
 
 const POLLING_RESTARTED_MESSAGE: &str =

@@ -2,7 +2,7 @@
 
 use console::effect::ExportFile;
 use console::sheet::{ExportSheet, cell_text_or_empty};
-use engine::refunds::AffectedCustomerSearchResult;
+use engine::support::refunds::AffectedCustomerSearchResult;
 use payments::time::Now;
 use triage::others::MAX_AFFECTED_PURCHASES;
 use triage::refunds::{RefundExclusionReason, RefundSheet, RefundSheetRow};

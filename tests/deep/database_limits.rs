@@ -8,8 +8,8 @@ use guard::log::Outcome;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use sqlx::{ConnectOptions as _, Executor as _};
-use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
+use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::SearchTerm;
 
 use crate::support::acting::act;

@@ -38,7 +38,10 @@ impl Screen {
         let store = Arc::new(PgStore::new(Shop::store_options(shop.options(&login))));
         let (output, answers) = mpsc::channel(64);
         let polling = poll::start_polling(
-            engine::observer::Observer::new(store, engine::sources::ExternalDataSources::default()),
+            engine::watch::observer::Observer::new(
+                store,
+                engine::watch::sources::ExternalDataSources::default(),
+            ),
             Seconds(1),
             output,
         );

@@ -7,8 +7,7 @@ use std::process::{Child, Command, Stdio};
 
 use demo::cluster::Cluster;
 use guard::action::RequestedAction;
-use guard::log::Outcome;
-use guard::log::RefusedActionEvent;
+use guard::log::{Outcome, RefusedActionEvent};
 use monitor::snapshot::Signal;
 use nix::sys::signal::Signal::{SIGUSR1, SIGUSR2};
 use payments::ids::{Operator, RecordId};
@@ -16,9 +15,9 @@ use pgconnect::PgConnectionSettings;
 use secrecy::SecretString;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions as _, Connection as _, Executor as _, Row as _};
-use store::background::BackgroundWorkOutcome;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
+use store::watch::background::BackgroundWorkOutcome;
 
 use super::standby::until;
 use crate::support::acting::act;

@@ -20,10 +20,10 @@ use sqlx::{
     AssertSqlSafe, ConnectOptions as _, Executor as _, SqlSafeStr as _, Statement as _,
     TypeInfo as _,
 };
-use store::background::BackgroundWorkOutcome;
-use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
+use store::schema::install;
+use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::SearchTerm;
 
 use crate::support::acting::{act, arm, described, found_paid};

@@ -9,7 +9,7 @@ use crate::support::model::samples::incident;
 #[tokio::test]
 async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_reported() {
     let seen = async |command: &str| {
-        let feed = engine::changes::DeployChangeFeed::new(command.to_owned());
+        let feed = engine::watch::changes::DeployChangeFeed::new(command.to_owned());
         let mut snapshot = Snapshot {
             changes: DatabaseQueryOutcome::disabled_for_schema("no table"),
             ..incident()

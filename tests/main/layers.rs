@@ -97,12 +97,12 @@ fn the_gate_catches_every_kind_of_wrong_file() {
             "only asked with GET",
         ),
         (
-            "crates/provider/src/fixed.rs",
+            "crates/provider/src/transport/fixed.rs",
             "client.post(url);\nclient.post(other)",
             "only asked with GET",
         ),
         (
-            "crates/provider/src/fixed.rs",
+            "crates/provider/src/transport/fixed.rs",
             "client.put(url)",
             "only asked with GET",
         ),
@@ -131,7 +131,7 @@ fn the_gate_lets_good_files_through() {
             "crates/console/src/a.rs",
             "// DELETE FROM t and client.post(url) are forbidden.\n",
         ),
-        ("crates/provider/src/fixed.rs", "client.post(url)"),
+        ("crates/provider/src/transport/fixed.rs", "client.post(url)"),
         ("crates/demo/src/a.rs", "client.post(url)"),
         (
             "crates/demo/src/a.rs",

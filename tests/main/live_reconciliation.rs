@@ -18,9 +18,9 @@ mod stripe_chain;
 
 use std::sync::Arc;
 
-use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
+use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
 use payments::policy::Policy;
 use payments::time::Seconds;
 use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};

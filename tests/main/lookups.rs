@@ -9,8 +9,8 @@ mod replaced_queries;
 
 use std::sync::Arc;
 
-use engine::account::{ProviderAccountContext, ProviderAccountSetup};
-use engine::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
+use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
+use engine::lookup::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::{Operator, RecordId};
 use payments::query::ProviderLookUpQuery;

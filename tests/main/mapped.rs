@@ -21,8 +21,8 @@ use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::Money;
 use reconcile::rule::{RuleCheckCoverage, RuleState};
-use store::background::BackgroundWorkOutcome;
 use store::postgres::PgStore;
+use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::SearchTerm;
 
 use crate::support::acting::described;

@@ -13,9 +13,9 @@ use guard::log::RefusedActionEvent;
 use mapping::named_query::NamedQuery;
 use pgconnect::ConnectionPoolingMode;
 use sqlx::{AssertSqlSafe, ConnectOptions, Row};
-use store::background::BackgroundWorkOutcome;
 use store::options::CONSOLE_APPLICATION_NAME;
 use store::postgres::PgStore;
+use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::{SearchTerm, SearchTermQueue};
 
 use crate::support::cluster::shared;

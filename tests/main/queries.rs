@@ -10,9 +10,9 @@ use sqlx::{
     AssertSqlSafe, Column as _, Executor as _, Row as _, SqlSafeStr as _, Statement as _,
     TypeInfo as _,
 };
-use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
+use store::schema::install;
 
 use crate::support::store::{Ground, Tables, demo, policy};
 

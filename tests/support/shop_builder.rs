@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use sqlx::ConnectOptions as _;
 use sqlx::postgres::PgConnectOptions;
-use store::install::{CitusWrites, execute_install_script, generate_install_script};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
+use store::schema::install::{CitusWrites, execute_install_script, generate_install_script};
 
 use super::acting::described;
 use super::cluster::{WatchedDatabase, fresh_database};

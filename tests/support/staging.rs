@@ -4,7 +4,7 @@ use demo::cluster::TemporaryDatabase;
 use demo::sql;
 use payments::environment::{Environment, EnvironmentKind};
 use sqlx::ConnectOptions as _;
-use store::install::{CitusWrites, execute_install_script, generate_install_script};
+use store::schema::install::{CitusWrites, execute_install_script, generate_install_script};
 
 pub struct Staff {
     pub operator_url: String,

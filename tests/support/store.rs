@@ -7,9 +7,9 @@ use payments::environment::{Environment, EnvironmentKind};
 use payments::policy::{Policy, RuleParameters};
 use payments::time::Seconds;
 use sqlx::{ConnectOptions as _, Connection, PgConnection};
-use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
+use store::schema::install;
 use tokio::sync::OnceCell;
 
 use super::cluster::{prepared, shared};

@@ -29,7 +29,7 @@ use payments::time::Seconds;
 use pgconnect::SecretCommand;
 use provider::Adapter;
 
-use engine::responses::ResponseCountsConfig;
+use engine::watch::responses::ResponseCountsConfig;
 
 pub use environments::is_valid_environment_name as is_environment_name;
 pub use source::{

@@ -14,7 +14,7 @@ use responses::tally::LogOptions;
 use toml::de::DeValue;
 
 use super::secrets;
-use engine::responses::{DEFAULT_TIMEOUT, ResponseCountSource, ResponseCountsConfig};
+use engine::watch::responses::{DEFAULT_TIMEOUT, ResponseCountSource, ResponseCountsConfig};
 
 /// Reads the `responses` subsection of `parent`, which says where HTTP response counts come from. A relative `file`
 /// path is resolved against the directory of the configuration file `config`.

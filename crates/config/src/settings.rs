@@ -8,20 +8,17 @@ use std::path::PathBuf;
 
 use secrecy::SecretString;
 
-use crate::account;
-use crate::{Config, EnvironmentConfig, Pooling};
+use crate::{Config, EnvironmentConfig, Pooling, account};
 use console::data::WriteMode;
 use console::data::team::TeamSettings;
-use console::ui::Mouse;
 use console::ui::theme::{DEFAULT_THEME, ThemeError, ThemeOrigin};
-use console::ui::{Appearance, Theme};
-use engine::responses::ResponseCountsConfig;
+use console::ui::{Appearance, Mouse, Theme};
+use engine::watch::responses::ResponseCountsConfig;
 use mapping::own_rules::RuleSettings;
 use mapping::{Mapping, built_in};
 use monitor::alarm::AlarmThresholds;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::ids::Operator;
-use payments::ids::ProviderName;
+use payments::ids::{Operator, ProviderName};
 use payments::policy::{OperatorContext, Policy};
 use payments::time::Seconds;
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};

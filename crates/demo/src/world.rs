@@ -18,10 +18,9 @@ use tokio::sync::{Mutex, watch};
 use super::carrier::CarrierControl;
 use super::client::SimulatedClients;
 use super::cluster::{Cluster, PostgresServerSource, TemporaryDatabase};
-use super::incident::Incident;
 use super::incident::{
-    IncidentHarness, IncidentResolvedCondition, IncidentServiceConfig, ResolutionCheckResult,
-    SimulatedIncidentRecords,
+    Incident, IncidentHarness, IncidentResolvedCondition, IncidentServiceConfig,
+    ResolutionCheckResult, SimulatedIncidentRecords,
 };
 use super::provider::{DemoPaymentProvider, IdempotencySupport, ProviderControl};
 use super::service::{DemoPaymentService, ServiceFlawSet, ServiceOptions};
@@ -410,7 +409,8 @@ fn build_service_options(options: &DemoEnvironmentOptions) -> ServiceOptions {
 async fn install_unstuck_schema(database: &TemporaryDatabase) -> Result<(), LabError> {
     let mut connection = database.admin_options().connect().await?;
     database.verify_ownership_marker(&mut connection).await?;
-    let script = store::install::install_script_for_schema(&mapping::built_in::reference_schema());
+    let script =
+        store::schema::install::install_script_for_schema(&mapping::built_in::reference_schema());
     sql::execute_script(&mut connection, script.text()).await?;
     sqlx::query("SELECT unstuck.set_environment($1, $2)")
         .bind(DEMO_ENVIRONMENT_NAME)

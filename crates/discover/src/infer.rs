@@ -20,7 +20,7 @@ pub(crate) mod zone;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ::payments::evidence::LiveOrTestMode;
+use ::payments::environment::LiveOrTestMode;
 use ::payments::links::{ChargeFieldLinks, FurtherLinks};
 use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;

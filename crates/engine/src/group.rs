@@ -12,7 +12,7 @@ mod left_out;
 mod planning;
 mod watcher;
 
-use crate::ask_provider::EvidenceFreshness;
+use crate::lookup::ask_provider::EvidenceFreshness;
 use payments::resume::ResumeKind;
 
 pub use applying::{

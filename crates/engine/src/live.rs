@@ -12,10 +12,10 @@ use std::time::Duration;
 use futures_util::future::{OptionFuture, join, select_all};
 use tokio::sync::watch;
 
-use super::account::ProviderAccountContext;
-use super::clock;
-use super::item_storage::LocalState;
-use super::missed_event::{explain_findings, read_endpoint};
+use crate::clock;
+use crate::lookup::account::ProviderAccountContext;
+use crate::lookup::missed_event::{explain_findings, read_endpoint};
+use crate::watch::item_storage::LocalState;
 pub use databases::MAX_CLOCK_SKEW;
 pub(crate) use databases::SharedDatabases;
 use databases::SlowDatabasePolicy;

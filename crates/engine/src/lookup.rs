@@ -4,15 +4,23 @@
 //! Plans, tickets, reports and the final check before a change all call [`look_up_payments`], so they send
 //! the same queries about a payment.
 
+pub mod account;
+pub mod ask_provider;
+pub mod calibration;
+pub(crate) mod missed_event;
+pub(crate) mod other_purchases;
+pub(crate) mod paid_siblings;
+pub mod rowless;
+
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
-use crate::account::ProviderAccountContext;
-use crate::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use crate::clock;
-use crate::missed_event::{FinishedLookup, add_events};
-use crate::paid_siblings::add_charges_of_paid_siblings;
+use crate::lookup::account::ProviderAccountContext;
+use crate::lookup::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
+use crate::lookup::missed_event::{FinishedLookup, add_events};
+use crate::lookup::paid_siblings::add_charges_of_paid_siblings;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;

@@ -11,15 +11,15 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::clock;
-use crate::item_storage::{ItemStorage, LocalState, StorageError};
+use crate::watch::item_storage::{ItemStorage, LocalState, StorageError};
 use monitor::readiness::Readiness;
 use monitor::readiness::comparison::{Attempt, Comparison, Occasion};
 use monitor::store_error::StoreError;
 use payments::policy::OperatorContext;
 use payments::time::Instant;
 use reconcile::OpenItems;
+use store::inspect::readiness::{CatalogueReadiness, SUBJECT};
 use store::postgres::PgStore;
-use store::readiness::{CatalogueReadiness, SUBJECT};
 
 /// How long a comparison may delay `check`, a plan, and a command that a person runs to set things up.
 const CHECK_TIME_LIMIT: Duration = Duration::from_secs(30);

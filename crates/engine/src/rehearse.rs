@@ -21,11 +21,11 @@ use rehearsal::look_up::{
 use rehearsal::report::{RehearsalDifference, RehearsalReport, RehearsalReportBuilder};
 use rehearsal::writes::RecoveryStepRehearsal;
 
-use crate::ask_provider::EvidenceFreshness;
-use crate::calibration::calibrate_provider;
+use crate::act::session::OperatorSession;
 use crate::clock;
+use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::calibration::calibrate_provider;
 use crate::lookup::look_up_idempotency_records;
-use crate::session::OperatorSession;
 
 /// The number of payments that are looked up together. They share the provider's lists of charges and, where an index
 /// is missing, the scans of the payments.
@@ -65,7 +65,7 @@ impl Rehearsal {
     pub fn for_unreadable_payment_history(why: &StoreError) -> Self {
         let mut history = PaymentHistorySample::default();
         let what = "the finished payments, which could not be read";
-        store::service_history::note_gap(&mut history, what, why);
+        store::inspect::service_history::note_gap(&mut history, what, why);
         Self {
             history,
             results: Vec::new(),

@@ -4,7 +4,7 @@
 mod refunded_doubles;
 mod undelivered;
 
-use crate::ask_provider::EvidenceFreshness;
+use crate::lookup::ask_provider::EvidenceFreshness;
 use std::collections::{BTreeMap, BTreeSet};
 
 use guard::payment_state::PaymentState;
@@ -25,8 +25,8 @@ use payments::time::{Instant, Seconds};
 use reconcile::EndedFinding;
 use store::RecordUse;
 
+use crate::act::session::{OperatorSession, RecordProcessingError};
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
-use crate::session::{OperatorSession, RecordProcessingError};
 use guard::action::LoggedAction;
 use monitor::remark::Remark;
 

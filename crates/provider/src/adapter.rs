@@ -1,7 +1,21 @@
 //! A validated adapter: which requests to send, how to read the responses, and what they prove.
 //!
-//! [`super::file`] parses it and [`super::http`] runs it. It holds the name of the variable with
+//! [`crate::adapter::file`] parses it and [`super::http`] runs it. It holds the name of the variable with
 //! the secret, never the secret.
+
+pub(crate) mod address;
+pub(crate) mod amount;
+pub(crate) mod auth;
+pub(crate) mod capabilities;
+pub(crate) mod condition;
+pub(crate) mod dashboard;
+pub(crate) mod file;
+pub(crate) mod fingerprint;
+pub(crate) mod linking;
+pub(crate) mod object;
+pub(crate) mod optional;
+pub(crate) mod requests;
+pub(crate) mod template;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,14 +29,14 @@ use payments::links::{ChargeFieldLinks, FurtherLinks};
 use payments::policy::ProviderGuarantees;
 use payments::time::Seconds;
 
-use super::amount::ProviderAmountFormat;
-use super::auth::{Auth, ProviderAuthScheme};
-use super::caveats::ProviderLimitationWarnings;
-use super::condition::JsonFieldCondition;
-use super::events::EventListSettings;
-use super::json::{Json, JsonPointer};
-use super::object::ProviderObjectKind;
-use super::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
+use crate::adapter::amount::ProviderAmountFormat;
+use crate::adapter::auth::{Auth, ProviderAuthScheme};
+use crate::adapter::condition::JsonFieldCondition;
+use crate::adapter::object::ProviderObjectKind;
+use crate::adapter::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
+use crate::events::EventListSettings;
+use crate::lookup::caveats::ProviderLimitationWarnings;
+use crate::response::json::{Json, JsonPointer};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Adapter {
@@ -80,7 +94,7 @@ pub struct Adapter {
     pub locations: BTreeSet<String>,
     /// The time after which an authorisation hold lapses, where the responses do not say so.
     pub hold_life: Option<Seconds>,
-    pub capacity: super::rate_limit::ProviderRequestCapacity,
+    pub capacity: crate::transport::rate_limit::ProviderRequestCapacity,
     /// The provider's notation for amounts.
     pub counting: ProviderAmountFormat,
     /// The currency of a provider whose responses name none.

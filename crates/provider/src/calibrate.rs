@@ -22,13 +22,13 @@ use payments::ids::ProviderRef;
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use payments::query::ProviderLookUpQuery;
 
-use super::adapter::{Adapter, LookUpDefinition, LookUpResponseShape};
-use super::ask::LookUpRequestLog;
-use super::clock;
-use super::http::HttpProvider;
-use super::inspect::WrapperObjectsToFetch;
-use super::object::PARENT_JSON_FIELD;
-use super::template::LookUpIdKind;
+use crate::adapter::object::PARENT_JSON_FIELD;
+use crate::adapter::template::LookUpIdKind;
+use crate::adapter::{Adapter, LookUpDefinition, LookUpResponseShape};
+use crate::clock;
+use crate::http::HttpProvider;
+use crate::inspect::WrapperObjectsToFetch;
+use crate::lookup::ask::LookUpRequestLog;
 
 /// The number of sampled paid payments that calibration also looks up without their stored charge id.
 const SAMPLES_CHECKED_WITHOUT_CHARGE_ID: usize = 2;

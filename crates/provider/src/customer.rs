@@ -4,11 +4,11 @@ use payments::evidence::ObservedCharge;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 
-use super::ask::LookUpCompleteness;
-use super::events::ListNotRead;
-use super::http::HttpProvider;
-use super::json::{Json, JsonPointer};
-use super::template::{AllowedIdCharacters, percent_encoded};
+use crate::adapter::template::{AllowedIdCharacters, percent_encoded};
+use crate::events::ListNotRead;
+use crate::http::HttpProvider;
+use crate::lookup::ask::LookUpCompleteness;
+use crate::response::json::{Json, JsonPointer};
 
 /// The most pages that are read for one customer and period.
 const MAX_PAGES: usize = 3;

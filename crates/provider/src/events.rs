@@ -9,11 +9,11 @@ use payments::evidence::EventSearch;
 use payments::ids::ProviderAccount;
 use payments::time::Instant;
 
-use super::answer::classify_response;
-use super::get_only::{LookUpRequestKind, OnRateLimit, PacedRequest};
-use super::http::HttpProvider;
-use super::json::{Json, JsonPointer};
-use super::template::{RequestPathTemplate, percent_encoded};
+use crate::adapter::template::{RequestPathTemplate, percent_encoded};
+use crate::http::HttpProvider;
+use crate::response::answer::classify_response;
+use crate::response::json::{Json, JsonPointer};
+use crate::transport::get_only::{LookUpRequestKind, OnRateLimit, PacedRequest};
 
 pub(crate) use endpoints::STRIPE_ENDPOINTS_PATH;
 pub use search::{EventQuery, EventsWanted};

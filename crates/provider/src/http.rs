@@ -16,19 +16,18 @@ use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
 use reconcile::{ChangeListPage, ChangeListRequest, ListFailure, ListFailureKind};
 
-use super::adapter::{Adapter, ChargeListTimeFilter};
-use super::address;
-use super::ask::{
+use crate::adapter::fingerprint::account_fingerprint;
+use crate::adapter::{Adapter, ChargeListTimeFilter, address};
+use crate::calibrate::ProviderCalibrationCache;
+use crate::lookup::ask::{
     ChargeListCursor, ChargePageBatch, LookUpCompleteness, LookUpRequestLog, LookUpRunner,
     MAX_CONCURRENT_LOOK_UPS, RefundAndDisputeListResult,
 };
-use super::breaker::Outage;
-use super::calibrate::ProviderCalibrationCache;
-use super::credentials::Credentials;
-use super::fingerprint::account_fingerprint;
-use super::get_only::{ProviderRequestLimits, ReadOnlyHttpClient};
-use super::rate_limit::ProviderRateLimiters;
-use super::reply::{AttemptPeriodListing, LookUpReply};
+use crate::lookup::reply::{AttemptPeriodListing, LookUpReply};
+use crate::transport::breaker::Outage;
+use crate::transport::credentials::Credentials;
+use crate::transport::get_only::{ProviderRequestLimits, ReadOnlyHttpClient};
+use crate::transport::rate_limit::ProviderRateLimiters;
 
 /// The reason why a configured provider cannot be used. It never holds a secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -8,11 +8,11 @@ use payments::evidence::LookupTraceEntry;
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
 
-use super::ask::{LookUpCompleteness, LookUpRunner};
-use super::checkout;
-use super::clock;
-use super::http::HttpProvider;
-use super::object::ProviderObjectKind;
+use crate::adapter::object::ProviderObjectKind;
+use crate::clock;
+use crate::http::HttpProvider;
+use crate::lookup::ask::{LookUpCompleteness, LookUpRunner};
+use crate::response::checkout;
 
 /// Whether the API key may read one kind of provider object.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -168,7 +168,9 @@ async fn read_charge_and_enclosing_objects(
     }
     let charge = asking.add_dispute_outcome(charge, steps).await;
     Ok(Some(InspectedCharge {
-        charge: charge.whole.map_err(super::ask::no_response_outcome)?,
+        charge: charge
+            .whole
+            .map_err(crate::lookup::ask::no_response_outcome)?,
         fields: charge.link_fields,
         wrapper_fields: charge.wrapper_fields,
         location: charge.location,

@@ -13,63 +13,35 @@
 //! ```
 
 mod adapter;
-mod address;
-mod amount;
-mod answer;
-mod ask;
-mod auth;
-mod breaker;
 mod calibrate;
-mod capabilities;
-mod caveats;
-mod checkout;
 mod clock;
-mod conclude;
-mod condition;
-mod credentials;
 mod customer;
-mod dashboard;
+mod lookup;
+mod response;
+mod transport;
 pub use ::declared;
 mod events;
-mod file;
-mod fingerprint;
-mod fixed;
-mod get_only;
 mod http;
 mod inspect;
-mod json;
-mod linking;
-mod object;
-mod optional;
-mod page;
-mod rate_limit;
-mod read;
-mod refund_list;
-mod reply;
-mod requests;
-mod secret_source;
-mod stored_id;
-mod template;
-mod window;
 
-pub use adapter::{Adapter, SecondCredentialUnsupported};
-pub use address::validate_base_url as check_address;
-pub use ask::{
-    ChargeListCursor, ChargePageBatch, MAX_REFUND_OR_DISPUTE_LIST_PAGES, RefundAndDisputeListResult,
-};
-pub use breaker::Outage;
-pub use calibrate::ExpectedLiveOrTestMode;
-pub use events::{EventQuery, EventsWanted, ListNotRead, MAX_EVENT_PAGES};
-pub use file::parse_adapter_file as read_adapter;
-pub use get_only::ProviderRequestLimits;
-pub use http::{HttpProvider, ProviderSetupError};
-pub use inspect::KeyReadPermission;
-pub use optional::{
+pub use adapter::address::validate_base_url as check_address;
+pub use adapter::file::parse_adapter_file as read_adapter;
+pub use adapter::optional::{
     LookUpFilterConsistency, MissingOptionalLookUpError, OptionalChargeSearchFilter,
 };
+pub use adapter::{Adapter, SecondCredentialUnsupported};
+pub use calibrate::ExpectedLiveOrTestMode;
+pub use events::{EventQuery, EventsWanted, ListNotRead, MAX_EVENT_PAGES};
+pub use http::{HttpProvider, ProviderSetupError};
+pub use inspect::KeyReadPermission;
+pub use lookup::ask::{
+    ChargeListCursor, ChargePageBatch, MAX_REFUND_OR_DISPUTE_LIST_PAGES, RefundAndDisputeListResult,
+};
+pub use lookup::reply::{AttemptPeriodListing, LookUpReply};
 pub use payments::calibration::probe::InspectedCharge;
-pub use reply::{AttemptPeriodListing, LookUpReply};
-pub use secret_source::SecretSource;
+pub use transport::breaker::Outage;
+pub use transport::get_only::ProviderRequestLimits;
+pub use transport::secret_source::SecretSource;
 
 /// The adapters that come with the console, by the name in `adapter = "…"`.
 pub const BUILT_IN_ADAPTERS: &[(&str, &str)] = &[

@@ -14,8 +14,8 @@ pub(super) mod write_session;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::postgres::PgStore;
-use super::reading::SqlParameter;
+use crate::postgres::PgStore;
+use crate::sql::reading::SqlParameter;
 use call::{GuardedCallError, GuardedCallOutcome, GuardedCallResponse, call_guarded_function};
 use guard::acknowledgement::Acknowledgement;
 use guard::approval::ApprovalAction;
@@ -26,8 +26,7 @@ use monitor::document::Document;
 use monitor::store_error::StoreError;
 use payments::application::FinishCommandOutcome;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
-use payments::ids::LogId;
-use payments::ids::Operator;
+use payments::ids::{LogId, Operator};
 use pgconnect::DatabaseSession;
 pub(super) use write_session::open_write_session;
 

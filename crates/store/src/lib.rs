@@ -13,56 +13,25 @@ use sqlx::{AssertSqlSafe, SqlSafeStr, SqlStr};
 use tokio::time::Instant;
 
 mod act;
-mod approvals;
-pub mod attribution;
-pub mod background;
-mod backlog;
-mod batch;
-mod case;
-pub mod chain;
-mod choices;
-mod citus;
-mod connect;
-pub mod contradictions;
+pub mod audit;
+pub mod comparing;
 mod discovered_ids;
-mod documents;
-mod error;
-mod history;
-mod indexes;
-pub mod install;
-pub mod installed;
-mod introspection;
-mod key_stores;
-mod live;
-mod live_state;
-mod names;
-mod operator_role;
+pub mod inspect;
+pub mod operations;
 pub mod options;
-mod other_purchases;
-mod poll;
 pub mod postgres;
-pub mod readiness;
-pub mod reading;
-mod recent_payments;
-pub mod record_checks;
-mod record_history;
 mod rewinding;
 pub mod rows;
-mod search;
-pub mod service_history;
-mod set_aside;
-pub mod settlement;
-pub mod stored_items;
-mod traffic;
-pub mod version;
-mod working_set;
+pub mod schema;
+pub mod sql;
+pub mod watch;
 
 pub use act::shared::MAX_SHARED_RESUMES;
 pub use act::write_session::WriteSessionKeeper;
-pub use case::MAX_CASE_ROWS_PER_SOURCE;
-pub use history::MAX_ACTIONS_PER_REPORT;
-pub use poll::MAX_REPLICA_LAG;
-pub use record_history::{MAX_LOOKUPS_PER_RECORD, MAX_TIMELINE_EVENTS, RecordUse};
+pub use audit::history::MAX_ACTIONS_PER_REPORT;
+pub use operations::case::MAX_CASE_ROWS_PER_SOURCE;
+pub use operations::record_history::{MAX_LOOKUPS_PER_RECORD, MAX_TIMELINE_EVENTS, RecordUse};
+pub use watch::poll::MAX_REPLICA_LAG;
 
 /// Returns the text of a checked statement as SQL that sqlx will send.
 fn trusted_statement_sql(checked: &Checked) -> SqlStr {
@@ -71,12 +40,12 @@ fn trusted_statement_sql(checked: &Checked) -> SqlStr {
 
 /// Converts a complete, validated install script into SQL that sqlx accepts. The script is never run on one of the
 /// console's connections.
-fn install_script_as_sqlx_sql(script: &install::SchemaInstallScript) -> SqlStr {
+fn install_script_as_sqlx_sql(script: &schema::install::SchemaInstallScript) -> SqlStr {
     mark_sql_as_safe(script.text().into())
 }
 
 /// Returns a batch of checked statements as SQL that sqlx will send.
-fn mark_batch_sql_as_safe(batch: &batch::StatementBatch) -> SqlStr {
+fn mark_batch_sql_as_safe(batch: &sql::batch::StatementBatch) -> SqlStr {
     mark_sql_as_safe(batch.text().into())
 }
 

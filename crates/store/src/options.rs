@@ -136,7 +136,7 @@ impl StoreOptions {
             act_within: Duration::from_secs(15),
             page: 200,
             longest_page: 10_000,
-            rates_back: crate::poll::rates::INITIAL_REQUEST_RATE_LOOKBACK,
+            rates_back: crate::watch::poll::rates::INITIAL_REQUEST_RATE_LOOKBACK,
             audit_every: Duration::from_mins(10),
             look_again: Duration::from_secs(10),
             own_choices: OnceLock::new(),

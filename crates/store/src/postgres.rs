@@ -10,20 +10,22 @@ use std::time::Duration;
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
-use super::act::cut_off::InterruptedGuardedCall;
-use super::act::write_session::IdleSession;
-use super::connect::{self, DatabaseInspection, InspectionStatus, QueryTransaction};
-use super::discovered_ids::DiscoveredIdsByRecord;
-use super::options::{StoreClientKind, StoreOptions};
-use super::poll::rules::RuleRound;
-use super::poll::{self, PollState, SharedPollingState};
-use super::reading::{
+use crate::act::cut_off::InterruptedGuardedCall;
+use crate::act::write_session::IdleSession;
+use crate::discovered_ids::DiscoveredIdsByRecord;
+use crate::inspect::connect;
+use crate::inspect::connect::{DatabaseInspection, InspectionStatus, QueryTransaction};
+use crate::options::{StoreClientKind, StoreOptions};
+use crate::rewinding::SimulatedCrashState;
+use crate::rows::Field;
+use crate::sql::reading::{
     LONG_READ_TIMEOUT, PrefetchRequests, QueryPlanCaching, ReadOnlyConnection,
     SqlFitsCurrentTables, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
-use super::rewinding::SimulatedCrashState;
-use super::rows::Field;
-use super::{lock_ignoring_poison, monotonic_now};
+use crate::watch::poll;
+use crate::watch::poll::rules::RuleRound;
+use crate::watch::poll::{PollState, SharedPollingState};
+use crate::{lock_ignoring_poison, monotonic_now};
 use guard::server::DatabaseServerInfo;
 use mapping::named_query::NamedQuery;
 use monitor::checking::FirstRead;

@@ -10,46 +10,21 @@ use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
 use payments::payment::PaymentStatus;
 
-mod by_purchase;
 mod cause;
-mod caveats;
-mod charge_state;
 mod combine;
 mod conclude;
-mod contradictions;
-mod declined;
-mod doubts;
-mod events;
-mod exits;
-mod findings;
-mod grouping;
-mod instalments;
-mod labels;
+mod forming;
 mod leak;
-mod merge_rows;
 mod missing;
-mod names;
-mod nearby;
 mod not_queried;
-mod note;
-mod order;
-mod other_method;
-mod owners;
-mod payer;
-mod proof;
-mod purchase;
-mod remark;
-mod report;
-mod report_evidence;
-mod selection;
+mod remarks;
 mod to_refund;
-mod unattributed;
 
 pub use crate::next::SupportNextStep;
 pub use cause::DoubleChargeCause;
+pub(crate) use forming::owners::{CaseOwners, Claim};
+pub use forming::report_evidence::evidence_from_reports_or_events;
 pub use not_queried::describe_incomplete_evidence;
-pub(crate) use owners::{CaseOwners, Claim};
-pub use report_evidence::evidence_from_reports_or_events;
 pub use to_refund::ChargeToRefund;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -294,7 +269,7 @@ impl Confidence {
 /// Returns the verdict on a support case, such as charged once or charged twice. It claims nothing that the evidence
 /// does not support.
 pub fn decide_support_case_verdict(case: &SupportCase) -> SupportCaseVerdict {
-    let case_facts = by_purchase::group_into_purchases(case);
+    let case_facts = forming::by_purchase::group_into_purchases(case);
     let mut triage = combine::combine_purchase_verdicts(&case_facts);
     triage.missing = missing::describe_missing_sources(case);
     triage

@@ -125,7 +125,7 @@ purchases AS MATERIALIZED (
         WHERE a.scope = 'finding' AND a.action = 'acknowledge' AND a.entry = 'outcome' AND a.result = 'done'
           AND a.at + interval '1 day' > least((SELECT min(b.created_at) FROM purchase_rows b), (SELECT min(w.since) FROM wanted w)))
   -- if items
-      -- crates/store/src/choices.rs writes these ids.
+      -- crates/store/src/comparing/choices.rs writes these ids.
       , 'keep', (
         SELECT jsonb_agg(split_part(i.id, ' ', 1)) FROM unstuck.live_item i
         WHERE i.subject = 'keep' AND substr(i.id, strpos(i.id, ' ') + 1) IN (

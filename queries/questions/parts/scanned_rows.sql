@@ -1,4 +1,4 @@
--- After an entry `marked`: its rows as one document, a list of `ScannedRow` in crates/store/src/working_set/table.rs.
+-- After an entry `marked`: its rows as one document, a list of `ScannedRow` in crates/store/src/sql/working_set/table.rs.
 -- $1 bigint: how many seconds the scan looks back; $2 bigint: the row limit; $3 bigint: the seconds within which a change is one of the last.
 -- The last changes come first, then the open rows, and then the others from the newest. The last row therefore says what the limit has cut off.
 SELECT coalesce(json_agg(json_build_array(f.row_key,

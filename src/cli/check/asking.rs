@@ -10,14 +10,13 @@ use futures_util::stream::FuturesUnordered;
 
 use super::DatabaseCheckResult;
 use crate::cli::args::CheckArgs;
-use crate::cli::connect;
 use crate::cli::out::Out;
-use crate::cli::several;
+use crate::cli::{connect, several};
 use crate::shell::open::ConsoleSetupAndConnections;
 use config::settings::{Settings, SettingsError};
 use engine::clock;
-use engine::observer::{SnapshotDetailLevel, SnapshotStage};
 use engine::readiness::ReadinessCheck;
+use engine::watch::observer::{SnapshotDetailLevel, SnapshotStage};
 use monitor::alarm::Level;
 use monitor::readiness::ReadinessProblem;
 use monitor::readiness::comparison::Occasion;

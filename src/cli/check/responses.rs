@@ -8,7 +8,7 @@ use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use serde_json::{Value, json};
 
-use engine::responses::describe_recent_counts;
+use engine::watch::responses::describe_recent_counts;
 
 /// The names of the metrics without `unstuck_`, and their help texts.
 pub(super) const METRICS: [(&str, &str); 6] = [

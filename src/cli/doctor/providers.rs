@@ -4,7 +4,7 @@
 use super::{DoctorCheckOutcome, DoctorFinding};
 use crate::cli::connect;
 use config::settings::Settings;
-use engine::calibration::calibrate_provider;
+use engine::lookup::calibration::calibrate_provider;
 use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::LookUpCalibrationResult;
 use payments::ids::ProviderName;

@@ -1,7 +1,7 @@
 //! Checks what `[finish] resend` needs: Stripe's CLI and the webhook endpoint.
 
 use super::DoctorFinding;
-use engine::resend::StripeCli;
+use engine::act::resend::StripeCli;
 use payments::application::STRIPE_CLI_MISSING;
 use payments::terms::{FinishViaApplicationConfig, SecondDelivery};
 use provider::HttpProvider;
@@ -14,7 +14,7 @@ pub(super) async fn check(
     let Some(id) = &application.resend else {
         return Vec::new();
     };
-    let mut findings = vec![match engine::resend::find_cli() {
+    let mut findings = vec![match engine::act::resend::find_cli() {
         Some(path) => {
             DoctorFinding::check_passed(format!("resend: Stripe's CLI is {}", path.display()))
         }
@@ -43,7 +43,7 @@ pub(super) async fn check(
             DoctorFinding::check_failed(format!("resend: {}", obstacle.why), obstacle.way_out)
         })),
     }
-    if engine::resend::find_cli().is_some() {
+    if engine::act::resend::find_cli().is_some() {
         findings.push(Box::pin(try_login(stripe, id, environment)).await);
     }
     if application.second_delivery == SecondDelivery::MayRepeatWork {

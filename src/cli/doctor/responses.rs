@@ -8,7 +8,7 @@ use responses::HttpResponseCounts;
 
 use super::{DoctorCheckOutcome, DoctorFinding};
 use engine::clock;
-use engine::responses::{
+use engine::watch::responses::{
     HttpResponseCountFeed, ResponseCountSource, ResponseCountsConfig, ResponseCountsReport,
     describe_recent_counts,
 };

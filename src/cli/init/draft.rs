@@ -5,7 +5,7 @@ use crate::cli::out::Failure;
 use crate::cli::rehearse;
 use discover::write::{self, MergedConfig};
 use discover::{Basis, DiscoveredDatabase, ProposedDatabaseMapping, STRIPE, provider_section};
-use engine::session::OperatorSession;
+use engine::act::session::OperatorSession;
 use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;
 use payments::links::ChargeLinkColumn;

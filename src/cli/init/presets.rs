@@ -11,7 +11,7 @@ use config::settings::Settings;
 use discover::presets::{self, Preset, PresetMatch};
 use discover::write::finish::Finish;
 use discover::{STRIPE, provider_section, write};
-use engine::calibration::calibrate_provider;
+use engine::lookup::calibration::calibrate_provider;
 use payments::calibration::ProviderCalibrationReport;
 use payments::environment::LiveOrTestMode;
 use payments::evidence::LookUpCalibrationResult;

@@ -6,7 +6,9 @@ use config::settings::Settings;
 use discover::Table;
 use discover::write::{append_section, response_table_section};
 use engine::clock;
-use engine::responses::{HttpResponseCountFeed, ResponseCountsReport, describe_recent_counts};
+use engine::watch::responses::{
+    HttpResponseCountFeed, ResponseCountsReport, describe_recent_counts,
+};
 use mapping::Relation;
 use monitor::rates::ResponseCountsPerMinute;
 use pgconnect::EnvVarReader;

@@ -3,8 +3,8 @@
 use super::draft::ConfigDraft;
 use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse;
+use engine::act::session::OperatorSession;
 use engine::rehearse::Rehearsal;
-use engine::session::OperatorSession;
 use payments::links::ChargeLinkColumn;
 use provider::Adapter;
 use rehearsal::history::SampledOperationOutcome;

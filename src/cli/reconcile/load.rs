@@ -15,10 +15,10 @@ use settlement::format::SettlementReportFormat;
 use settlement::line::{Line, PartialChargeKind};
 use settlement::options::Options;
 use settlement::report::{SettlementReportFile, SettlementReportTotals, file_sha256};
-use store::postgres::PgStore;
-use store::settlement::{
+use store::comparing::settlement::{
     ReportLoadSession, ReportLoadStartOutcome, ReportLoadSummary, ReportStorageError,
 };
+use store::postgres::PgStore;
 
 /// The number of settlement report lines that are sent to the database at once.
 const LINES_PER_BATCH: usize = 1_000;

@@ -9,7 +9,7 @@ use crate::cli::out::{ExitCode, Out};
 use payments::money::Totals;
 use payments::time::format_timestamp;
 use settlement::format::SettlementReportFormat;
-use store::settlement::ReportLoadSummary;
+use store::comparing::settlement::ReportLoadSummary;
 
 pub(super) fn print_reconciliation_result(
     file: &Path,

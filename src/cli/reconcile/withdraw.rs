@@ -10,7 +10,9 @@ use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use config::settings::Settings;
 use console::data::WriteMode;
 use settlement::report::file_sha256;
-use store::settlement::{ReportLoadSession, ReportStorageError, ReportWithdrawalRequest};
+use store::comparing::settlement::{
+    ReportLoadSession, ReportStorageError, ReportWithdrawalRequest,
+};
 
 pub(super) async fn run(
     report: &str,

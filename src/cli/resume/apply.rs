@@ -9,9 +9,9 @@ use crate::cli::out::{CommandResult, Failure, Out};
 use crate::shell::signals::TerminationSignals;
 use config::settings::Settings;
 use console::data::WriteMode;
+use engine::act::session::OperatorSession;
 use engine::clock;
 use engine::group::ApplyPlanJob;
-use engine::session::OperatorSession;
 use guard::plan::{OperatorInput, count_alphanumerics, planned_external_command};
 use guard::saved_plan::{ConfirmedPlan, PlanId, PlanStepStatus};
 use payments::policy::Policy;
@@ -95,7 +95,7 @@ async fn apply_confirmed_plan(
     let mut results = ResumeResultPrinter::new(args.json, plan.steps().len());
     let mut advance = progress::start_progress_bar("Applying", plan.steps().len(), out);
     let mut statuses = Vec::new();
-    while let Some(batch) = engine::worker::as_action(Box::pin(run.next_batch())).await {
+    while let Some(batch) = engine::act::worker::as_action(Box::pin(run.next_batch())).await {
         let count = batch.len();
         for report in batch {
             statuses.push(report.result.status);

@@ -5,7 +5,7 @@ use crate::cli::out::Failure;
 use config::settings::Settings;
 use engine::group::Comparison;
 use engine::live::ReconciliationRunMode;
-use engine::observer::SnapshotDetailLevel;
+use engine::watch::observer::SnapshotDetailLevel;
 use pgconnect::EnvVarReader;
 
 pub async fn compare(

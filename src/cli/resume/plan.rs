@@ -11,11 +11,11 @@ use crate::cli::rehearse::last_result::LastRehearsalResult;
 use config::settings::Settings;
 use console::data::WriteMode;
 use document::{Document, Text, Tone};
+use engine::act::executor::LookupStorage;
+use engine::act::session::{OperatorSession, RecordProcessingError};
 use engine::clock;
-use engine::executor::LookupStorage;
 use engine::group::{BacklogJob, BacklogNotes, Need, PlanningJob};
-use engine::rowless::RowlessCharge;
-use engine::session::{OperatorSession, RecordProcessingError};
+use engine::lookup::rowless::RowlessCharge;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{ChargedLeftOut, LeftOut, PlanId, ProposedRecoveryStep, SavedPlan};
 use guard::server::unmapped_key_table_warning;
@@ -417,8 +417,9 @@ impl ResumePlanner<'_> {
         self.left_out = bulk.left_out;
         let ends_uncharged = matches!(self.step, Some(NamedStep::Uncharged(_)));
         if !ends_uncharged {
-            self.rowless = engine::rowless::with_orders(&session.store, bulk.rowless).await?;
-            Box::pin(engine::rowless::add_payers(
+            self.rowless =
+                engine::lookup::rowless::with_orders(&session.store, bulk.rowless).await?;
+            Box::pin(engine::lookup::rowless::add_payers(
                 &session.providers,
                 &mut self.rowless,
             ))

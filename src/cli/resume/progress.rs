@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use crate::cli::out::Out;
+use engine::act::session::OperatorSession;
 use engine::clock;
-use engine::session::OperatorSession;
 use guard::saved_plan::BulkTaskProgress;
 
 /// The maximum number of payments that are printed one by one. A larger group gets a progress bar instead.

@@ -5,9 +5,9 @@ use std::time::Duration;
 use crate::cli::out::{Failure, Out};
 use config::settings::Settings;
 use console::data::WriteMode;
+use engine::act::session::OperatorSession;
 use engine::clock;
 use engine::group::{PlanningJob, ProofPause};
-use engine::session::OperatorSession;
 use guard::saved_plan::PlanSummary;
 use payments::time::{Seconds, format_duration};
 

@@ -1,6 +1,6 @@
 //! Lists the charges without a row that `resume --all` cannot finish.
 
-use engine::rowless::RowlessCharge;
+use engine::lookup::rowless::RowlessCharge;
 use serde_json::{Value, json};
 
 use document::{Document, plan};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use engine::act::session::OperatorSession;
 use engine::clock;
-use engine::session::OperatorSession;
 use guard::record_history::RecordWithHistory;
 use payments::ids::RecordId;
 use payments::time::Seconds;

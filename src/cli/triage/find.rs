@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use super::choices::Choices;
 use crate::cli::out::Failure;
-use engine::account::ProviderAccountContext;
-use engine::{clock, customer_search};
+use engine::clock;
+use engine::lookup::account::ProviderAccountContext;
+use engine::support::customer_search;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use safetext::mask::SensitiveDataMasker;

@@ -9,9 +9,9 @@ use super::find::{Lookup, Question, Reader, Search, TriageSearchError};
 use super::provider_id;
 use crate::cli::connect;
 use config::settings::Settings;
-use engine::account::ProviderAccountContext;
-use engine::inquiry::{SupportCaseData, look_up_support_case_payments};
-use engine::payer::list_charges_of_payer;
+use engine::lookup::account::ProviderAccountContext;
+use engine::support::inquiry::{SupportCaseData, look_up_support_case_payments};
+use engine::support::payer::list_charges_of_payer;
 use payments::command_line::CommandLine;
 use payments::ids::RecordId;
 use payments::policy::OperatorContext;
@@ -144,7 +144,10 @@ pub(super) async fn find_and_triage_case(
             (ids?, None)
         }
     };
-    Box::pin(engine::rowless::load_operations(&store, &providers, &ids)).await;
+    Box::pin(engine::lookup::rowless::load_operations(
+        &store, &providers, &ids,
+    ))
+    .await;
     let (mut inquiry, id) = read_support_case_for_records(&store, &ids, what).await?;
     // The order's own lookup may miss the charge that was searched for, which must be part of the
     // verdict.
@@ -170,7 +173,7 @@ pub(super) async fn find_and_triage_case(
             Some(Box::pin(list_charges_of_payer(&store, &providers, &inquiry)).await);
     }
     let (mut case, triage) = inquiry.triage_verdict(&context);
-    engine::refunds::save_new_choices(&store, &case, &triage).await;
+    engine::support::refunds::save_new_choices(&store, &case, &triage).await;
     case.lookup = asks.then(|| summarise_new_lookups(&inquiry, &case, &context));
     if let Some(at) = case.first_payment_time() {
         // Without the zone, the reply names its day in UTC and says so.

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use super::find::{Question, Search, TriageSearchError};
-use engine::account::ProviderAccountContext;
-use engine::find_charge::{FoundCharge, find_charge};
+use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
-use engine::{clock, rowless};
+use engine::lookup::account::ProviderAccountContext;
+use engine::lookup::rowless;
+use engine::support::find_charge::{FoundCharge, find_charge};
 use payments::ids::ProviderRef;
 use store::postgres::PgStore;
 use triage::candidates::PaymentSearchMatch;

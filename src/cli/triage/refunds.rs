@@ -4,15 +4,14 @@
 use std::path::Path;
 
 use super::gather::TriagedSupportCase;
-use super::others;
-use super::write_new_file;
+use super::{others, write_new_file};
 use crate::cli::args::TriageArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::refund_file;
-use crate::shell::document;
-use crate::shell::refund_sheet;
+use crate::shell::{document, refund_sheet};
 use console::WriteMode;
-use engine::refunds::{self, AffectedCustomerSearchResult};
+use engine::support::refunds;
+use engine::support::refunds::AffectedCustomerSearchResult;
 use payments::ids::RecordId;
 use triage::refunds::RefundExclusionReason;
 use triage::verdict::DoubleChargeVerdict;

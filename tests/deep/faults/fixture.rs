@@ -9,8 +9,8 @@ use guard::plan::OperatorInput;
 use guard::saved_plan::ApprovalVerdict;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, PgConnection};
-use store::install;
 use store::options::StoreOptions;
+use store::schema::install;
 
 use super::actions::{Action, NOTHING_FOUND, RECORD, SIBLING, Truth};
 use super::worker::{self, Deed, Order, WorkerSettings, act};

@@ -11,9 +11,9 @@ use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use reconcile::rule::RuleState;
 use sqlx::{ConnectOptions, Connection};
-use store::background::BackgroundWorkOutcome;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
+use store::watch::background::BackgroundWorkOutcome;
 use unstuck::demo::demo_policy;
 
 /// Longer than any rule waits for its turn on a busy machine.

@@ -1,7 +1,7 @@
 //! `[responses]`: the rates of a log in `check`, in `doctor` and on screen.
 
 use engine::clock;
-use engine::responses::ResponseCountsReport;
+use engine::watch::responses::ResponseCountsReport;
 use nix::sys::signal::kill;
 use nix::unistd::Pid;
 use payments::time::{Instant, Seconds};

@@ -44,15 +44,15 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Time between two runs of the command in `[changes]`.",
-                    seconds(engine::changes::CHANGES_COMMAND_INTERVAL.as_secs()),
+                    seconds(engine::watch::changes::CHANGES_COMMAND_INTERVAL.as_secs()),
                 ),
                 (
                     "Timeout of that command.",
-                    seconds(engine::changes::COMMAND_TIMEOUT.as_secs()),
+                    seconds(engine::watch::changes::COMMAND_TIMEOUT.as_secs()),
                 ),
                 (
                     "Changes that are kept from its output.",
-                    count(engine::changes::MAX_CHANGE_EVENTS),
+                    count(engine::watch::changes::MAX_CHANGE_EVENTS),
                 ),
             ],
         ),
@@ -152,7 +152,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Charges without a row whose payer is read from the provider.",
-                    count(engine::rowless::MAX_PAYERS_READ),
+                    count(engine::lookup::rowless::MAX_PAYERS_READ),
                 ),
                 (
                     "Time for which plan files are kept.",
@@ -214,7 +214,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             vec![
                 (
                     "Records of one case that are read in full and looked up.",
-                    count(engine::inquiry::MAX_KEYS_PER_SUPPORT_CASE),
+                    count(engine::support::inquiry::MAX_KEYS_PER_SUPPORT_CASE),
                 ),
                 (
                     "Orders of one customer that are answered together.",
@@ -308,7 +308,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Timeout for comparing a settlement report.",
-                    seconds(store::settlement::REPORT_LOAD_TIMEOUT.as_secs()),
+                    seconds(store::comparing::settlement::REPORT_LOAD_TIMEOUT.as_secs()),
                 ),
                 (
                     "Tables that `unstuck init` examines closely.",

@@ -306,7 +306,7 @@ fn the_described_default_durations_are_those_of_the_code() {
         ),
         (
             key_named(source, "timeout"),
-            engine::responses::DEFAULT_TIMEOUT,
+            engine::watch::responses::DEFAULT_TIMEOUT,
         ),
         (
             key_named(source, "max_silence"),

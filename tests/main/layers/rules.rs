@@ -64,7 +64,7 @@ pub fn no_delete(source: &Source) -> Vec<Broken> {
 }
 
 /// The file with the five fixed requests. Its own tests pin them.
-const FIXED_REQUESTS: &str = "crates/provider/src/fixed.rs";
+const FIXED_REQUESTS: &str = "crates/provider/src/transport/fixed.rs";
 
 /// Nothing outside the demo can send a provider anything but GET, except through the one call that
 /// builds the fixed requests.

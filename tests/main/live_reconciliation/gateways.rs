@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
+use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
 use payments::policy::Policy;
 use payments::time::{Instant, Seconds, age};
 use provider::{HttpProvider, ProviderRequestLimits};

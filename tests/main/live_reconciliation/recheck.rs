@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::account::ProviderAccountContext;
 use engine::live::{Reconciler, ReconciliationFeed, ReconciliationRunMode};
-use engine::observer::{Observer, SnapshotDetailLevel};
-use engine::sources::ExternalDataSources;
+use engine::lookup::account::ProviderAccountContext;
+use engine::watch::observer::{Observer, SnapshotDetailLevel};
+use engine::watch::sources::ExternalDataSources;
 
 use super::{HOUR, Shop, findings, setup};
 

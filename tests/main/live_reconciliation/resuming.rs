@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::session::OperatorSession;
+use engine::act::session::OperatorSession;
 use payments::ids::RecordId;
 use serde_json::Value;
 use store::postgres::PgStore;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use engine::account::{ProviderAccountContext, ProviderAccountSetup};
-use engine::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
-use engine::executor::LookupStorage;
+use engine::act::executor::LookupStorage;
+use engine::act::session::OperatorSession;
 use engine::group::PlanningJob;
+use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
+use engine::lookup::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use engine::lookup::look_up_idempotency_records;
-use engine::session::OperatorSession;
 use payments::evidence::{ChargeStatusClass, Evidence};
 use payments::ids::{Operator, RecordId};
 use payments::query::ProviderLookUpQuery;

@@ -2,8 +2,8 @@
 
 use payments::evidence::AbsenceCertainty;
 use serde_json::{Value, json};
-use store::install;
 use store::options::StoreOptions;
+use store::schema::install;
 
 use super::{MAPPING, Shop, absence, charges};
 use crate::support::acting::described;

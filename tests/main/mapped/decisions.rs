@@ -15,9 +15,9 @@ use payments::query::ProviderLookUpQuery;
 use payments::time::Now;
 use serde_json::{Value, json};
 use sqlx::{Connection, Executor, PgConnection};
-use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
+use store::schema::install;
 
 use super::{TRANSFERS, TRANSFERS_DESCRIBED, described, opened};
 use crate::support::acting::{arm, context, found_paid};

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use serde_json::Value;
-use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
+use store::schema::install;
 
 use super::opened;
 use crate::support::acting::described;

@@ -5,8 +5,8 @@ use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use serde_json::json;
 use sqlx::{Connection, Executor};
-use store::install;
 use store::options::StoreOptions;
+use store::schema::install;
 
 use super::approving::{requested_retry, take, with_two_people};
 use crate::support::people::{Person, charge, with};

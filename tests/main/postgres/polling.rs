@@ -8,9 +8,9 @@ use monitor::store_error::StoreError;
 use pgconnect::ConnectionPoolingMode;
 use reconcile::rule::{RuleCheckCoverage, RuleState};
 use sqlx::Executor;
-use store::background::BackgroundWorkOutcome;
 use store::options::QueryCheck;
 use store::postgres::PgStore;
+use store::watch::background::BackgroundWorkOutcome;
 
 use crate::support::cluster;
 use crate::support::store::{Ground, Tables, require_server_timeouts};

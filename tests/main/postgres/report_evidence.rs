@@ -9,8 +9,8 @@ use payments::query::ProviderLookUpQuery;
 use payments::recovery::RecoveryStep;
 use payments::time::Now;
 use serde_json::json;
+use store::comparing::settlement::{ReportLoadSession, ReportLoadStartOutcome};
 use store::postgres::PgStore;
-use store::settlement::{ReportLoadSession, ReportLoadStartOutcome};
 
 use super::approving::{again, approve, with_two_people};
 use crate::support::people::{KEY, SCOPE, charge, with};

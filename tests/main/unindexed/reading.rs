@@ -11,9 +11,9 @@ use payments::time::Instant;
 use reconcile::RuleCheck;
 use reconcile::rule::{RuleState, RuleViolation};
 use sqlx::Executor as _;
-use store::background::BackgroundWorkOutcome;
 use store::options::StoreClientKind;
 use store::postgres::PgStore;
+use store::watch::background::BackgroundWorkOutcome;
 
 use super::{HISTORY, service};
 use crate::support::keyed_service::{KeyedService, SENT};

@@ -6,8 +6,8 @@ use ::demo::cluster::TemporaryDatabase;
 use mapping::Mapping;
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
-use store::install;
 use store::options::StoreOptions;
+use store::schema::install;
 
 use super::{items, printed};
 use crate::support::command::Place;

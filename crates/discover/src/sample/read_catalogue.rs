@@ -9,10 +9,10 @@ use crate::infer::names::{
     meanings_of_first_comment_words, name_meanings, score_name_by_word_meanings,
 };
 use monitor::store_error::StoreError;
-use store::install::IS_CITUS_SQL;
-use store::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
 use store::rows;
 use store::rows::{Field, ResultRowReader};
+use store::schema::install::IS_CITUS_SQL;
+use store::sql::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
 
 /// The query for every table's name and columns. It is fast even with 10,000 tables.
 const TABLE_NAMES_SQL: &str = include_str!("names.sql");

@@ -7,7 +7,7 @@ use monitor::store_error::StoreError;
 use provider::HttpProvider;
 use serde_json::Value;
 use store::postgres::PgStore;
-use store::reading::SqlParameter;
+use store::sql::reading::SqlParameter;
 
 use super::read_catalogue::read_catalogue;
 use super::row::Row;

@@ -25,18 +25,19 @@ use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, ProviderRef, RecordId};
 use payments::next_step::NextStep;
 use payments::record::Record;
-use store::contradictions::ContradictedChange;
+use store::audit::contradictions::ContradictedChange;
 use store::{MAX_SHARED_RESUMES, RecordUse, WriteSessionKeeper};
 
 use super::canary::{CanaryCheck, RulesSatisfiedBeforeChange, blocking_reason_from_earlier_runs};
 use super::watcher::BatchProgressReporter;
 use super::{BATCH_SIZE, freshness_for_steps};
-use crate::ask_provider::{ChargeReadings, EvidenceFreshness, read_charges_ahead};
-use crate::executor::{FinalProviderCheck, LookupStorage};
-use crate::session::{
+use crate::act::executor::{FinalProviderCheck, LookupStorage};
+use crate::act::session::{
     OperatorSession, RecordLookupResult, RecordProcessingError, is_provider_unreachable,
 };
-use crate::{clock, other_purchases};
+use crate::clock;
+use crate::lookup::ask_provider::{ChargeReadings, EvidenceFreshness, read_charges_ahead};
+use crate::lookup::other_purchases;
 use resending::RESEND_BATCH_SIZE;
 use trial::Trial;
 

@@ -10,8 +10,8 @@ use payments::ids::RecordId;
 
 use super::watcher::BatchProgressReporter;
 use super::{BATCH_SIZE, freshness_for_steps};
-use crate::executor::LookupStorage;
-use crate::session::{OperatorSession, RecordProcessingError};
+use crate::act::executor::LookupStorage;
+use crate::act::session::{OperatorSession, RecordProcessingError};
 
 pub struct BulkApprovalJob<'a> {
     session: &'a OperatorSession,

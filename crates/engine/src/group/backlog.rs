@@ -21,10 +21,10 @@ use reconcile::is_live_reconciliation_rule;
 use reconcile::rule::RuleState;
 
 use super::{BulkProposals, PlanningJob};
+use crate::act::executor::LookupStorage;
+use crate::act::session::OperatorSession;
 use crate::clock;
-use crate::executor::LookupStorage;
 use crate::live::{Reconciler, ReconciliationRunMode};
-use crate::session::OperatorSession;
 
 /// Up to this many abandoned payments are part of a plan over all payments, which may mark them as failed.
 pub const MAX_ABANDONED_TO_ASK_ABOUT: usize = 50;

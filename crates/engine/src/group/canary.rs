@@ -10,9 +10,9 @@ use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use reconcile::rule::{RuleMetadata, RuleViolation};
 use store::RecordUse;
-use store::contradictions::ContradictedChange;
+use store::audit::contradictions::ContradictedChange;
 
-use crate::session::{OperatorSession, RecordProcessingError};
+use crate::act::session::{OperatorSession, RecordProcessingError};
 
 /// The consistency rules that the first payment of a run satisfied before it was changed.
 pub(super) struct RulesSatisfiedBeforeChange {

@@ -8,8 +8,8 @@ use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use reconcile::ReconciliationFinding;
 
+use crate::act::session::OperatorSession;
 use crate::clock;
-use crate::session::OperatorSession;
 
 /// The number of findings whose rows are read again. The others are counted as the last comparison saw them.
 const MAX_FINDINGS_READ_AGAIN: usize = 200;

@@ -13,9 +13,11 @@ use payments::ids::{ProviderName, RecordId};
 use payments::resume::{NamedStep, ResumeKind, UnchargedStep};
 use payments::time::Seconds;
 
-use crate::executor::LookupStorage;
-use crate::session::{OperatorSession, RecordLookupResult};
-use crate::{clock, other_purchases, payer};
+use crate::act::executor::LookupStorage;
+use crate::act::session::{OperatorSession, RecordLookupResult};
+use crate::clock;
+use crate::lookup::other_purchases;
+use crate::support::payer;
 use reconcile::ReconciliationFinding;
 
 /// The number of payments that are looked up together, and share the provider's lists.

@@ -3,7 +3,7 @@
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
 
-use crate::session::OperatorSession;
+use crate::act::session::OperatorSession;
 
 /// The number of payments that are sent to the database in one batch while an operator is watching the progress of a
 /// bulk resume.

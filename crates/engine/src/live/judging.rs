@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 
 use super::databases::SharedDatabases;
-use crate::account::ProviderAccountContext;
+use crate::lookup::account::ProviderAccountContext;
 use payments::record::Choice;
 use payments::time::Instant;
 use reconcile::{DatabaseRowMatches, ReconciliationState};

@@ -14,8 +14,8 @@ use reconcile::{
 use super::databases::SlowDatabasePolicy;
 use super::slices::SliceQueue;
 use super::steps::{ListingUser, ReconciliationWorker, Stretch};
-use crate::account::ProviderAccountContext;
 use crate::clock;
+use crate::lookup::account::ProviderAccountContext;
 
 /// Lists periods, newest first, until `budget` is used up. Returns what they add to the evidence.
 ///

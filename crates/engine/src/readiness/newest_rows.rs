@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use crate::act::session::OperatorSession;
 use crate::rehearse::Rehearsal;
-use crate::session::OperatorSession;
 use monitor::readiness::comparison::{Difference, DifferenceKind, Findings};
 use monitor::store_error::StoreError;
 use payments::policy::OperatorContext;
@@ -11,8 +11,8 @@ use rehearsal::history::{PaymentHistorySample, RehearsedRecoveryStep};
 use rehearsal::look_up::RehearsedLookUpResult;
 use rehearsal::report::RehearsalDifference;
 use rehearsal::writes::RecoveryStepRehearsal;
+use store::inspect::readiness::InstalledWrites;
 use store::postgres::PgStore;
-use store::readiness::InstalledWrites;
 
 /// The number of payments of each outcome that are compared. Older ones show the service as it was.
 const NEWEST_PAYMENTS: usize = 10;

@@ -8,8 +8,8 @@ use reconcile::AccountCharge;
 use rehearsal::resend::RehearsedEvents;
 
 use super::Rehearsal;
+use crate::act::session::OperatorSession;
 use crate::clock;
-use crate::session::OperatorSession;
 
 /// Stripe lists an event for 30 days.
 const RECENT: Seconds = Seconds(29 * 86_400);

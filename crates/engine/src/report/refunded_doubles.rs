@@ -10,7 +10,7 @@ use payments::query::TimeWindow;
 use payments::record::PaymentRowState;
 use reconcile::{BookedRefundSelection, DatabaseRowMatches, RowMatchStrength, RuleCheck};
 
-use crate::session::OperatorSession;
+use crate::act::session::OperatorSession;
 
 /// The most booked refunds that are searched for a double charge.
 const MAX_BOOKED_REFUNDS: usize = 5_000;

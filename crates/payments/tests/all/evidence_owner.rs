@@ -1,6 +1,6 @@
 //! Whose charge it is. One id that agrees is not enough: a charge that also names somebody else's payment is not ours.
 
-use payments::evidence::*;
+use payments::balance::ChargeOwner;
 use payments::evidence::{ChargeAmounts, ChargeStatusClass, ObservedCharge};
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, Scope};
 use payments::payment::PaymentStatus;

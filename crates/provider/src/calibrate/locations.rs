@@ -10,10 +10,10 @@ use payments::calibration::probe::PaidPaymentSample;
 use payments::query::TimeWindow;
 use payments::time::Seconds;
 
-use super::super::adapter::Adapter;
-use super::super::http::HttpProvider;
-use super::super::inspect::WrapperObjectsToFetch;
-use super::super::read::ParsedProviderCharge;
+use crate::adapter::Adapter;
+use crate::http::HttpProvider;
+use crate::inspect::WrapperObjectsToFetch;
+use crate::response::read::ParsedProviderCharge;
 
 /// The maximum number of payments whose charge is fetched by id because it is missing from the charge lists of the
 /// known merchant locations.
@@ -91,7 +91,7 @@ impl HttpProvider {
 
     /// Adds a merchant location to those whose charges are listed from now on. It is called for the location of a
     /// charge that was fetched by id.
-    pub(in super::super) fn add_location(&self, location: &str) {
+    pub(crate) fn add_location(&self, location: &str) {
         let mut calibrations = self.lock_calibrations();
         let known = &calibrations.adapter.locations;
         // Without any known location the default one is listed, which this must not replace.

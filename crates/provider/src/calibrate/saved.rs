@@ -16,10 +16,10 @@ use payments::calibration::probe::PaidPaymentSample;
 use payments::fingerprint::join_length_prefixed;
 use payments::links::ChargeLinkColumn;
 
-use super::super::auth::ProviderAuthScheme;
-use super::super::clock;
-use super::super::fixed::SignedStatusQuery;
-use super::super::http::HttpProvider;
+use crate::adapter::auth::ProviderAuthScheme;
+use crate::clock;
+use crate::http::HttpProvider;
+use crate::transport::fixed::SignedStatusQuery;
 
 #[derive(Serialize, Deserialize)]
 struct SavedCalibration {

@@ -1,4 +1,4 @@
-//! A table as `crates/store/src/service_history/tables.sql` describes it, and the rows that were read from it.
+//! A table as `crates/store/src/inspect/service_history/tables.sql` describes it, and the rows that were read from it.
 
 use payments::time::Instant;
 use serde::Deserialize;

@@ -7,17 +7,16 @@ use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{Executor, PgConnection};
 
-use crate::batch::{StatementBatch, StatementBatchResponse, sql_text_literal};
-use crate::error::{convert_sqlx_error, is_connection_lost, sqlstate};
 use crate::postgres::PgStore;
 use crate::rows::ResultRowReader;
+use crate::sql::batch::{StatementBatch, StatementBatchResponse, sql_text_literal};
+use crate::sql::error::{convert_sqlx_error, is_connection_lost, sqlstate};
 use crate::trusted_statement_sql;
 use failpoint::step;
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 use payments::ids::LogId;
-use pgconnect::ConnectionPoolingMode;
-use pgconnect::DatabaseSession;
+use pgconnect::{ConnectionPoolingMode, DatabaseSession};
 
 /// Begins the transaction of a guarded call. The guarded functions take their locks and then read again, which only
 /// READ COMMITTED allows.

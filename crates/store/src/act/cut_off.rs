@@ -4,7 +4,7 @@
 use tokio::time::Instant;
 
 use crate::postgres::PgStore;
-use crate::reading::SqlParameter;
+use crate::sql::reading::SqlParameter;
 use crate::{lock_ignoring_poison, monotonic_now};
 use guard::log::LogEntry;
 use guard::plan::GuardedCallArguments;

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::call::{GuardedCallError, GuardedCallOutcome, GuardedCallResponse, send_call_batch};
 use crate::postgres::PgStore;
-use crate::reading::{SqlParameter, StatementRequest, expect_single_row};
+use crate::sql::reading::{SqlParameter, StatementRequest, expect_single_row};
 
 /// The most resumes of one transaction. Each takes four subtransactions, and PostgreSQL caches 64 for a session. Beyond
 /// that, every other session has to look them up in `pg_subtrans`, which slows the live service down.

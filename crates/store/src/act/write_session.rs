@@ -9,7 +9,7 @@ use pgconnect::DatabaseSession;
 use tokio::time::Instant;
 
 use crate::postgres::PgStore;
-use crate::reading::open_console_session;
+use crate::sql::reading::open_console_session;
 use crate::{lock_ignoring_poison, monotonic_now};
 
 /// A kept connection is used only this long after its last use. A call on one that has died would be refused.

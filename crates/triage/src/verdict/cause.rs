@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
+use super::forming::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use payments::ids::RecordId;
 use payments::time::{Instant, Seconds, format_duration, format_time_of_day};
 

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
 use super::conclude::{self, PurchaseVerdict};
-use super::remark::Remark;
-use super::selection::{SelectedCasePurchases, select_purchases_named_in_case};
+use super::forming::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
+use super::forming::selection::{SelectedCasePurchases, select_purchases_named_in_case};
+use super::remarks::remark::Remark;
+use super::remarks::{declined, nearby, payer, unattributed};
 use super::to_refund::charges_to_refund;
 use super::{
     Confidence, DoubleChargeVerdict, LooseEnd, OrderBalance, OrderVerdict, SupportCaseVerdict,
-    SupportNextStep, declined, nearby, payer, unattributed,
+    SupportNextStep,
 };
 use crate::case::LoggedApiRequest;
 use payments::evidence::LookUpCalibrationResult;

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::by_purchase::{EvidenceByPurchase, Purchase};
 use super::cause::{self, DoubleChargedPurchase};
-use super::remark::{Place, Remark, sentence};
+use super::forming::by_purchase::{EvidenceByPurchase, Purchase};
+use super::remarks::remark::{Place, Remark, sentence};
+use super::remarks::{
+    caveats, exits, findings, labels, note, order, other_method, proof, unattributed,
+};
 use super::{
     ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, SupportNextStep,
-    caveats, exits, findings, labels, note, order, other_method, proof, unattributed,
 };
 use payments::balance::{Balance, Charged, DoubtKind, OpenEnd, Role};
 use payments::evidence::ChargeStatusClass;

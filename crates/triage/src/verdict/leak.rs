@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::by_purchase::EvidenceByPurchase;
 use super::cause::format_optional_time;
+use super::forming::by_purchase::EvidenceByPurchase;
 use crate::case::LoggedApiRequest;
 use payments::ids::{Key, PaymentId, Scope};
 

@@ -13,8 +13,8 @@ use super::trial::{MAX_WITHOUT_EFFECT, Trial};
 use super::{
     ApplyPlanJob, INTERRUPTED_MESSAGE, PlanStepWithResult, UNEXPECTED_RESULT_STOP_MESSAGE,
 };
+use crate::act::executor::FinalProviderCheck;
 use crate::clock;
-use crate::executor::FinalProviderCheck;
 
 /// The time that Stripe and the handler get to record a payment.
 pub const WAIT_FOR_HANDLER: Duration = Duration::from_secs(20);

@@ -14,9 +14,9 @@ use super::{
     ApplyPlanJob, LONGEST_READ_PAUSE, PlanStepWithResult, SHORTEST_READ_PAUSE,
     UNEXPECTED_RESULT_STOP_MESSAGE, WAIT_AFTER_COMMAND, verified_step_result,
 };
+use crate::act::executor::{FinalProviderCheck, LookupStorage};
+use crate::act::session::RecordProcessingError;
 use crate::clock;
-use crate::executor::{FinalProviderCheck, LookupStorage};
-use crate::session::RecordProcessingError;
 
 /// The time that a service gets to take a record up, after a command that may only have queued the retry.
 pub const WAIT_FOR_QUEUE: Duration = Duration::from_mins(1);

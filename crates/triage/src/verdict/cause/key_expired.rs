@@ -1,7 +1,7 @@
 //! The record had expired before the retry, so the service treated the retry as a new request.
 
 use super::{DoubleChargedPurchase, format_delay_suffix, format_optional_time};
-use crate::verdict::by_purchase::LinkedCharge;
+use crate::verdict::forming::by_purchase::LinkedCharge;
 use payments::balance::MAX_PROVIDER_CLOCK_SKEW;
 use payments::ids::RecordId;
 use payments::time::{Instant, age, format_duration};

@@ -1,7 +1,7 @@
 //! The provider was called without a key, so it treated the retry as a new charge.
 
 use super::{DoubleChargedPurchase, format_delay_suffix, format_optional_time};
-use crate::verdict::by_purchase::provider_key_of_charge;
+use crate::verdict::forming::by_purchase::provider_key_of_charge;
 
 pub(super) fn detect_missing_provider_key(twice: &DoubleChargedPurchase<'_, '_>) -> Option<String> {
     // If each charge had its own idempotency key, a provider key would not have prevented the

@@ -3,8 +3,8 @@
 
 use super::super::super::case::{Payment, PaymentStatusChange};
 use super::{DoubleChargedPurchase, MAX_INTERNAL_CLOCK_SKEW, format_optional_time};
-use crate::verdict::by_purchase::LinkedCharge;
-use crate::verdict::note::mentions_timeout;
+use crate::verdict::forming::by_purchase::LinkedCharge;
+use crate::verdict::remarks::note::mentions_timeout;
 use payments::balance::MAX_PROVIDER_CLOCK_SKEW;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, age, format_duration};

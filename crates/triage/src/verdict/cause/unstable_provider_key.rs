@@ -4,8 +4,8 @@
 use std::collections::HashMap;
 
 use super::DoubleChargedPurchase;
-use crate::verdict::by_purchase::{LinkedCharge, provider_key_of_charge};
 use crate::verdict::cause::{format_delay_suffix, format_optional_time};
+use crate::verdict::forming::by_purchase::{LinkedCharge, provider_key_of_charge};
 use payments::ids::RecordId;
 
 pub(super) fn explain_unstable_provider_key(

@@ -1,0 +1,7 @@
+//! Carries out what an operator asks for, once the guard allows it.
+
+pub mod executor;
+pub(crate) mod finish_command;
+pub mod resend;
+pub mod session;
+pub mod worker;

@@ -1,0 +1,353 @@
+//! A provider account with its one body of evidence. Live reconciliation and every lookup read
+//! from it and add to it, so they cannot disagree.
+//!
+//! The evidence is the charges that no paid row records, and the periods that were listed completely. A period remembers
+//! whether this process listed it, so a lookup for a change can ignore the saved ones.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use monitor::snapshot::StorageFaults;
+use payments::calibration::ProviderCalibrationReport;
+use payments::evidence::ObservedCharge;
+use payments::ids::{ProviderName, ProviderRef};
+use payments::policy::Policy;
+use payments::query::TimeWindow;
+use payments::time::Instant;
+use provider::HttpProvider;
+use reconcile::{
+    AccountCharge, ChargeItems, EndedFinding, LiveReconciliationSettings, ProviderChargeCache,
+    ReconciliationFinding, ReconciliationState,
+};
+use store::postgres::PgStore;
+
+use crate::clock;
+use crate::live::{ReconciliationPersistence, ReconciliationStorage, SharedDatabases};
+use crate::lookup::ask_provider::ChargeReadings;
+
+/// The settings and connections that an [`ProviderAccountContext`] needs.
+pub struct ProviderAccountSetup {
+    pub provider: Arc<HttpProvider>,
+    pub other_providers: Vec<ProviderName>,
+    /// Those of the other providers that can be asked. An order may have been paid at several.
+    pub peers: Vec<Arc<HttpProvider>>,
+    pub policy: Policy,
+    /// The selected databases that may hold payments of this provider, with their names.
+    pub databases: Vec<(String, Arc<PgStore>)>,
+    /// The names of the configured databases that also use this provider, but were not selected for this run.
+    pub unselected_databases: Vec<String>,
+    pub persistence: ReconciliationPersistence,
+}
+
+impl ProviderAccountSetup {
+    /// Returns the setup of a provider account that serves one database. The charges fetched from the provider are kept
+    /// only in memory.
+    pub fn in_memory(provider: Arc<HttpProvider>, name: &str, store: Arc<PgStore>) -> Self {
+        Self {
+            provider,
+            other_providers: Vec::new(),
+            peers: Vec::new(),
+            policy: store.policy().clone(),
+            databases: vec![(name.to_owned(), store)],
+            unselected_databases: Vec::new(),
+            persistence: ReconciliationPersistence::Memory,
+        }
+    }
+}
+
+struct SharedState {
+    state: ReconciliationState,
+    /// The charges that provider lookups have fetched since live reconciliation took its own copy of the account's
+    /// state.
+    added: Option<ProviderChargeCache>,
+    is_loaded: bool,
+    /// The charges that were read ahead for the next batch of a plan. They are never saved.
+    readings: ChargeReadings,
+    /// The number of batches that follow the next lookup, and will use what it lists.
+    later_batches: usize,
+}
+
+pub struct ProviderAccountContext {
+    provider: Arc<HttpProvider>,
+    pub(crate) peers: Vec<Arc<HttpProvider>>,
+    pub(crate) scope: LiveReconciliationSettings,
+    databases: Vec<(String, Arc<PgStore>)>,
+    pub(crate) unselected_databases: Vec<String>,
+    /// `None` if the state is kept only in memory.
+    storage: Option<ReconciliationStorage>,
+    shared: Mutex<SharedState>,
+}
+
+impl ProviderAccountContext {
+    pub fn new(setup: ProviderAccountSetup) -> Arc<Self> {
+        if let ReconciliationPersistence::Stored(local) = &setup.persistence
+            && let Some(directory) = &local.directory
+        {
+            for (_, store) in &setup.databases {
+                store.keep_own_choices_in(directory);
+            }
+        }
+        let policy = setup.policy;
+        let settings = guard::plan::hash_plan_parts(&[
+            &setup.provider.canonical_settings_text(),
+            &policy.compare_filter.fingerprint_text(),
+            &policy.mode.map(|mode| mode.to_string()).unwrap_or_default(),
+        ]);
+        let scope = LiveReconciliationSettings {
+            provider: setup.provider.name().clone(),
+            others: setup.other_providers,
+            back: policy.compare_back,
+            every: policy.compare_every,
+            filter: policy.compare_filter,
+            settings: settings.to_string(),
+            capabilities: setup.provider.listing_capabilities(),
+            change_lists: setup.provider.change_list_names(),
+            failure_list: setup.provider.failure_list_name(),
+            mode: setup.provider.mode_of_key(),
+        };
+        Arc::new(Self {
+            storage: match &setup.persistence {
+                ReconciliationPersistence::Memory => None,
+                ReconciliationPersistence::Stored(local) => Some(ReconciliationStorage::new(
+                    local,
+                    &setup.provider,
+                    &setup.databases,
+                )),
+            },
+            provider: setup.provider,
+            peers: setup.peers,
+            databases: setup.databases,
+            unselected_databases: setup.unselected_databases,
+            shared: Mutex::new(SharedState {
+                state: ReconciliationState::new(&scope),
+                added: None,
+                is_loaded: false,
+                readings: ChargeReadings::new(),
+                later_batches: 0,
+            }),
+            scope,
+        })
+    }
+
+    pub fn provider(&self) -> &HttpProvider {
+        &self.provider
+    }
+
+    pub fn name(&self) -> &ProviderName {
+        self.provider.name()
+    }
+
+    /// Whether every database that uses this provider is selected, so that a charge without a row really has none.
+    pub fn has_all_databases(&self) -> bool {
+        self.unselected_databases.is_empty()
+    }
+
+    /// Whether one database has all the rows of this account's charges.
+    pub(crate) fn has_one_database(&self) -> bool {
+        self.has_all_databases() && self.databases.len() <= 1
+    }
+
+    pub(crate) fn databases(&self) -> SharedDatabases {
+        SharedDatabases::new(self.databases.clone())
+    }
+
+    /// Returns the index of a database in the list of databases that share this provider account.
+    pub(crate) fn index_of_database(&self, store: &PgStore) -> usize {
+        let mut stores = self.databases.iter();
+        let position = stores.position(|(_, known)| std::ptr::eq(Arc::as_ptr(known), store));
+        position.unwrap_or_default()
+    }
+
+    /// Returns the findings of live reconciliation that this database shows, acknowledged or not.
+    pub(crate) fn findings_in(&self, store: &PgStore) -> Vec<ReconciliationFinding> {
+        let database = self.index_of_database(store);
+        let shared = self.lock();
+        let own = shared
+            .state
+            .findings()
+            .filter(|finding| finding.database.is_none_or(|home| home == database));
+        own.cloned().collect()
+    }
+
+    pub(crate) fn ended_findings(&self, store: &PgStore) -> BTreeMap<ProviderRef, EndedFinding> {
+        self.lock()
+            .state
+            .ended_findings(self.index_of_database(store))
+    }
+
+    pub(crate) fn tracked_charge(&self, id: &ProviderRef) -> Option<AccountCharge> {
+        self.lock().state.tracked_charge(id)
+    }
+
+    /// Returns the saved charges with these ids that no paid row records.
+    pub(crate) fn saved_charges(&self, ids: &[&ProviderRef]) -> Vec<ObservedCharge> {
+        let shared = self.lock();
+        let saved = shared.state.cached_provider_charges();
+        ids.iter()
+            .filter_map(|id| saved.unrecorded_charge(id))
+            .cloned()
+            .collect()
+    }
+
+    pub(crate) fn refunded_charges_without_paid_row(
+        &self,
+        period: TimeWindow,
+    ) -> Vec<ObservedCharge> {
+        self.lock()
+            .state
+            .cached_provider_charges()
+            .refunded_charges(period)
+    }
+
+    /// Whether an earlier comparison may know that many of these open payments have no money.
+    pub(crate) fn may_know_abandoned(&self, open_payments: usize, least: usize) -> bool {
+        let state = &self.lock().state;
+        state.has_position() && open_payments > state.findings().count() + least
+    }
+
+    pub(crate) fn keep_readings(&self, readings: ChargeReadings) {
+        self.lock().readings = readings;
+    }
+
+    /// Removes and returns what was read ahead, so that a reading is used only once.
+    pub(crate) fn take_readings(&self) -> ChargeReadings {
+        std::mem::take(&mut self.lock().readings)
+    }
+
+    pub(crate) fn expect_batches(&self, later: usize) {
+        self.lock().later_batches = later;
+    }
+
+    pub(crate) fn take_later_batches(&self) -> usize {
+        std::mem::take(&mut self.lock().later_batches)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, SharedState> {
+        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Loads the saved reconciliation state, if another process has saved a newer one.
+    pub(crate) async fn load_saved_state(&self, databases: &mut SharedDatabases, now: Instant) {
+        let Some(storage) = &self.storage else {
+            return;
+        };
+        let mut loaded = storage.load(databases).await;
+        if !self.unselected_databases.is_empty() {
+            // An item names its database by its place among all that share the provider.
+            loaded.items = ChargeItems::default();
+        }
+        let mut shared = self.lock();
+        shared
+            .state
+            .restore(loaded.progress, &loaded.items, &self.scope, now);
+        shared.is_loaded = true;
+    }
+
+    /// Has the next round read the findings of earlier releases and of other configurations.
+    pub(crate) async fn inherit_items(&self, databases: &mut SharedDatabases) {
+        if let Some(storage) = &self.storage {
+            let items = storage.load_items_of_others(databases).await;
+            self.lock().state.inherit_items(&items, &self.scope);
+        }
+    }
+
+    pub(crate) async fn ensure_state_loaded(&self) {
+        if !self.lock().is_loaded {
+            self.load_saved_state(&mut self.databases(), clock::now().0)
+                .await;
+        }
+    }
+
+    /// Passes the saved calibration result to the provider client, unless the client already has its own. Calibration
+    /// is the test that the API key finds payments that are known to be paid.
+    pub(crate) fn reuse_saved_calibration(&self) {
+        let saved = self.lock().state.last_successful_calibration().cloned();
+        if let Some(report) = saved.filter(|report| {
+            self.provider
+                .unexpired_calibration_report(&report.database)
+                .is_none()
+        }) {
+            self.provider.apply_calibration(report);
+        }
+    }
+
+    /// Stores the result of a lookup's API key test (calibration) in the reconciliation state, and returns a copy of
+    /// that state. The result is not stored if the state already has one from another database.
+    pub(crate) fn store_calibration_and_clone_state(
+        &self,
+        report: &ProviderCalibrationReport,
+    ) -> ReconciliationState {
+        let state = &mut self.lock().state;
+        // Databases that share a provider would otherwise replace each other's calibration.
+        if state
+            .last_successful_calibration()
+            .is_none_or(|known| known.database == report.database)
+        {
+            state.store_calibration_unless_failed(report.clone());
+        }
+        state.clone()
+    }
+
+    /// Returns a copy of the provider account's state for live reconciliation to work on. The updated copy is passed
+    /// back to [`Self::share_state`].
+    pub(crate) fn copy_state(&self) -> ReconciliationState {
+        let mut shared = self.lock();
+        shared.added = None;
+        shared.state.clone()
+    }
+
+    /// Replaces the provider account's shared reconciliation state with `state`, but keeps the charges that provider
+    /// lookups have added in the meantime.
+    pub(crate) fn share_state(&self, state: &ReconciliationState) {
+        let mut state = state.clone();
+        let mut shared = self.lock();
+        if let Some(added) = &shared.added {
+            state.merge_charges_from_lookup(added, &self.scope, clock::now().0);
+        }
+        shared.state = state;
+    }
+
+    /// Merges the charges that a provider lookup has fetched into the account's shared cache. The cache is saved to
+    /// the database if that would spare later lookups some requests.
+    pub(crate) async fn add_evidence(&self, learned: &ProviderChargeCache) {
+        let now = clock::now().0;
+        let is_worth_saving = {
+            let SharedState { state, added, .. } = &mut *self.lock();
+            let is_worth_saving = state
+                .cached_provider_charges()
+                .is_update_worth_saving(learned);
+            state.merge_charges_from_lookup(learned, &self.scope, now);
+            let added = added.get_or_insert_default();
+            added.merge_except_newest_period_ends(learned, self.scope.capabilities.list, now);
+            is_worth_saving
+        };
+        if is_worth_saving {
+            self.save_state(&self.databases()).await;
+        }
+    }
+
+    pub(crate) async fn save_state(&self, databases: &SharedDatabases) {
+        if let Some(storage) = &self.storage {
+            let state = self.lock().state.clone();
+            storage.save(databases, state).await;
+        }
+    }
+
+    pub(crate) async fn save_items(&self, databases: &SharedDatabases, items: &ChargeItems) {
+        if let Some(storage) = &self.storage {
+            storage.save_items(databases, items).await;
+        }
+    }
+
+    pub(crate) fn storage_faults(&self) -> StorageFaults {
+        self.storage
+            .as_ref()
+            .map(ReconciliationStorage::faults)
+            .unwrap_or_default()
+    }
+
+    /// Returns a warning if the last attempt to save the reconciliation state failed. The text has no final full stop.
+    pub(crate) fn state_save_failure_warning(&self) -> Option<String> {
+        self.storage.as_ref()?.save_failure_warning()
+    }
+}

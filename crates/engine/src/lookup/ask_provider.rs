@@ -1,0 +1,333 @@
+//! Runs a complete lookup of payments at one provider account.
+//!
+//! The provider is asked about each payment, and the periods of the order's life that the evidence
+//! lacks are listed. The open charges that may be the order's are added, and the database says whose
+//! each charge is. The result records whether every charge of the order would have been seen.
+//!
+//! The hour around the payment's own attempts is listed even where saved evidence covers it. That list also shows checkouts
+//! that can still be paid, and the payer, which is never saved. The paid charges of a large plan are the exception; see
+//! `from_lists`.
+//!
+//! A calibration searches for payments that are known to be paid, to test that a lookup finds them. Each one also learns the
+//! links, which are the fields of a charge that hold our ids, so that a hand-written configuration gets them too.
+//! The result is in our own ids, so the recovery table knows nothing about links.
+
+use monitor::store_error::StoreError;
+use payments::calibration::ProviderCalibrationReport;
+use payments::evidence::{
+    AbsenceCertainty, Evidence, LookUpCalibrationResult, LookupOutcome, OrderChargeSearchCoverage,
+    OrderTimeSpan,
+};
+use payments::ids::ProviderRef;
+use payments::links::ChargeFieldLinks;
+use payments::query::ProviderLookUpQuery;
+use payments::time::Instant;
+use provider::{AttemptPeriodListing, HttpProvider};
+use reconcile::{
+    CandidateMatchStrength, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
+    ReconciliationFailure, ReconciliationState,
+};
+use store::operations::attribution::LookUpQueryWithIdsAsSent;
+use store::postgres::PgStore;
+
+use super::account::ProviderAccountContext;
+use super::calibration::calibrate_provider;
+use crate::clock;
+
+mod attribution;
+mod fresh_list;
+mod from_lists;
+mod open_charges;
+mod order_search;
+
+pub(crate) use fresh_list::{ChargeReadings, read_charges_ahead};
+
+/// Selects whether a provider lookup may rely on saved charge evidence, which any operator can overwrite.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EvidenceFreshness {
+    /// The provider lookup may use charges that were fetched and saved earlier. This is enough for screens, support
+    /// tickets and planning.
+    Saved,
+    /// Every charge is read from the provider now, and the absence of a charge is proven only by charge lists that this
+    /// process has fetched. This is required for changing a payment or approving a change.
+    Fresh,
+    /// Like `Fresh`, but for a large resume plan. A paid charge may be taken from the provider's list of all charges in
+    /// a period, and the period of that payment's attempts is then not listed again.
+    FreshInBulk,
+    /// Like `Fresh`, but for a payment that the service finished, perhaps weeks ago. Once its paid charge is found, the
+    /// weeks since are not listed, which a resume at the time would not have had to do either.
+    Rehearsed,
+}
+
+/// A payment that is being looked up.
+struct PaymentBeingLookedUp<'q> {
+    own: &'q ProviderLookUpQuery,
+    /// The lookup query for the payment, with its ids in the form in which the service sent them to the provider.
+    sent: ProviderLookUpQuery,
+    life: OrderTimeSpan,
+    first_row_at: Option<Instant>,
+}
+
+/// The result so far of looking up one payment at the provider.
+struct PartialLookup<'q> {
+    subject: PaymentBeingLookedUp<'q>,
+    evidence: Evidence,
+    search: Option<OrderSearchResult>,
+    unconfirmed: Vec<ProviderRef>,
+    order_search: Option<OrderChargeSearchCoverage>,
+}
+
+/// One provider lookup of several payments.
+struct BatchLookup<'a> {
+    store: &'a PgStore,
+    account: &'a ProviderAccountContext,
+    freshness: EvidenceFreshness,
+    calibration: LookUpCalibrationResult,
+    links: ChargeFieldLinks,
+    asked_at: Instant,
+    state: ReconciliationState,
+    /// The cache of what is known about the provider account's charges, including what this lookup has found.
+    known: ProviderChargeCache,
+    learned: ProviderChargeCache,
+    /// The reason why the provider's charges could not be listed for some periods.
+    list_failure: Option<ReconciliationFailure>,
+    /// The number of batches of the same plan that follow this one.
+    later_batches: usize,
+}
+
+/// Looks up several payments at the provider, and returns one result for each, in the same order. A
+/// list of charges that covers several payments is fetched only once.
+pub async fn ask_provider_about_payments(
+    store: &PgStore,
+    account: &ProviderAccountContext,
+    queries: &[ProviderLookUpQuery],
+    freshness: EvidenceFreshness,
+) -> Vec<Evidence> {
+    if queries.is_empty() {
+        return Vec::new();
+    }
+    let provider = account.provider();
+    account.ensure_state_loaded().await;
+    if freshness == EvidenceFreshness::Saved {
+        account.reuse_saved_calibration();
+    }
+    let report = calibrate_provider(store, provider).await;
+    let mut lookup = BatchLookup::new(store, account, freshness, &report);
+    let sent = store
+        .read_provider_ids_and_order_times(queries, &lookup.links)
+        .await;
+    let serial_ids = store.serial_ids(&lookup.links, provider.first_row()).await;
+    let (sent, serial_ids) = match (sent, serial_ids) {
+        (Ok(sent), Ok(serial_ids)) => (sent, serial_ids),
+        (Err(error), _) | (_, Err(error)) => {
+            let failed = |query| unsent_lookup(provider, query, &error);
+            return queries.iter().map(failed).collect();
+        }
+    };
+    let subjects = queries
+        .iter()
+        .zip(sent)
+        .map(PaymentBeingLookedUp::new)
+        .collect();
+    let mut all = Box::pin(lookup.find_each_payments_charges(subjects)).await;
+    if !matches!(lookup.calibration, LookUpCalibrationResult::Failed { .. }) {
+        Box::pin(lookup.search_order_charges(&mut all)).await;
+    }
+    Box::pin(lookup.add_unmatched_charges(&mut all)).await;
+    lookup
+        .attribute_charges_to_payments(&mut all, &serial_ids)
+        .await;
+    if lookup.learned != ProviderChargeCache::default() {
+        account.add_evidence(&lookup.learned).await;
+    }
+    let finish = |mut found: PartialLookup<'_>| {
+        // A search shows the order's money, but not every attempt. So a sibling's charge must not turn it into a
+        // proof that this payment was never sent.
+        let stays_unproven = freshness != EvidenceFreshness::Saved
+            && found.has_only_charges_of_siblings()
+            && matches!(
+                found.evidence.outcome,
+                LookupOutcome::Found {
+                    others: AbsenceCertainty::MayHaveMissed,
+                    ..
+                }
+            );
+        if let Some(search) = found.order_search {
+            found.evidence = found.evidence.with_order_search(search);
+        }
+        if stays_unproven && let LookupOutcome::Found { others, .. } = &mut found.evidence.outcome {
+            *others = AbsenceCertainty::MayHaveMissed;
+        }
+        found
+            .evidence
+            .mark_incomplete_if_stored_id_not_found(found.subject.own);
+        found
+            .evidence
+            .with_calibration_result(report.calibration.clone())
+    };
+    all.into_iter().map(finish).collect()
+}
+
+impl<'q> PaymentBeingLookedUp<'q> {
+    fn new((own, sent): (&'q ProviderLookUpQuery, LookUpQueryWithIdsAsSent)) -> Self {
+        // Without any time, the order may have been charged at every time.
+        let always = OrderTimeSpan {
+            began_at: Instant::UNIX_EPOCH + chrono::TimeDelta::days(1),
+            changed_at: Instant::UNIX_EPOCH,
+        };
+        Self {
+            own,
+            sent: sent.query,
+            life: sent.life.unwrap_or(always),
+            first_row_at: sent.first_row_at,
+        }
+    }
+}
+
+impl PartialLookup<'_> {
+    /// Whether the order is paid by another payment, and no charge carries an id of this one.
+    fn has_only_charges_of_siblings(&self) -> bool {
+        let subject = &self.subject;
+        subject.own.has_paid_sibling
+            && !self.evidence.charges().iter().any(|charge| {
+                charge.has_any_id_from_query(subject.own)
+                    || charge.has_any_id_from_query(&subject.sent)
+            })
+    }
+
+    fn provider_responded(&self) -> bool {
+        !matches!(self.evidence.outcome, LookupOutcome::Unreachable { .. })
+    }
+}
+
+impl<'a> BatchLookup<'a> {
+    fn new(
+        store: &'a PgStore,
+        account: &'a ProviderAccountContext,
+        freshness: EvidenceFreshness,
+        report: &ProviderCalibrationReport,
+    ) -> Self {
+        let state = account.store_calibration_and_clone_state(report);
+        Self {
+            store,
+            account,
+            freshness,
+            calibration: report.calibration.clone(),
+            links: account.provider().charge_fields_holding_our_ids(),
+            asked_at: clock::now().0,
+            known: state.cached_provider_charges().clone(),
+            state,
+            learned: ProviderChargeCache::default(),
+            list_failure: None,
+            later_batches: account.take_later_batches(),
+        }
+    }
+
+    fn candidate_charge_query<'q>(
+        &'q self,
+        subject: &'q PaymentBeingLookedUp<'q>,
+    ) -> LookedUpPayment<'q> {
+        LookedUpPayment {
+            own: subject.own,
+            sent: &subject.sent,
+            life: subject.life,
+            database: self.account.index_of_database(self.store),
+            links: &self.links,
+            has_unseen_databases: !self.account.unselected_databases.is_empty(),
+        }
+    }
+
+    /// Decides whether to list all of the provider's charges from the time of a payment's attempts. In a busy shop that
+    /// takes hundreds of pages, so the listing is skipped once the payment's charge is known.
+    fn decide_whether_to_list_charges(
+        &self,
+        subject: &PaymentBeingLookedUp<'_>,
+    ) -> AttemptPeriodListing {
+        let has_charge = || {
+            let mut candidates = self
+                .known
+                .candidate_charges(&self.candidate_charge_query(subject))
+                .into_iter();
+            candidates.any(|candidate| {
+                candidate.claim == CandidateMatchStrength::Named
+                    && candidate.charge.class.has_ever_moved_money()
+            })
+        };
+        if (self.state.is_high_volume_shop() || self.freshness == EvidenceFreshness::FreshInBulk)
+            && has_charge()
+        {
+            AttemptPeriodListing::Skip
+        } else {
+            AttemptPeriodListing::List
+        }
+    }
+
+    /// Finds each payment's own charges at the provider, in charge lists that the batch shares or one by one.
+    async fn find_each_payments_charges<'q>(
+        &mut self,
+        subjects: Vec<PaymentBeingLookedUp<'q>>,
+    ) -> Vec<PartialLookup<'q>> {
+        let saved = Box::pin(self.look_up_in_charge_lists(&subjects)).await;
+        let (mut all, mut listing, mut skipping) = (Vec::new(), Vec::new(), Vec::new());
+        for (position, (subject, saved)) in subjects.into_iter().zip(saved).enumerate() {
+            let Some(evidence) = saved else {
+                match self.decide_whether_to_list_charges(&subject) {
+                    AttemptPeriodListing::List => listing.push((position, subject)),
+                    AttemptPeriodListing::Skip => skipping.push((position, subject)),
+                }
+                continue;
+            };
+            let found = PartialLookup {
+                subject,
+                evidence,
+                search: None,
+                unconfirmed: Vec::new(),
+                order_search: None,
+            };
+            all.push((position, found));
+        }
+        for (period, subjects) in [
+            (AttemptPeriodListing::List, listing),
+            (AttemptPeriodListing::Skip, skipping),
+        ] {
+            let sent: Vec<ProviderLookUpQuery> = subjects
+                .iter()
+                .map(|(_, subject)| subject.sent.clone())
+                .collect();
+            let replies = Box::pin(self.account.provider().lookup_many(&sent, period)).await;
+            for ((position, subject), reply) in subjects.into_iter().zip(replies) {
+                let found = PartialLookup {
+                    subject,
+                    evidence: reply.evidence,
+                    search: reply.search,
+                    unconfirmed: reply.unconfirmed,
+                    order_search: None,
+                };
+                all.push((position, found));
+            }
+        }
+        all.sort_by_key(|(position, _)| *position);
+        all.into_iter().map(|(_, found)| found).collect()
+    }
+}
+
+fn unsent_lookup(
+    provider: &HttpProvider,
+    query: &ProviderLookUpQuery,
+    error: &StoreError,
+) -> Evidence {
+    let why =
+        format!("the lookup was not sent, because the payment's ids could not be read: {error}");
+    Evidence {
+        id: None,
+        operator: query.operator.clone(),
+        provider: provider.name().clone(),
+        started_at: clock::now().0,
+        outcome: LookupOutcome::Unreachable {
+            why,
+            retry_after_s: None,
+        },
+        steps: Vec::new(),
+        disputed: None,
+    }
+}

@@ -1,0 +1,215 @@
+//! Finds the webhook events that the application has missed, for lookups and for the cause of an incident.
+//!
+//! Failing to read them never changes what is said about money.
+
+use std::collections::BTreeSet;
+
+use payments::application::RecordedPaidState;
+use payments::evidence::{EndpointState, Evidence, LookupOutcome, WebhookEndpoint};
+use payments::finding::FindingAcknowledgementKey;
+use payments::query::ProviderLookUpQuery;
+use payments::record::{RecordDetail, RecordStatus};
+use payments::terms::{PaymentMappingDetails, ResumeExecutor, SecondDelivery};
+use payments::time::Instant;
+use provider::{EventQuery, EventsWanted, HttpProvider};
+use reconcile::{AccountCharge, EndpointReading, ReconciliationState, UndeliveredWebhooks};
+use store::postgres::PgStore;
+
+use crate::lookup::ask_provider::EvidenceFreshness;
+
+pub struct FinishedLookup<'a> {
+    pub detail: &'a RecordDetail,
+    pub evidence: &'a mut Evidence,
+}
+
+/// Adds their events to the charges of the payments that are still to be finished. All of them share one search.
+pub async fn add_events(
+    store: &PgStore,
+    provider: &HttpProvider,
+    mut lookups: Vec<FinishedLookup<'_>>,
+    freshness: EvidenceFreshness,
+) {
+    lookups.retain(|lookup| {
+        may_be_finished(lookup.detail) && lookup.evidence.has_charge_that_moved_money()
+    });
+    let Some(query) = lookups
+        .first()
+        .and_then(|first| event_query(&first.detail.terms, freshness))
+    else {
+        return;
+    };
+    if query.wanted == EventsWanted::Undelivered && !provider.is_stripe() {
+        return;
+    }
+    let queries: Vec<_> = lookups
+        .iter()
+        .map(|lookup| {
+            ProviderLookUpQuery::for_idempotency_record(
+                lookup.detail,
+                lookup.evidence.operator.clone(),
+            )
+        })
+        .collect();
+    let Ok(sent) = store
+        .translate_to_provider_ids(&queries, &provider.charge_fields_holding_our_ids())
+        .await
+    else {
+        return;
+    };
+    let mut asked = Vec::new();
+    let mut slots = Vec::new();
+    for (lookup, sent) in lookups.into_iter().zip(sent) {
+        let LookupOutcome::Found { observed, .. } = &mut lookup.evidence.outcome else {
+            continue;
+        };
+        for charge in observed {
+            if charge.class.has_ever_moved_money() && !charge.is_matched_only_by_amount_and_time() {
+                asked.push(AccountCharge {
+                    charge: charge.clone(),
+                    account: sent.account.clone(),
+                });
+                slots.push(&mut charge.details.event);
+            }
+        }
+    }
+    for (slot, found) in slots
+        .into_iter()
+        .zip(provider.find_events(&asked, query).await)
+    {
+        if query.wanted != EventsWanted::Undelivered || found.is_undelivered() {
+            *slot = Some(found);
+        }
+    }
+}
+
+fn may_be_finished(detail: &RecordDetail) -> bool {
+    let may_be_corrected = !detail.terms.corrections.is_off()
+        && !RecordedPaidState::from_record_detail(detail).is_recorded_as_paid();
+    detail.record.status == RecordStatus::Processing || may_be_corrected
+}
+
+/// Chooses what to ask: the events that the step names, or only those that a plan has to warn of.
+fn event_query(
+    terms: &PaymentMappingDetails,
+    freshness: EvidenceFreshness,
+) -> Option<EventQuery<'_>> {
+    let application = terms.application.as_deref();
+    let names_events = match application {
+        Some(application) => application.needs_webhook_event(),
+        None => terms.adopt == ResumeExecutor::Service,
+    };
+    // The run of a large plan shows no warnings, because its operator has read them.
+    let warns = terms.second_delivery() == SecondDelivery::MayRepeatWork
+        && freshness != EvidenceFreshness::FreshInBulk;
+    if !names_events && !warns {
+        return None;
+    }
+    Some(EventQuery {
+        wanted: if terms.resend_endpoint().is_some()
+            && terms.second_delivery() != SecondDelivery::MayRepeatWork
+        {
+            EventsWanted::All
+        } else if names_events {
+            EventsWanted::Any
+        } else {
+            EventsWanted::Undelivered
+        },
+        only_type: application.and_then(|application| application.event.as_deref()),
+        endpoint: terms.resend_endpoint(),
+    })
+}
+
+/// Reads what Stripe has not delivered about the unrecorded charges. Without such a charge it sends no request.
+pub async fn explain_findings(
+    provider: &HttpProvider,
+    resend_endpoint: Option<&str>,
+    state: &ReconciliationState,
+    acknowledged: &BTreeSet<FindingAcknowledgementKey>,
+    now: Instant,
+) -> UndeliveredWebhooks {
+    let mut charges = state.charges_to_explain(acknowledged, now);
+    if charges.is_empty() || !provider.is_stripe() {
+        return UndeliveredWebhooks::default();
+    }
+    if state.webhooks.is_current(&charges, now) {
+        return state.webhooks.clone();
+    }
+    let unrecorded = charges.len();
+    if resend_endpoint.is_some() {
+        charges.extend(state.charges_not_to_record(acknowledged, now));
+    }
+    let query = EventQuery {
+        wanted: EventsWanted::Undelivered,
+        only_type: None,
+        endpoint: None,
+    };
+    let (found, endpoints) = tokio::join!(
+        provider.find_events(&charges, query),
+        provider.webhook_endpoints(None)
+    );
+    let mut webhooks = UndeliveredWebhooks {
+        read_at: Some(now),
+        disabled_endpoint: disabled_endpoint(endpoints.unwrap_or_default(), resend_endpoint),
+        ..UndeliveredWebhooks::default()
+    };
+    for (position, (asked, found)) in charges.into_iter().zip(found).enumerate() {
+        let id = asked.charge.provider_ref;
+        if position < unrecorded {
+            webhooks.events.insert(
+                id,
+                found
+                    .events
+                    .iter()
+                    .filter_map(|event| event.created_at)
+                    .collect(),
+            );
+        } else if found.may_arrive_until(now).is_some() {
+            webhooks.unwanted.push(id);
+        }
+    }
+    webhooks
+}
+
+/// Accounts keep old endpoints, so a disabled one explains something only if no enabled one could record payments.
+fn disabled_endpoint(
+    mut endpoints: Vec<WebhookEndpoint>,
+    configured: Option<&str>,
+) -> Option<String> {
+    endpoints.retain(|endpoint| match configured {
+        Some(id) => endpoint.id == id,
+        None => !endpoint.success_types.is_empty(),
+    });
+    if endpoints.iter().any(|endpoint| endpoint.is_enabled) {
+        return None;
+    }
+    // Stripe lists the newest endpoint first.
+    endpoints.into_iter().next().map(|endpoint| endpoint.id)
+}
+
+/// Reads the state of the endpoint of `[finish] resend`, unless `known` shows that it has worked lately.
+pub async fn read_endpoint(
+    provider: &HttpProvider,
+    id: Option<&str>,
+    known: Option<EndpointReading>,
+    now: Instant,
+) -> Option<EndpointReading> {
+    let id = id?;
+    if !provider.is_stripe()
+        || known
+            .as_ref()
+            .is_some_and(|known| known.shows_ready(id, now))
+    {
+        return known;
+    }
+    let state = match provider.ready_endpoint(id, None).await {
+        // `[finish] event` may name a type that the adapter lacks. `doctor` checks the types.
+        Ok(_) | Err(EndpointState::NotSubscribed) => EndpointState::Ready,
+        Err(EndpointState::NotKnown) => return known,
+        Err(state) => state,
+    };
+    Some(EndpointReading {
+        id: id.to_owned(),
+        state,
+        at: now,
+    })
+}

@@ -1,0 +1,29 @@
+//! Adds the payer's other purchases to the records that a retry could charge.
+//!
+//! The search may read a whole table, so it is made only after a lookup, and only for records without a charge.
+
+use guard::record_history::RecordWithHistory;
+use payments::record::OtherPurchases;
+use store::postgres::PgStore;
+
+use crate::act::session::RecordLookupResult;
+
+/// Searches for the records of these lookups.
+pub(crate) async fn search_after(store: &PgStore, lookups: &mut [RecordLookupResult]) {
+    let records = lookups.iter_mut().flatten().map(|(record, _)| record);
+    search(store, records.collect()).await;
+}
+
+pub(crate) async fn search(store: &PgStore, mut uncharged: Vec<&mut RecordWithHistory>) {
+    uncharged.retain(|record| record.may_be_retried());
+    let rows: Vec<_> = uncharged
+        .iter()
+        .map(|record| &record.detail.record)
+        .collect();
+    let results = store.other_purchases(&rows).await.unwrap_or_else(|error| {
+        vec![OtherPurchases::SearchFailed(format!("the search failed: {error}")); rows.len()]
+    });
+    for (record, result) in uncharged.into_iter().zip(results) {
+        record.detail.terms.uncharged.other_purchases = result;
+    }
+}

@@ -1,0 +1,231 @@
+//! Charges that have no payment row, because the webhook handler inserts it or a transaction was rolled back.
+//!
+//! Live reconciliation finds them. This module makes them readable as operations, names their payers, and finds them
+//! for a ticket.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use monitor::store_error::StoreError;
+use payments::evidence::ObservedCharge;
+use payments::ids::{OrderId, ProviderRef, RecordId};
+use reconcile::ReconciliationFinding;
+use store::postgres::PgStore;
+use triage::search_term::SearchTerm;
+
+use crate::lookup::account::ProviderAccountContext;
+use crate::lookup::calibration::calibrate_provider;
+use payments::names::PaymentDisplayInfo;
+use triage::candidates::{MatchedField, PaymentSearchMatch, SearchMatchKind};
+
+/// The number of charges without a row, the newest first, whose payer is read from the provider. No payer is saved.
+pub const MAX_PAYERS_READ: usize = 200;
+
+pub(crate) const MATCHED_AS: &str = "a charge without a row";
+
+pub(crate) const CONCURRENT_READS: usize = 8;
+
+pub struct RowlessCharge {
+    pub finding: ReconciliationFinding,
+    pub order_code: Option<OrderId>,
+    /// The order's e-mail address, or else the charge's.
+    pub email: Option<String>,
+    /// The provider's id of the customer.
+    pub customer: Option<String>,
+}
+
+impl RowlessCharge {
+    pub fn payer(&self) -> Option<&str> {
+        self.email.as_deref().or(self.customer.as_deref())
+    }
+
+    pub fn order_number(&self) -> Option<&OrderId> {
+        self.order_code.as_ref().or(self.finding.order.as_ref())
+    }
+
+    fn into_match(self) -> PaymentSearchMatch {
+        PaymentSearchMatch {
+            id: RecordId::of_charge(&self.finding.charge),
+            order: self.finding.order,
+            payment: None,
+            field: MatchedField::Other(MATCHED_AS.to_owned()),
+            money: self.finding.money,
+            at: Some(self.finding.at),
+            matched: SearchMatchKind::Id,
+            names: PaymentDisplayInfo {
+                order_code: self.order_code,
+                email: self.email,
+                ..PaymentDisplayInfo::default()
+            },
+        }
+    }
+
+    fn is_named_by(&self, text: &str) -> bool {
+        let names = [
+            self.order_code.as_ref().map(OrderId::as_str),
+            self.finding.order.as_ref().map(OrderId::as_str),
+            self.email.as_deref(),
+        ];
+        names
+            .into_iter()
+            .flatten()
+            .any(|name| name.eq_ignore_ascii_case(text))
+    }
+}
+
+/// Tells the store about the charges behind these operations, so that it can read them. A lookup corrects what was saved.
+pub async fn load_operations(
+    store: &PgStore,
+    providers: &[Arc<ProviderAccountContext>],
+    ids: &[RecordId],
+) {
+    let mut unsaved: Vec<ProviderRef> = ids.iter().filter_map(RecordId::as_charge).collect();
+    unsaved.retain(|id| is_unread(store, id));
+    if unsaved.is_empty() {
+        return;
+    }
+    for account in providers {
+        account.ensure_state_loaded().await;
+        for saved in unsaved.iter().filter_map(|id| account.tracked_charge(id)) {
+            store.remember_rowless_charge(account.name(), &saved.charge);
+        }
+    }
+    for account in providers {
+        unsaved.retain(|id| is_unread(store, id));
+        if unsaved.is_empty() {
+            return;
+        }
+        // The calibration learns which fields of a charge name our orders.
+        account.reuse_saved_calibration();
+        calibrate_provider(store, account.provider()).await;
+        let mut charges = read_charges(account, &unsaved).await;
+        let links = account.provider().charge_fields_holding_our_ids();
+        if store
+            .attribute_charges_to_rows(&mut charges, &links)
+            .await
+            .is_ok()
+        {
+            for charge in &charges {
+                store.remember_rowless_charge(account.name(), charge);
+            }
+        }
+    }
+}
+
+fn is_unread(store: &PgStore, charge: &ProviderRef) -> bool {
+    store.rowless_charge(&RecordId::of_charge(charge)).is_none()
+}
+
+/// Reads charges by their ids, and leaves out those that the provider does not return.
+async fn read_charges(
+    account: &ProviderAccountContext,
+    ids: &[ProviderRef],
+) -> Vec<ObservedCharge> {
+    let mut charges = Vec::new();
+    for some in ids.chunks(CONCURRENT_READS) {
+        let mut reads = Vec::new();
+        for id in some {
+            reads.push(async move {
+                let connected = account.tracked_charge(id).and_then(|saved| saved.account);
+                let inspected = account
+                    .provider()
+                    .inspect_charge(id, connected.as_ref())
+                    .await;
+                Some(inspected.ok()??.charge)
+            });
+        }
+        charges.extend(join_all(reads).await.into_iter().flatten());
+    }
+    charges
+}
+
+/// Adds to each finding what our database knows about its order.
+pub async fn with_orders(
+    store: &PgStore,
+    findings: Vec<ReconciliationFinding>,
+) -> Result<Vec<RowlessCharge>, StoreError> {
+    if findings.is_empty() {
+        return Ok(Vec::new());
+    }
+    let orders: Vec<_> = findings
+        .iter()
+        .map(|finding| (None, finding.order.as_ref()))
+        .collect();
+    let names = store.customer_details_by_ids(&orders).await?;
+    let mut charges = Vec::new();
+    for (finding, names) in findings.into_iter().zip(names) {
+        charges.push(RowlessCharge {
+            finding,
+            order_code: names.order_code,
+            email: names.email,
+            customer: None,
+        });
+    }
+    Ok(charges)
+}
+
+/// Asks the providers for the payers that the orders do not name.
+pub async fn add_payers(providers: &[Arc<ProviderAccountContext>], charges: &mut [RowlessCharge]) {
+    for account in providers {
+        let unnamed = charges
+            .iter()
+            .filter(|charge| charge.email.is_none() && charge.finding.provider == *account.name());
+        let ids: Vec<ProviderRef> = unnamed
+            .take(MAX_PAYERS_READ)
+            .map(|charge| charge.finding.charge.clone())
+            .collect();
+        for read in read_charges(account, &ids).await {
+            if let Some(charge) = charges
+                .iter_mut()
+                .find(|charge| read.is_known_by_id(&charge.finding.charge))
+            {
+                charge.email = read.details.email;
+                charge.customer = read.details.customer;
+            }
+        }
+    }
+}
+
+/// Finds the charges without a row that one of these terms names, by their order or their payer's e-mail address.
+pub async fn search(
+    store: &PgStore,
+    providers: &[Arc<ProviderAccountContext>],
+    terms: &[SearchTerm],
+) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+    let mut texts = Vec::new();
+    for term in terms {
+        match term {
+            // An address is searched for as a hint, together with the rows that have it.
+            SearchTerm::Id(text) | SearchTerm::Respelled(text) if !text.contains('@') => {
+                texts.push(text);
+            }
+            SearchTerm::Hint(text) if text.contains('@') => texts.push(text),
+            SearchTerm::Id(_)
+            | SearchTerm::Respelled(_)
+            | SearchTerm::Hint(_)
+            | SearchTerm::OrderNumber(_)
+            | SearchTerm::Paid(_) => {}
+        }
+    }
+    if texts.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut findings = Vec::new();
+    for account in providers {
+        account.ensure_state_loaded().await;
+        findings.extend(account.findings_in(store));
+    }
+    findings.retain(|finding| finding.record.is_none());
+    findings.sort_by_key(|finding| std::cmp::Reverse(finding.at));
+    let mut charges = with_orders(store, findings).await?;
+    if texts.iter().any(|text| text.contains('@')) {
+        add_payers(providers, &mut charges).await;
+    }
+    let mut purchases = BTreeSet::new();
+    charges.retain(|charge| {
+        texts.iter().any(|text| charge.is_named_by(text))
+            && purchases.insert(charge.finding.purchase())
+    });
+    Ok(charges.into_iter().map(RowlessCharge::into_match).collect())
+}

@@ -1,0 +1,7 @@
+//! Answers questions about customers: their purchases, their charges and the refunds that they are owed.
+
+pub mod customer_search;
+pub mod find_charge;
+pub mod inquiry;
+pub mod payer;
+pub mod refunds;

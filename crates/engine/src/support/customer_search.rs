@@ -1,0 +1,168 @@
+//! Searches for one term of a customer's message in our database, and for an e-mail address at the providers too.
+//!
+//! Many shops keep the address only at the provider, or in a table that is not mapped. Nothing about a customer is saved.
+
+use std::sync::Arc;
+
+use crate::clock;
+use crate::lookup::account::ProviderAccountContext;
+use crate::lookup::calibration::calibrate_provider;
+use crate::support::find_charge::{has_finding, match_of_charge};
+use monitor::store_error::StoreError;
+use payments::balance::PAYER_HISTORY;
+use payments::evidence::ObservedCharge;
+use payments::names::PaymentDisplayInfo;
+use payments::policy::ChargeFilter;
+use payments::query::TimeWindow;
+use provider::{HttpProvider, ListNotRead};
+use reconcile::{DatabaseRowMatches, PaymentRow};
+use store::postgres::PgStore;
+use triage::candidates::{MatchedField, PaymentSearchMatch};
+use triage::search_result::{SearchRemark, SearchResult};
+use triage::search_term::SearchTerm;
+
+/// The most customers of one address whose charges are listed. A checkout may create one for each purchase.
+pub const MAX_CUSTOMERS_PER_ADDRESS: usize = 10;
+
+pub async fn search_term(
+    store: &PgStore,
+    providers: &[Arc<ProviderAccountContext>],
+    term: &SearchTerm,
+) -> Result<SearchResult, StoreError> {
+    let mut result = Box::pin(store.search_payments_and_orders(term)).await?;
+    let Some(address) = term.address() else {
+        return Ok(result);
+    };
+    for account in providers {
+        let listed = Box::pin(list_charges(store, account.provider(), address)).await;
+        if let Some(why) = listed.gap {
+            let provider = account.name().clone();
+            result.add_remark(SearchRemark::CustomersNotRead { provider, why });
+        }
+        if !listed.charges.is_empty() {
+            result.add(Box::pin(match_charges(store, account, listed.charges)).await?);
+        }
+    }
+    Ok(result)
+}
+
+#[derive(Default)]
+struct ChargesOfAddress {
+    charges: Vec<ObservedCharge>,
+    /// Why there may be more.
+    gap: Option<String>,
+}
+
+async fn list_charges(store: &PgStore, provider: &HttpProvider, address: &str) -> ChargesOfAddress {
+    let mut listed = ChargesOfAddress::default();
+    let customers = provider
+        .find_customers(address)
+        .await
+        .unwrap_or_else(|error| {
+            let why = match error {
+                ListNotRead::Forbidden => "the key may not read customers",
+                ListNotRead::Failed => "its customers could not be read",
+            };
+            listed.gap = Some(why.to_owned());
+            Vec::new()
+        });
+    if customers.is_empty() {
+        return listed;
+    }
+    if customers.len() > MAX_CUSTOMERS_PER_ADDRESS {
+        listed.gap = Some(format!(
+            "more than {MAX_CUSTOMERS_PER_ADDRESS} customers have it"
+        ));
+    }
+    // The calibration learns which fields of a charge name our orders.
+    calibrate_provider(store, provider).await;
+    let to = clock::now().0;
+    let history = [TimeWindow {
+        from: PAYER_HISTORY.before(to),
+        to,
+    }];
+    for customer in customers.iter().take(MAX_CUSTOMERS_PER_ADDRESS) {
+        match provider
+            .list_charges_of_customer(customer, &history, None)
+            .await
+        {
+            Some(Ok(charges)) => listed.charges.extend(charges),
+            Some(Err(why)) => listed.gap = Some(why),
+            None => listed.gap = Some("its adapter cannot list a customer's charges".to_owned()),
+        }
+    }
+    listed
+}
+
+/// Returns the purchases that the ids of these charges lead to, and a remark for each charge that may not be ours.
+async fn match_charges(
+    store: &PgStore,
+    account: &ProviderAccountContext,
+    mut charges: Vec<ObservedCharge>,
+) -> Result<SearchResult, StoreError> {
+    let links = account.provider().charge_fields_holding_our_ids();
+    store
+        .attribute_charges_to_rows(&mut charges, &links)
+        .await?;
+    let (ties, _) = store.match_charges_to_rows(&charges).await?;
+    // Where other applications share the account, a customer of ours may be theirs too.
+    let is_own_customer = !ties.rows.is_empty() && account.scope.filter == ChargeFilter::default();
+    let mut result = SearchResult::default();
+    for (nth, charge) in charges.iter().enumerate() {
+        let rows = rows_of_purchase(&ties, nth);
+        if !rows.is_empty() || !charge.class.has_ever_moved_money() {
+            result.matches.extend(rows.into_iter().map(match_of_row));
+            continue;
+        }
+        let has_no_row = account.has_one_database()
+            && !ties.unreadable.contains_key(&nth)
+            && !ties.with_reused_id.contains(&nth);
+        let is_ours = is_own_customer
+            || ties.orders.contains_key(&nth)
+            || has_finding(store, account, charge).await;
+        if has_no_row && is_ours {
+            store.remember_rowless_charge(account.name(), charge);
+            result.matches.push(match_of_charge(charge));
+        } else {
+            result.add_remark(SearchRemark::UntiedCharge {
+                provider: account.name().clone(),
+                charge: charge.provider_ref.clone(),
+                money: charge.captured(),
+            });
+        }
+    }
+    store.add_names(&mut result.matches).await?;
+    Ok(result)
+}
+
+/// Returns the rows of the purchases to which a charge has its strongest tie.
+fn rows_of_purchase(ties: &DatabaseRowMatches, charge: usize) -> Vec<&PaymentRow> {
+    let mut own: Vec<_> = ties
+        .rows
+        .iter()
+        .filter(|hit| hit.charge == charge)
+        .collect();
+    own.sort_by_key(|hit| std::cmp::Reverse(hit.tie));
+    let Some(best) = own.first().copied() else {
+        return Vec::new();
+    };
+    own.retain(|hit| {
+        hit.tie == best.tie
+            || (hit.row.purchase_id() == best.row.purchase_id()
+                && hit.stored.tenant == best.stored.tenant)
+    });
+    own.into_iter().map(|hit| &*hit.row).collect()
+}
+
+fn match_of_row(row: &PaymentRow) -> PaymentSearchMatch {
+    PaymentSearchMatch {
+        id: row.id.clone(),
+        order: row.order.clone(),
+        payment: Some(row.payment.clone()),
+        field: MatchedField::Email,
+        money: row.money.clone(),
+        at: Some(row.created_at),
+        matched: MatchedField::Email.kind(),
+        names: PaymentDisplayInfo::default(),
+    }
+}

@@ -1,0 +1,170 @@
+//! Asks the provider for the other charges of a ticket's payer. Nothing about the payer is saved.
+
+use std::sync::Arc;
+
+use super::inquiry::SupportCaseData;
+use crate::clock;
+use crate::lookup::account::ProviderAccountContext;
+use monitor::store_error::StoreError;
+use payments::balance::{LOOK_ALIKE_WITHIN, PAYER_HISTORY, look_alikes};
+use payments::evidence::ObservedCharge;
+use payments::ids::{PaymentId, ProviderRef};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
+use provider::HttpProvider;
+use store::postgres::PgStore;
+use triage::candidates::MatchedField;
+use triage::case::{Charge, PayerCharges};
+use triage::search_term::SearchTerm;
+
+/// Lists the charges of the customer who paid the newest charge that the case's lookups have just found.
+pub async fn list_charges_of_payer(
+    store: &PgStore,
+    providers: &[Arc<ProviderAccountContext>],
+    inquiry: &SupportCaseData,
+) -> PayerCharges {
+    let own =
+        (inquiry.keys.iter()).filter(|key| !inquiry.case.is_key_of_customers_other_order(&key.id));
+    let found = own.flat_map(|key| {
+        key.asked.iter().flat_map(move |evidence| {
+            let charges = evidence.charges().iter();
+            charges.map(move |charge| (key, evidence, charge))
+        })
+    });
+    let paid = found.filter(|(.., charge)| {
+        charge.holds_money()
+            && charge.details.found_by.is_matched_by_id()
+            && charge.details.customer.is_some()
+    });
+    let Some((key, evidence, charge)) = paid.max_by_key(|(.., charge)| charge.made_at()) else {
+        return PayerCharges::default();
+    };
+    let account = providers
+        .iter()
+        .find(|one| *one.name() == evidence.provider);
+    let (Some(account), Some(customer), Some(at)) =
+        (account, &charge.details.customer, charge.made_at())
+    else {
+        return PayerCharges::default();
+    };
+    let now = clock::now().0;
+    let periods = [
+        TimeWindow {
+            from: PAYER_HISTORY.before(at),
+            to: now.max(at),
+        },
+        TimeWindow {
+            from: LOOK_ALIKE_WITHIN.before(at),
+            to: LOOK_ALIKE_WITHIN.after(at),
+        },
+    ];
+    let provider = account.provider();
+    let links = provider.charge_fields_holding_our_ids();
+    let query = (key.record.as_ref()).map(|record| {
+        ProviderLookUpQuery::for_idempotency_record(&record.detail, evidence.operator.clone())
+    });
+    let sent = store
+        .translate_to_provider_ids(query.as_slice(), &links)
+        .await;
+    let within = sent.unwrap_or_default().pop().and_then(|sent| sent.account);
+    let listed = async |mut charges: Vec<ObservedCharge>| {
+        charges.retain(|one| one.class.has_ever_moved_money());
+        let tied = store.attribute_charges_to_rows(&mut charges, &links).await;
+        tied.map(|_| charges).map_err(|error| error.to_string())
+    };
+    let charges = match provider
+        .list_charges_of_customer(customer, &periods, within.as_ref())
+        .await
+    {
+        None => return PayerCharges::default(),
+        Some(Ok(charges)) => listed(charges).await,
+        Some(Err(why)) => Err(why),
+    };
+    let charges = match charges {
+        Ok(charges) => charges,
+        Err(why) => {
+            return PayerCharges {
+                unanswered: Some(why),
+                ..PayerCharges::default()
+            };
+        }
+    };
+    // That no row stores a charge means something only in a shop whose rows store these ids.
+    let stores_ids = charges.iter().any(|one| !one.details.stored_by.is_empty());
+    let has_no_row = |one: &&ObservedCharge| {
+        stores_ids
+            && one.details.stored_by.is_empty()
+            && one.order.is_none()
+            && one.reference.is_none()
+            && one.made_at() > Some(at)
+    };
+    PayerCharges {
+        without_row: (charges.iter().filter(has_no_row))
+            .map(|one| one.provider_ref.clone())
+            .collect(),
+        charges: (charges.into_iter())
+            .map(|charge| Charge::looked_up(charge, now))
+            .collect(),
+        unanswered: None,
+    }
+}
+
+/// Returns a payment of the customer of a charge that has no row: one that stores the customer's id, or else one that
+/// stores another of the customer's charges.
+pub(crate) async fn find_payment_of_customer(
+    store: &PgStore,
+    provider: &HttpProvider,
+    charge: &ObservedCharge,
+) -> Result<Option<PaymentId>, StoreError> {
+    let (Some(customer), Some(at)) = (&charge.details.customer, charge.made_at()) else {
+        return Ok(None);
+    };
+    let rows = store
+        .search_payments(&SearchTerm::Id(customer.clone()))
+        .await?;
+    if let Some(row) = rows
+        .into_iter()
+        .find(|row| row.field == MatchedField::Customer)
+    {
+        return Ok(row.payment);
+    }
+    let history = [TimeWindow {
+        from: PAYER_HISTORY.before(at),
+        to: at,
+    }];
+    let listed = provider
+        .list_charges_of_customer(customer, &history, None)
+        .await;
+    // Without the list the charge stays unattributed, which claims nothing.
+    let mut earlier = listed.and_then(Result::ok).unwrap_or_default();
+    let links = provider.charge_fields_holding_our_ids();
+    store
+        .attribute_charges_to_rows(&mut earlier, &links)
+        .await?;
+    let mut rows = earlier.into_iter().flat_map(|one| one.details.stored_by);
+    Ok(rows.next().map(|row| row.payment))
+}
+
+/// Returns a later charge of the same customer that looks like this one.
+pub(crate) async fn find_repeat(
+    account: &ProviderAccountContext,
+    charge: &ObservedCharge,
+) -> Option<ProviderRef> {
+    let from = charge.made_at()?;
+    let period = [TimeWindow {
+        from,
+        to: LOOK_ALIKE_WITHIN.after(from),
+    }];
+    let connected = account
+        .tracked_charge(&charge.provider_ref)
+        .and_then(|saved| saved.account);
+    let later = account
+        .provider()
+        .list_charges_of_customer(
+            charge.details.customer.as_ref()?,
+            &period,
+            connected.as_ref(),
+        )
+        .await?
+        .ok()?;
+    Some(look_alikes(charge, &later).first()?.provider_ref.clone())
+}

@@ -1,0 +1,129 @@
+//! Reads the refunds or disputes of a whole account, for a provider that cannot list them by charge.
+//!
+//! The lookups of one batch share the list, so it is read once however many charges they find.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use tokio::sync::Mutex;
+
+use payments::evidence::LookupTraceEntry;
+use payments::ids::ProviderRef;
+
+use super::together::ListCacheKey;
+use super::{LookUpRunner, ProviderRequestOptions};
+use crate::adapter::object::{RefundOrDisputeLookUp, RefundsOrDisputes};
+use crate::adapter::{NotFoundPattern, Paging};
+use crate::response::json::{Json, JsonPointer};
+use crate::response::page;
+use crate::response::page::{ParsedChargePage, request_path_with_cursor};
+
+/// The maximum number of pages that are read from an account's list of refunds or disputes. There is a limit because an
+/// operator is waiting for the result.
+pub const MAX_REFUND_OR_DISPUTE_LIST_PAGES: usize = 10;
+
+pub(super) type RefundOrDisputeListCache =
+    Mutex<BTreeMap<ListCacheKey, Arc<AccountRefundOrDisputeList>>>;
+
+/// The request for all refunds or disputes of a provider account, and how to read its responses.
+pub(super) struct RefundOrDisputeListRequest<'r> {
+    pub target: &'r str,
+    pub items: &'r JsonPointer,
+    pub paging: &'r Paging,
+    pub empty: &'r [NotFoundPattern],
+}
+
+#[derive(Debug, Default)]
+pub(super) struct AccountRefundOrDisputeList {
+    pub items: Vec<Json>,
+    /// The reason why the list may lack some refunds or disputes.
+    gap: Option<String>,
+    steps: Vec<LookupTraceEntry>,
+}
+
+impl AccountRefundOrDisputeList {
+    /// Returns the refunds or disputes of one charge, or the reason why they are not known.
+    pub fn refunds_or_disputes_of_charge(
+        &self,
+        id: &ProviderRef,
+        follow_up: &RefundOrDisputeLookUp,
+    ) -> Result<Vec<Json>, String> {
+        let mut gap = self.gap.clone();
+        let mut own = Vec::new();
+        for item in &self.items {
+            match follow_up.charge_id_of_refund_or_dispute(item) {
+                Some(charge) if charge == id.as_str() => own.push(item.clone()),
+                Some(_) => {}
+                None => gap = Some("an entry of the list names no charge".to_owned()),
+            }
+        }
+        // One dispute that was not won shows that a charge is disputed, but a sum of refunds needs
+        // all of them.
+        let is_won = |entry: &Json| follow_up.won.as_ref().is_some_and(|won| won.holds(entry));
+        let is_enough = follow_up.topic == RefundsOrDisputes::Disputes && !own.iter().all(is_won);
+        gap.filter(|_| !is_enough).map_or(Ok(own), Err)
+    }
+}
+
+impl LookUpRunner<'_> {
+    /// Returns the refunds or disputes of the whole provider account, fetching the list only if it is not cached. The
+    /// requests that fetched it are added to the request trace `steps`, unless they are there already.
+    pub(super) async fn cached_account_refunds_or_disputes(
+        &self,
+        request: &RefundOrDisputeListRequest<'_>,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Arc<AccountRefundOrDisputeList> {
+        let key = (self.account.clone(), request.target.to_owned());
+        // The lock is held during the requests, so that parallel lookups wait for them.
+        let mut lists = self.account_lists.lock().await;
+        let list = if let Some(known) = lists.get(&key) {
+            Arc::clone(known)
+        } else {
+            let mut list = AccountRefundOrDisputeList::default();
+            list.gap = self
+                .fetch_account_refunds_or_disputes(request, &mut list)
+                .await
+                .err();
+            Arc::clone(lists.entry(key).or_insert(Arc::new(list)))
+        };
+        if !list.steps.first().is_some_and(|one| steps.contains(one)) {
+            steps.extend(list.steps.iter().cloned());
+        }
+        list
+    }
+
+    async fn fetch_account_refunds_or_disputes(
+        &self,
+        request: &RefundOrDisputeListRequest<'_>,
+        list: &mut AccountRefundOrDisputeList,
+    ) -> Result<(), String> {
+        let expected = ProviderRequestOptions {
+            absent: request.empty,
+            ..ProviderRequestOptions::default()
+        };
+        let mut cursor: Option<String> = None;
+        for _ in 0..MAX_REFUND_OR_DISPUTE_LIST_PAGES {
+            let target = match &cursor {
+                Some(cursor) => request_path_with_cursor(request.target, request.paging, cursor),
+                None => request.target.to_owned(),
+            };
+            let response = self.send_follow_up_request(expected, &target, &mut list.steps);
+            let Some(json) = response.await? else {
+                return Ok(());
+            };
+            let items = page::json_list_at(&json, request.items)?;
+            list.items.extend_from_slice(items);
+            cursor = ParsedChargePage::from_item_count(items.len()).next(
+                &json,
+                request.paging,
+                cursor.as_ref(),
+            )?;
+            if cursor.is_none() {
+                return Ok(());
+            }
+        }
+        Err(format!(
+            "the list has more than {MAX_REFUND_OR_DISPUTE_LIST_PAGES} pages"
+        ))
+    }
+}

@@ -1,0 +1,227 @@
+//! Completes a charge whose first response is incomplete: an abridged list item, or a charge whose
+//! refunds or disputes need a separate request.
+
+use payments::evidence::{ChargeStatusClass, DisputeState, LookupTraceEntry};
+use payments::ids::ProviderRef;
+use payments::query::ProviderLookUpQuery;
+
+use super::account_list::RefundOrDisputeListRequest;
+use super::follow::request_path_for_provider_id;
+use super::{LookUpCompleteness, LookUpRunner, ProviderRequestOptions, no_response_outcome};
+use crate::adapter::object::{RefundOrDisputeListScope, RefundOrDisputeLookUp, RefundsOrDisputes};
+use crate::adapter::template::AllowedIdCharacters;
+use crate::response::json::Json;
+use crate::response::read::ParsedProviderCharge;
+use crate::response::{page, read};
+
+/// The JSON field under which separately fetched refunds or disputes are added to a charge, so that the adapter's
+/// fields and states can refer to them.
+const FOLLOW_UP_JSON_FIELD: &str = "follow_up";
+
+/// Once a provider lookup has sent this many requests, it no longer fetches the full details of other customers'
+/// charges.
+const MAX_REQUESTS_BEFORE_SKIPPING_OTHERS: usize = 30;
+
+impl LookUpRunner<'_> {
+    /// Fetches the full object for an abridged item of a charge list. An item that carries none of our ids can never
+    /// decide a payment's outcome, so it is fetched only to learn an id that another payment row may store.
+    pub(super) async fn fetch_full_object(
+        &self,
+        listed: ParsedProviderCharge,
+        query: &ProviderLookUpQuery,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<ParsedProviderCharge, LookUpCompleteness> {
+        let Some(id) = &listed.own_id else {
+            return Ok(listed);
+        };
+        let whole = match self.known.values().find(|one| one.refs.contains(id)) {
+            Some(known) => Some(known.clone()),
+            None if listed.has_any_id_of_payment(query) => {
+                self.fetch_object_by_provider_id(id, steps).await?
+            }
+            None if self.needs_full_object_for_matching(&listed, query, steps) => {
+                let Ok(Some(whole)) = self.fetch_object_by_provider_id(id, steps).await else {
+                    return Ok(listed);
+                };
+                Some(whole)
+            }
+            None => return Ok(listed),
+        };
+        let unknown = || {
+            no_response_outcome(format!(
+                "the provider lists {id}, but does not know that id"
+            ))
+        };
+        Ok(whole
+            .ok_or_else(unknown)?
+            .merge_ids_from_related_object(&listed))
+    }
+
+    /// Whether a list item must be fetched in full to find out which payment it belongs to. That is so if the shop
+    /// links none of its own ids to charges, and stores the ids of the provider's main kind of object, which list items
+    /// lack. For example, PayPal lists captures and not orders.
+    fn needs_full_object_for_matching(
+        &self,
+        listed: &ParsedProviderCharge,
+        query: &ProviderLookUpQuery,
+        steps: &[LookupTraceEntry],
+    ) -> bool {
+        query.provider_ref.is_some()
+            && !listed.object.is_empty()
+            && self.adapter.links.is_empty()
+            && self.adapter.used_objects.is_empty()
+            && steps.len() < MAX_REQUESTS_BEFORE_SKIPPING_OTHERS
+    }
+
+    /// Fetches the refunds or disputes of a successful charge, and parses the charge again with them added.
+    pub(super) async fn add_refunds_or_disputes_to_charge(
+        &self,
+        mut charge: ParsedProviderCharge,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> ParsedProviderCharge {
+        let object = self.adapter.object_kind_by_name(&charge.object);
+        let source = charge.source.take();
+        let source = source.filter(|_| charge.class == ChargeStatusClass::Succeeded);
+        let Some((follow_up, json)) = object.follow_up.as_ref().zip(source) else {
+            return charge;
+        };
+        let named = follow_up
+            .id
+            .as_ref()
+            .and_then(|at| json.value_at(at)?.scalar_text());
+        let id = named.map(ProviderRef::new).or(charge.own_id.clone());
+        let why = match self
+            .fetch_charge_refunds_or_disputes(follow_up, id, steps)
+            .await
+        {
+            Ok(entries) => {
+                let entries = self
+                    .fetch_refund_or_dispute_details(follow_up, entries, steps)
+                    .await;
+                let dispute = dispute_state(follow_up, &entries);
+                let json = json.with_object_member(FOLLOW_UP_JSON_FIELD, Json::List(entries));
+                let mut whole = read::parse_charge(self.adapter, object, &json);
+                whole.source = None;
+                if let Some(state) = dispute {
+                    whole.set_dispute_state(state);
+                }
+                return whole.merge_ids_from_related_object(&charge);
+            }
+            Err(why) => why,
+        };
+        match (follow_up.topic, &mut charge.whole) {
+            (RefundsOrDisputes::Refunds, whole) => {
+                *whole = Err(format!("the charge's refunds could not be read ({why})"));
+            }
+            (RefundsOrDisputes::Disputes, Ok(whole)) => whole.details.caveats.push(format!(
+                "The disputes of {} could not be read ({why}).",
+                whole.provider_ref
+            )),
+            (RefundsOrDisputes::Disputes, Err(_)) => {}
+        }
+        charge
+    }
+
+    /// Replaces each abridged refund or dispute by its full object, where that can be fetched.
+    async fn fetch_refund_or_dispute_details(
+        &self,
+        follow_up: &RefundOrDisputeLookUp,
+        mut entries: Vec<Json>,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Vec<Json> {
+        let Some(request) = &follow_up.entry else {
+            return entries;
+        };
+        for entry in &mut entries {
+            let id = entry.value_at(&request.id).and_then(Json::scalar_text);
+            let path = id.map(|id| {
+                request_path_for_provider_id(
+                    &request.path,
+                    &ProviderRef::new(id),
+                    AllowedIdCharacters::Any,
+                )
+            });
+            if let Some(Ok(path)) = path
+                && let Ok(Some(whole)) = self
+                    .send_request(ProviderRequestOptions::default(), &path, steps)
+                    .await
+                && whole.value_at(&request.id) == entry.value_at(&request.id)
+            {
+                *entry = whole;
+            }
+        }
+        entries
+    }
+
+    async fn fetch_charge_refunds_or_disputes(
+        &self,
+        follow_up: &RefundOrDisputeLookUp,
+        id: Option<ProviderRef>,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Vec<Json>, String> {
+        const MISSING_ID_MESSAGE: &str = "the charge has no id that the request can carry";
+        let id = id.ok_or(MISSING_ID_MESSAGE)?;
+        let target = request_path_for_provider_id(&follow_up.path, &id, AllowedIdCharacters::Any)
+            .map_err(|_| MISSING_ID_MESSAGE)?;
+        match &follow_up.extent {
+            RefundOrDisputeListScope::Charge { more } => {
+                let response =
+                    self.send_follow_up_request(ProviderRequestOptions::default(), &target, steps);
+                let json = response.await?.unwrap_or(Json::Null);
+                let items = page::json_list_at(&json, &follow_up.items)?;
+                if let Some(more) = more
+                    && json.value_at(more) != Some(&Json::Truth(false))
+                {
+                    return Err("the list may have more than one page".to_owned());
+                }
+                let is_foreign =
+                    |item| follow_up.charge_id_of_refund_or_dispute(item) != Some(id.as_str());
+                if follow_up.refers_to.is_some() && items.iter().any(is_foreign) {
+                    return Err("the list has entries of other charges".to_owned());
+                }
+                Ok(items.to_vec())
+            }
+            RefundOrDisputeListScope::Account { paging, empty } => {
+                let request = RefundOrDisputeListRequest {
+                    target: &target,
+                    items: &follow_up.items,
+                    paging,
+                    empty,
+                };
+                let list = self
+                    .cached_account_refunds_or_disputes(&request, steps)
+                    .await;
+                list.refunds_or_disputes_of_charge(&id, follow_up)
+            }
+        }
+    }
+
+    pub(super) async fn send_follow_up_request(
+        &self,
+        expected: ProviderRequestOptions<'_>,
+        target: &str,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Option<Json>, String> {
+        match self.send_request(expected, target, steps).await {
+            Ok(json) => Ok(json),
+            Err(LookUpCompleteness::NoResponse { why, .. }) => Err(why),
+            Err(_) => Err("the provider gave no usable response".to_owned()),
+        }
+    }
+}
+
+/// Returns the state of a charge's disputes, if it has any and the adapter says how they end.
+fn dispute_state(follow_up: &RefundOrDisputeLookUp, disputes: &[Json]) -> Option<DisputeState> {
+    if disputes.is_empty() || (follow_up.won.is_none() && follow_up.lost.is_none()) {
+        return None;
+    }
+    let is_lost = |one: &Json| follow_up.lost.as_ref().is_some_and(|lost| lost.holds(one));
+    let is_won = |one: &Json| follow_up.won.as_ref().is_some_and(|won| won.holds(one));
+    Some(if disputes.iter().any(is_lost) {
+        DisputeState::Lost
+    } else if disputes.iter().all(is_won) {
+        DisputeState::Won
+    } else {
+        DisputeState::Open
+    })
+}

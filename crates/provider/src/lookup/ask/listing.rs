@@ -1,0 +1,262 @@
+//! Lists everything that happened in a period, for live reconciliation.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::try_join_all;
+
+use payments::evidence::{ChargeStatusClass, LookupTraceEntry, ObservedCharge};
+use payments::ids::{ProviderAccount, ProviderRef};
+use payments::links::ChargeMetadataFields;
+use payments::query::TimeWindow;
+use payments::time::{Instant, Seconds};
+use reconcile::ChangeListPage;
+
+use super::parts::split_off_newest_request_period;
+use super::{LookUpCompleteness, LookUpRunner};
+use crate::adapter::object::ProviderObjectKind;
+use crate::adapter::{
+    ChargeListTimeFilter, ListedChargeDetail, LookUpDefinition, ProviderFilterSupport,
+};
+use crate::response::checkout;
+use crate::response::read::ParsedProviderCharge;
+
+/// The number of pages of a [`ChargeListCursor`] that are in memory at once.
+const MAX_PAGES_IN_MEMORY: usize = 6;
+
+/// The maximum number of charges whose enclosing objects, such as Checkout Sessions, are fetched one by one. For more
+/// charges, listing those objects is cheaper.
+pub(super) const MAX_INDIVIDUAL_FETCHES: usize = 2;
+
+/// Most customers pay within this time of opening a checkout. Older wrapper objects, such as Checkout Sessions, are
+/// fetched one by one.
+pub(super) const TYPICAL_CHECKOUT_DURATION: Seconds = Seconds(3_600);
+
+/// The pagination position in the provider's list of the charges made in a period. It describes the part of the list
+/// that has not been read yet.
+#[derive(Debug)]
+pub struct ChargeListCursor {
+    window: TimeWindow,
+    account: Option<ProviderAccount>,
+    cursor: Option<String>,
+    /// The number of pages that are read at once.
+    pages: usize,
+    /// The objects that wrap a charge, such as Checkout Sessions, that have been listed and may belong to charges on
+    /// later pages.
+    wrappers: Vec<ParsedProviderCharge>,
+    wrappers_listed_from: Option<Instant>,
+}
+
+impl From<TimeWindow> for ChargeListCursor {
+    fn from(window: TimeWindow) -> Self {
+        Self {
+            window,
+            account: None,
+            cursor: None,
+            pages: MAX_PAGES_IN_MEMORY,
+            wrappers: Vec::new(),
+            wrappers_listed_from: None,
+        }
+    }
+}
+
+impl ChargeListCursor {
+    /// Returns a cursor for the same list of charges in another account at the provider, such as a connected account.
+    #[must_use]
+    pub fn in_account(self, account: Option<ProviderAccount>) -> Self {
+        Self { account, ..self }
+    }
+
+    /// Starts at a page that [`ChargePageBatch::restart`] has named, and not at the newest charge.
+    #[must_use]
+    pub fn starting_at(self, cursor: Option<String>) -> Self {
+        Self { cursor, ..self }
+    }
+
+    #[must_use]
+    pub fn page_by_page(self) -> Self {
+        Self { pages: 1, ..self }
+    }
+}
+
+/// The charges from a few pages of a provider's list, read through a [`ChargeListCursor`].
+#[derive(Debug)]
+pub struct ChargePageBatch {
+    pub charges: Vec<ObservedCharge>,
+    /// The fields of each charge that may hold our ids, in the same order as the charges.
+    pub fields: Vec<ChargeMetadataFields>,
+    pub requests: usize,
+    /// The cursor for the remaining pages of the charge list, or `None` at the end of the list.
+    pub rest: Option<ChargeListCursor>,
+    /// The first of these pages, if the list has no filter by time and has ended. Older periods can be read from there.
+    pub restart: Option<String>,
+}
+
+/// The charges that were refunded or disputed during a period.
+#[derive(Debug, Default)]
+pub struct RefundAndDisputeListResult {
+    /// The primary provider ids of the refunded or disputed charges.
+    pub charges: BTreeSet<ProviderRef>,
+    /// The names of the lists that could not be read to their end.
+    pub refused: BTreeSet<String>,
+}
+
+impl LookUpRunner<'_> {
+    /// Reads the next pages of a list. Fails if the list cannot be read completely.
+    pub async fn read_next_pages(
+        &mut self,
+        look_up: &LookUpDefinition,
+        mut list: ChargeListCursor,
+    ) -> Result<ChargePageBatch, LookUpCompleteness> {
+        self.account.clone_from(&list.account);
+        let cursor = list.cursor.take();
+        let is_one_list = look_up.location_parameter.is_none() && look_up.longest_period.is_none();
+        let first_page = (cursor.clone())
+            .filter(|_| is_one_list && look_up.sorting == ChargeListTimeFilter::NewestFirst);
+        let (period, older) = split_off_newest_request_period(look_up, list.window);
+        let mut listed = self.list_of_time(look_up, period, cursor, list.pages).await;
+        let has_more = match listed.rest {
+            LookUpCompleteness::Complete => {
+                list.window = older.unwrap_or(period);
+                older.is_some()
+            }
+            LookUpCompleteness::TooLong(_) => true,
+            rest @ (LookUpCompleteness::Unpaged
+            | LookUpCompleteness::FilterIgnored
+            | LookUpCompleteness::NoResponse { .. }
+            | LookUpCompleteness::NotAsked(_)
+            | LookUpCompleteness::Unsupported(_)) => return Err(rest),
+        };
+        list.cursor = listed.cursor;
+        let steps = &mut listed.steps;
+        // A declined attempt says nothing about its payment intent, which a later attempt may have paid.
+        let charges = listed
+            .charges
+            .into_iter()
+            .map(ParsedProviderCharge::detach_from_intent_if_declined);
+        let mut charges = self.add_parents_to_charges(charges.collect(), steps).await;
+        checkout::assign_checkout_to_paying_charge(&mut charges);
+        for object in self.adapter.wrapper_object_kinds_in_use() {
+            self.copy_enclosing_object_ids_to_charges(object, &mut charges, &mut list, steps)
+                .await?;
+        }
+        let mut observed = Vec::with_capacity(charges.len());
+        let mut fields = Vec::with_capacity(charges.len());
+        for charge in charges {
+            let mut charge = match look_up.detail {
+                ListedChargeDetail::Whole => self.add_dispute_outcome(charge, steps).await,
+                ListedChargeDetail::Abridged => charge,
+            };
+            fields.push(std::mem::take(&mut charge.link_fields));
+            observed.push(charge.into_listed().map_err(super::no_response_outcome)?);
+        }
+        Ok(ChargePageBatch {
+            charges: observed,
+            fields,
+            requests: steps.len(),
+            restart: first_page.filter(|_| !has_more),
+            rest: has_more.then_some(list),
+        })
+    }
+
+    /// Finds the object of the given kind that wraps each charge, such as its Checkout Session, and copies that
+    /// object's id and the ids of ours that it carries to the charge.
+    async fn copy_enclosing_object_ids_to_charges(
+        &mut self,
+        object: &ProviderObjectKind,
+        charges: &mut [ParsedProviderCharge],
+        list: &mut ChargeListCursor,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<(), LookUpCompleteness> {
+        let oldest = charges.iter().filter_map(|one| one.created_at).min();
+        let newest = charges.iter().filter_map(|one| one.created_at).max();
+        if let (Some(oldest), Some(newest), Some(look_up)) = (
+            oldest,
+            newest,
+            self.adapter.look_up_listing_objects_by_time(object),
+        ) && charges.len() > MAX_INDIVIDUAL_FETCHES
+        {
+            let window = TimeWindow {
+                from: TYPICAL_CHECKOUT_DURATION.before(oldest),
+                to: list.wrappers_listed_from.unwrap_or(newest).min(newest),
+            };
+            let listed = self
+                .list_of_time(look_up, window, None, self.limits.pages)
+                .await;
+            steps.extend(listed.steps);
+            if matches!(listed.rest, LookUpCompleteness::NoResponse { .. }) {
+                return Err(listed.rest);
+            }
+            list.wrappers.extend(listed.charges);
+            list.wrappers_listed_from = Some(window.from);
+        }
+        for charge in charges
+            .iter_mut()
+            .filter(|one| one.class != ChargeStatusClass::Failed)
+        {
+            let wrapper = match list.wrappers.iter().find(|one| one.shares_id_with(charge)) {
+                Some(listed) => Some(listed.clone()),
+                None => {
+                    self.fetch_checkout_or_invoice_of_charge(charge, object, steps)
+                        .await?
+                }
+            };
+            if let Some(wrapper) = wrapper {
+                *charge = charge.clone().merge_ids_from_related_object(&wrapper);
+            }
+        }
+        // Later pages hold older charges, and a wrapper is older than its charge.
+        list.wrappers
+            .retain(|one| oldest.is_none() || one.created_at <= oldest);
+        Ok(())
+    }
+
+    /// Reads the next pages of one list of refunds or disputes.
+    pub async fn read_changes(
+        &self,
+        look_up: &LookUpDefinition,
+        window: TimeWindow,
+        cursor: Option<String>,
+    ) -> Result<ChangeListPage, LookUpCompleteness> {
+        let listed = self
+            .list_of_time(look_up, window, cursor, self.limits.pages)
+            .await;
+        let has_more = matches!(listed.rest, LookUpCompleteness::TooLong(_));
+        // An unsorted list would have to be read to its end in every round.
+        let is_refused = look_up.support == ProviderFilterSupport::Optional
+            && (matches!(
+                listed.rest,
+                LookUpCompleteness::Unsupported(_) | LookUpCompleteness::FilterIgnored
+            ) || (has_more && look_up.sorting == ChargeListTimeFilter::Unsorted));
+        if !is_refused && !has_more && listed.rest != LookUpCompleteness::Complete {
+            return Err(listed.rest);
+        }
+        let charges = listed.charges.iter();
+        Ok(ChangeListPage {
+            charges: charges
+                .filter_map(ParsedProviderCharge::referenced_object_id)
+                .cloned()
+                .collect(),
+            rest: listed.cursor.filter(|_| has_more && !is_refused),
+            is_refused,
+            requests: listed.steps.len(),
+        })
+    }
+
+    /// Lists the refunds and disputes of a short period.
+    pub async fn list_refunds_and_disputes(
+        &self,
+        window: TimeWindow,
+    ) -> Result<RefundAndDisputeListResult, LookUpCompleteness> {
+        let lists = self.adapter.changes.iter();
+        let pages =
+            try_join_all(lists.map(|look_up| self.read_changes(look_up, window, None))).await?;
+        let mut changes = RefundAndDisputeListResult::default();
+        for (look_up, page) in self.adapter.changes.iter().zip(pages) {
+            if page.is_refused || page.rest.is_some() {
+                changes.refused.insert(look_up.name.clone());
+            }
+            changes.charges.extend(page.charges);
+        }
+        Ok(changes)
+    }
+}

@@ -1,0 +1,121 @@
+//! Reads a list by time as one list, although the provider may need a request for each month of the
+//! period or for each location.
+
+use std::collections::BTreeSet;
+
+use payments::query::TimeWindow;
+
+use super::{FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, LookUpRunner};
+use crate::adapter::LookUpDefinition;
+use crate::adapter::template::LookUpSkipReason;
+
+/// Separates the request path from the provider's cursor in the position of a list that takes several requests. A
+/// request never contains this character.
+const CURSOR_SEPARATOR: char = ' ';
+
+/// One of the requests into which a charge list is split, for a provider that needs a request for each month or each
+/// merchant location.
+struct ChargeListSubrequest {
+    window: TimeWindow,
+    target: String,
+}
+
+impl LookUpRunner<'_> {
+    /// Lists the charges of a time window, starting at `cursor`. The listing stops at the first sub-period or merchant
+    /// location that has more than `pages` pages.
+    pub(crate) async fn list_of_time(
+        &self,
+        look_up: &LookUpDefinition,
+        window: TimeWindow,
+        cursor: Option<String>,
+        pages: usize,
+    ) -> FetchedChargeList {
+        let mut listed = FetchedChargeList::starting_at_cursor(None);
+        let parts = match self.requests_for_period(look_up, window) {
+            Ok(parts) => parts,
+            Err(why) => {
+                listed.rest = LookUpCompleteness::NotAsked(why);
+                return listed;
+            }
+        };
+        let resumed = cursor
+            .as_deref()
+            .and_then(|at| at.split_once(CURSOR_SEPARATOR));
+        let first = resumed.and_then(|(target, cursor)| {
+            let nth = parts.iter().position(|part| part.target == target)?;
+            listed.cursor = Some(cursor.to_owned());
+            Some(nth)
+        });
+        for ChargeListSubrequest { window, target } in parts.iter().skip(first.unwrap_or(0)) {
+            let wanted = ListedChargeRequirement::MadeIn(Some(*window));
+            let (Ok(rest) | Err(rest)) = self
+                .read_list_pages(look_up, target, pages, wanted, &mut listed)
+                .await;
+            listed.rest = listed.rest.max(rest);
+            if listed.rest > LookUpCompleteness::Unpaged {
+                let cursor = listed.cursor.take();
+                listed.cursor = cursor.map(|cursor| format!("{target}{CURSOR_SEPARATOR}{cursor}"));
+                break;
+            }
+        }
+        if parts.len() > 1 {
+            // Periods share their boundaries, and the default location may be one of the others.
+            let mut seen = BTreeSet::new();
+            let charges = &mut listed.charges;
+            charges.retain(|one| one.own_id.clone().is_none_or(|id| seen.insert(id)));
+        }
+        listed
+    }
+
+    /// Returns the requests that list a period's charges, one for each sub-period and merchant location, with the
+    /// newest sub-period first.
+    fn requests_for_period(
+        &self,
+        look_up: &LookUpDefinition,
+        window: TimeWindow,
+    ) -> Result<Vec<ChargeListSubrequest>, LookUpSkipReason> {
+        let mut paths = Vec::new();
+        if look_up.location_parameter.is_none() || self.adapter.locations.is_empty() {
+            paths.push(look_up.path.clone());
+        }
+        if let Some(parameter) = &look_up.location_parameter {
+            for location in self.adapter.locations.union(&self.locations) {
+                let mut path = look_up.path.clone();
+                path.add_parameter(parameter, location);
+                paths.push(path);
+            }
+        }
+        let mut parts = Vec::new();
+        let mut unread = Some(window);
+        while let Some(rest) = unread {
+            let (window, older) = split_off_newest_request_period(look_up, rest);
+            unread = older;
+            for path in &paths {
+                let target = path.fill_for_period(window)?;
+                parts.push(ChargeListSubrequest { window, target });
+            }
+        }
+        Ok(parts)
+    }
+}
+
+/// Splits a period into its newest part that is short enough for one provider request, and the older remainder if there
+/// is one.
+pub(super) fn split_off_newest_request_period(
+    look_up: &LookUpDefinition,
+    window: TimeWindow,
+) -> (TimeWindow, Option<TimeWindow>) {
+    let cut = look_up
+        .longest_period
+        .map(|longest| longest.before(window.to));
+    match cut.filter(|cut| *cut > window.from) {
+        Some(cut) => (
+            TimeWindow {
+                from: cut,
+                ..window
+            },
+            Some(TimeWindow { to: cut, ..window }),
+        ),
+        None => (window, None),
+    }
+}

@@ -1,0 +1,331 @@
+//! Lets the lookups of several payments share their requests and run at the same time.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::stream::{self, StreamExt as _};
+
+use payments::ids::ProviderAccount;
+use payments::query::ProviderLookUpQuery;
+
+use super::{
+    FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, LookUpRequestLog, LookUpRunner,
+};
+use crate::adapter::template::LookUpIdKind;
+use crate::adapter::{LookUpConsistency, LookUpDefinition, LookUpResponseShape, template};
+use crate::lookup::reply::AttemptPeriodListing;
+use crate::transport::get_only::OnRateLimit;
+use crate::transport::rate_limit::MultiIdSearchSyntax;
+
+/// The number of lookups or searches that run at the same time.
+pub const MAX_CONCURRENT_LOOK_UPS: usize = 12;
+
+/// The key of a cached list: the provider account and the request that fetched the list.
+pub(super) type ListCacheKey = (Option<ProviderAccount>, String);
+
+pub(super) type ChargeListCache = BTreeMap<ListCacheKey, FetchedChargeList>;
+
+/// Selects which provider searches are sent in advance for a batch of payments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum SearchesToPrefetch {
+    /// Prefetches only the searches that cover several payments, because a payment may turn out not to need a search of
+    /// its own.
+    Combined,
+    All,
+}
+
+/// A provider search for the charges of one payment.
+#[derive(Clone)]
+struct PaymentSearch<'a> {
+    key: ListCacheKey,
+    look_up: &'a LookUpDefinition,
+    query: &'a ProviderLookUpQuery,
+}
+
+impl<'a> LookUpRunner<'a> {
+    /// Returns a separate lookup runner for concurrent requests, which shares the prefetched charge lists.
+    pub fn new_runner_for_account(&self, account: Option<ProviderAccount>) -> Self {
+        Self {
+            queries: self.queries,
+            adapter: self.adapter,
+            client: self.client,
+            on_rate_limit: OnRateLimit::Retry,
+            limits: self.limits,
+            spans: Arc::clone(&self.spans),
+            attempt_period: self.attempt_period,
+            deadline: self.deadline,
+            account,
+            lists: BTreeMap::new(),
+            shared: Arc::clone(&self.shared),
+            account_lists: Arc::clone(&self.account_lists),
+            cut_short: self.cut_short.clone(),
+            known: BTreeMap::new(),
+            wrappers: BTreeMap::new(),
+            locations: self.locations.clone(),
+        }
+    }
+
+    pub(super) fn cached_list(&self, key: &ListCacheKey) -> Option<&FetchedChargeList> {
+        self.lists.get(key).or_else(|| self.shared.get(key))
+    }
+
+    /// Fetches in advance the lists of charges that several payments of the batch need.
+    pub async fn prefetch_shared_lists(&mut self) {
+        self.on_rate_limit = OnRateLimit::Retry;
+        let queries = self.queries;
+        let adapter = self.adapter;
+        for query in queries {
+            let is_shared = self
+                .spans
+                .period_covering_payment(query)
+                .is_some_and(|span| span.records > 1);
+            if !is_shared || self.attempt_period == AttemptPeriodListing::Skip {
+                continue;
+            }
+            self.account.clone_from(&query.account);
+            for look_up in &adapter.look_ups {
+                if look_up.matched.is_none()
+                    && adapter.should_send_look_up(look_up, query.provider_ref.as_ref())
+                {
+                    // A lookup that cannot be sent is reported when its payment's turn comes.
+                    let _ = self
+                        .fetch_list_cached(look_up, query, &mut LookUpRequestLog::new())
+                        .await;
+                }
+            }
+        }
+        let all: Vec<&ProviderLookUpQuery> = queries.iter().collect();
+        let mut found = self
+            .prefetch_searches(&all, SearchesToPrefetch::Combined)
+            .await;
+        self.lists.append(&mut found);
+        self.shared = Arc::new(std::mem::take(&mut self.lists));
+    }
+
+    /// Fetches all pages of the provider's list of the charges that carry one of a payment's ids.
+    pub(super) async fn list_charges_for_payment(
+        &self,
+        look_up: &LookUpDefinition,
+        target: &str,
+        query: &ProviderLookUpQuery,
+    ) -> FetchedChargeList {
+        self.read_whole_list(
+            look_up,
+            target,
+            ListedChargeRequirement::for_look_up(look_up, query, None),
+        )
+        .await
+    }
+
+    async fn read_whole_list(
+        &self,
+        look_up: &LookUpDefinition,
+        target: &str,
+        wanted: ListedChargeRequirement<'_>,
+    ) -> FetchedChargeList {
+        let mut list = FetchedChargeList::starting_at_cursor(None);
+        let (Ok(rest) | Err(rest)) = self
+            .read_list_pages(look_up, target, self.limits.pages, wanted, &mut list)
+            .await;
+        list.rest = rest;
+        list
+    }
+
+    /// Returns the requests that list a payment's charges by one of our own ids.
+    fn search_requests_for_payment(
+        &self,
+        query: &'a ProviderLookUpQuery,
+    ) -> Vec<PaymentSearch<'a>> {
+        let adapter = self.adapter;
+        let applies = |look_up: &&LookUpDefinition| {
+            !matches!(look_up.matched, None | Some(LookUpIdKind::ProviderRef))
+                && matches!(look_up.shape, LookUpResponseShape::List { .. })
+                && adapter.should_send_look_up(look_up, query.provider_ref.as_ref())
+        };
+        let search = |look_up| {
+            let target = self
+                .build_request_path(look_up, query, self.spans.period_covering_payment(query))
+                .ok()?;
+            Some(PaymentSearch {
+                key: (query.account.clone(), target),
+                look_up,
+                query,
+            })
+        };
+        adapter
+            .look_ups
+            .iter()
+            .filter(applies)
+            .filter_map(search)
+            .collect()
+    }
+
+    /// Returns the cached results of those charge searches for a payment that have already been sent.
+    pub(super) fn cached_search_results(
+        &self,
+        query: &'a ProviderLookUpQuery,
+    ) -> Vec<&FetchedChargeList> {
+        let searches = self.search_requests_for_payment(query);
+        searches
+            .iter()
+            .filter_map(|search| self.cached_list(&search.key))
+            .collect()
+    }
+
+    /// Runs the provider searches for these payments in advance, skipping those that were already run. Once a search
+    /// has found a payment's paid charge, only the search by order id is still run for that payment.
+    pub(super) async fn prefetch_searches(
+        &self,
+        queries: &[&'a ProviderLookUpQuery],
+        which: SearchesToPrefetch,
+    ) -> ChargeListCache {
+        let searches: Vec<Vec<PaymentSearch<'a>>> = queries
+            .iter()
+            .map(|query| self.search_requests_for_payment(query))
+            .collect();
+        let mut lists = ChargeListCache::new();
+        for look_up in &self.adapter.look_ups {
+            let result = |search: &PaymentSearch<'a>| {
+                self.cached_list(&search.key).or(lists.get(&search.key))
+            };
+            let found_paid = |search: &PaymentSearch<'a>| {
+                let mut charges = result(search).into_iter().flat_map(|list| &list.charges);
+                charges.any(|one| {
+                    one.class.has_ever_moved_money() && one.has_any_id_of_payment(search.query)
+                })
+            };
+            let mut wanted = BTreeMap::new();
+            for of_payment in &searches {
+                let is_needed = look_up.matched == Some(LookUpIdKind::Order)
+                    || !of_payment.iter().any(found_paid);
+                let due = of_payment.iter().filter(|search| {
+                    is_needed && std::ptr::eq(search.look_up, look_up) && result(search).is_none()
+                });
+                wanted.extend(due.map(|search| (search.key.clone(), search.clone())));
+            }
+            lists.extend(Box::pin(self.run_searches(wanted, which)).await);
+        }
+        lists
+    }
+
+    async fn run_searches(
+        &self,
+        wanted: BTreeMap<ListCacheKey, PaymentSearch<'a>>,
+        which: SearchesToPrefetch,
+    ) -> ChargeListCache {
+        let mut combined = Vec::new();
+        for (target, group) in self.group_combinable_searches(&wanted) {
+            combined.push(self.run_combined_search(target, group));
+        }
+        let found: Vec<ChargeListCache> = stream::iter(combined)
+            .buffer_unordered(MAX_CONCURRENT_LOOK_UPS)
+            .collect()
+            .await;
+        let mut lists: ChargeListCache = found.into_iter().flatten().collect();
+        let mut alone = Vec::new();
+        for (key, PaymentSearch { look_up, query, .. }) in wanted {
+            if which == SearchesToPrefetch::All && !lists.contains_key(&key) {
+                let own = self.new_runner_for_account(key.0.clone());
+                alone.push(async move {
+                    let list = own.list_charges_for_payment(look_up, &key.1, query).await;
+                    (key, list)
+                });
+            }
+        }
+        let found: Vec<(ListCacheKey, FetchedChargeList)> = stream::iter(alone)
+            .buffer_unordered(MAX_CONCURRENT_LOOK_UPS)
+            .collect()
+            .await;
+        lists.extend(found);
+        lists
+    }
+
+    /// Groups the searches that can share a request, and returns each group with that request.
+    fn group_combinable_searches(
+        &self,
+        wanted: &BTreeMap<ListCacheKey, PaymentSearch<'a>>,
+    ) -> Vec<(String, Vec<PaymentSearch<'a>>)> {
+        let Some(any_of) = &self.adapter.capacity.any_of else {
+            return Vec::new();
+        };
+        let mut alike: BTreeMap<_, Vec<(&str, &PaymentSearch<'a>)>> = BTreeMap::new();
+        for ((account, target), search) in wanted {
+            if search.look_up.consistency == LookUpConsistency::Search
+                && let Some((before, value, after)) =
+                    split_url_around_search_parameter(target, any_of)
+            {
+                let kind = (account, &search.look_up.name, before, after);
+                alike.entry(kind).or_default().push((value, search));
+            }
+        }
+        let separator: String = template::percent_encoded(&any_of.separator).collect();
+        let mut groups = Vec::new();
+        for ((_, _, before, after), searches) in alike {
+            for group in searches.chunks(any_of.most).filter(|group| group.len() > 1) {
+                let values: Vec<&str> = group.iter().map(|(value, _)| *value).collect();
+                let target = format!("{before}{}{after}", values.join(&separator));
+                groups.push((
+                    target,
+                    group.iter().map(|(_, search)| (*search).clone()).collect(),
+                ));
+            }
+        }
+        groups
+    }
+
+    /// Sends one search for several payments, and returns the lists of those that it found.
+    ///
+    /// Nothing is concluded for the others, because the provider may have ignored their part.
+    async fn run_combined_search(
+        &self,
+        target: String,
+        group: Vec<PaymentSearch<'a>>,
+    ) -> ChargeListCache {
+        let Some((first, id)) = group
+            .first()
+            .and_then(|first| Some((first, first.look_up.matched?)))
+        else {
+            return ChargeListCache::new();
+        };
+        let own = self.new_runner_for_account(first.key.0.clone());
+        let mut all = own
+            .read_whole_list(first.look_up, &target, ListedChargeRequirement::Anything)
+            .await;
+        let charges = std::mem::take(&mut all.charges);
+        let is_asked_for = |charge: &super::ParsedProviderCharge| {
+            group
+                .iter()
+                .any(|one| charge.matches_query_id(one.query, id) == Some(true))
+        };
+        if all.rest != LookUpCompleteness::Complete || !charges.iter().all(is_asked_for) {
+            return ChargeListCache::new();
+        }
+        let mut lists = ChargeListCache::new();
+        for search in group {
+            let mut list = all.clone();
+            let own = charges
+                .iter()
+                .filter(|charge| charge.matches_query_id(search.query, id) == Some(true));
+            list.charges.extend(own.cloned());
+            if !list.charges.is_empty() {
+                lists.insert(search.key, list);
+            }
+        }
+        lists
+    }
+}
+
+/// Splits a request's path and query at the parameter that can hold several ids. Returns the text before that
+/// parameter's value, the value, and the text after it.
+fn split_url_around_search_parameter<'t>(
+    target: &'t str,
+    any_of: &MultiIdSearchSyntax,
+) -> Option<(&'t str, &'t str, &'t str)> {
+    let start = ['?', '&'].into_iter().find_map(|mark| {
+        let name = format!("{mark}{}=", any_of.parameter);
+        Some(target.find(&name)? + name.len())
+    })?;
+    let (before, rest) = target.split_at_checked(start)?;
+    let (value, after) = rest.split_at_checked(rest.find('&').unwrap_or(rest.len()))?;
+    Some((before, value, after))
+}

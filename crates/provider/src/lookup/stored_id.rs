@@ -1,0 +1,83 @@
+//! Explains why a provider does not know a stored id, where the key and the account are not the reason.
+
+use payments::evidence::{LookupOutcome, LookupTraceEntry, UnknownIdReason};
+use payments::ids::ProviderRef;
+use payments::query::ProviderLookUpQuery;
+
+use crate::adapter::template::LookUpIdKind;
+use crate::adapter::{Adapter, LookUpDefinition};
+
+impl Adapter {
+    /// Returns the kind of object that an id names, if `[other_ids]` has its prefix.
+    pub(crate) fn unsupported_object_kind(&self, id: &ProviderRef) -> Option<&str> {
+        let mut kinds = self.other_ids.iter();
+        let (_, kind) = kinds.rfind(|(prefix, _)| id.as_str().starts_with(*prefix))?;
+        self.object_kind_for_id(id).name.is_empty().then_some(kind)
+    }
+
+    /// Whether `look_up` fetches by provider id and accepts ids of this format.
+    fn look_up_accepts_id(&self, look_up: &LookUpDefinition, id: &ProviderRef) -> bool {
+        let object = self.object_kind_by_name(&look_up.object);
+        look_up.matched == Some(LookUpIdKind::ProviderRef)
+            && (object.prefixes.is_empty() || object.is_identified_by_id_prefix(id))
+            && look_up.values.accepts_value(id.as_str())
+    }
+
+    /// Returns sentences that name the kind of an id, if no lookup is meant for that kind.
+    pub fn explain_unsupported_id(&self, id: &ProviderRef) -> Option<String> {
+        let name = &self.name;
+        let fits = self
+            .look_ups
+            .iter()
+            .any(|look_up| self.look_up_accepts_id(look_up, id));
+        let what = match self.unsupported_object_kind(id) {
+            Some(kind) => format!("is the id of {kind}, which unstuck cannot look up at {name}"),
+            None if fits || !self.has_look_up_by_id() => return None,
+            None => format!("is not a kind of id that unstuck can look up at {name}"),
+        };
+        Some(format!(
+            "{id}, which our database stores, {what}. Map `provider_ref` to the id of the payment \
+             or of its checkout, and `provider` if the table also holds other payment methods."
+        ))
+    }
+}
+
+/// If a provider lookup did not find the stored charge id, adds the reason to its request trace.
+pub fn explain_unknown_stored_id(
+    adapter: &Adapter,
+    query: &ProviderLookUpQuery,
+    outcome: &mut LookupOutcome,
+    steps: &mut Vec<LookupTraceEntry>,
+) {
+    let Some(id) = &query.provider_ref else {
+        return;
+    };
+    match outcome {
+        LookupOutcome::Found { observed, .. } => {
+            if adapter.unsupported_object_kind(id).is_some() {
+                // Our own id on a charge shows that the stored id stands for that charge.
+                for hit in observed.iter_mut() {
+                    if hit.has_any_id_from_query(query) && !hit.is_known_by_id(id) {
+                        hit.aliases.push(id.clone());
+                    }
+                }
+            }
+            if observed.iter().any(|hit| hit.is_known_by_id(id)) {
+                return;
+            }
+        }
+        LookupOutcome::NotFound { .. } => {}
+        LookupOutcome::Unreachable { .. } => return,
+    }
+    let hidden = |why: &String| {
+        let name = &adapter.name;
+        UnknownIdReason::HiddenIfUnpaid(format!(
+            "{name} does not know {id}, which our database stores. {why}"
+        ))
+    };
+    let reason = adapter
+        .explain_unsupported_id(id)
+        .map(UnknownIdReason::OtherKind);
+    let reason = reason.or_else(|| adapter.caveats.unknown_id.as_ref().map(hidden));
+    steps.extend(reason.map(LookupTraceEntry::from));
+}

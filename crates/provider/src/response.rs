@@ -1,0 +1,8 @@
+//! Reads charges from a provider's responses.
+
+pub(crate) mod answer;
+pub(crate) mod checkout;
+pub(crate) mod json;
+pub(crate) mod page;
+pub(crate) mod read;
+pub(crate) mod refund_list;

@@ -1,0 +1,142 @@
+//! Classifies a response as a usable body, a definite "no such object", or an error.
+
+use safetext::mask::SensitiveDataMasker;
+
+use super::json::{Json, JsonPointer};
+use crate::adapter::{Adapter, NotFoundPattern};
+use crate::transport::get_only::{ProviderHttpResponse, ReadOnlyHttpClient};
+
+/// The most characters of a provider's error message that are shown.
+const MAX_ERROR_MESSAGE_CHARS: usize = 200;
+
+/// Returns the body, or `None` if the provider says that there is no such object. The reason for an
+/// error includes the provider's own message, because it often says what to do.
+pub fn classify_response(
+    reply: &ProviderHttpResponse,
+    absent: &[NotFoundPattern],
+    adapter: &Adapter,
+    client: &ReadOnlyHttpClient,
+) -> Result<Option<Json>, String> {
+    let with_status = || absent.iter().filter(|one| one.status == reply.status);
+    let declared = with_status().next();
+    let json = parse_json_body(reply);
+    if with_status().any(|absent| matches_not_found_pattern(absent, reply, json.as_ref().ok())) {
+        return Ok(None);
+    }
+    let status = reply.status;
+    let meaning = match status {
+        200 if json
+            .as_ref()
+            .is_ok_and(|json| !is_success_response(adapter, json)) =>
+        {
+            "the response reports an error, or has a form that the adapter does not know"
+        }
+        200 => return json.map(Some).map_err(|why| format!("{status}, {why}")),
+        300..=399 => {
+            return Err(format!(
+                "{status}: the provider sent a redirect, which is never followed"
+            ));
+        }
+        _ if let Some(meaning) = outage_meaning(status) => meaning,
+        403 => "the key is not allowed to read this",
+        404 if declared.is_none() => {
+            "this may be a missing route, so it is not proof that the charge does not exist"
+        }
+        501 => "the provider does not support this request",
+        _ if declared.is_some() => match &json {
+            Ok(_) => {
+                "the response lacks the provider's code for \"no such object\", so it is not \
+             proof that the charge does not exist"
+            }
+            Err(why) => why,
+        },
+        _ => "unexpected HTTP status for a lookup",
+    };
+    let description = json
+        .as_ref()
+        .ok()
+        .and_then(|json| provider_error_message(adapter, json, client));
+    Err(match description {
+        Some(description) if status == 400 => format!("{status}: {description}"),
+        Some(description) => format!("{status}: {meaning}. The provider says: {description}"),
+        None => format!("{status}: {meaning}"),
+    })
+}
+
+/// Explains a status that any other request would probably get too.
+pub fn outage_meaning(status: u16) -> Option<&'static str> {
+    match status {
+        401 => Some("the provider rejected the credentials; check the secret"),
+        408 => Some("the provider reported a timeout"),
+        429 => Some("the provider's rate limit was reached"),
+        500 | 502..=599 => Some("the provider had a server error"),
+        _ => None,
+    }
+}
+
+pub fn parse_json_body(reply: &ProviderHttpResponse) -> Result<Json, String> {
+    if reply.html || reply.body.trim_ascii_start().first() == Some(&b'<') {
+        return Err("the response is an HTML page, not JSON".to_owned());
+    }
+    let text = std::str::from_utf8(&reply.body).map_err(|_| "the response is not UTF-8")?;
+    Json::parse(text).map_err(|why| format!("the response is not valid JSON ({why})"))
+}
+
+fn is_success_response(adapter: &Adapter, json: &Json) -> bool {
+    adapter.success.is_empty() || adapter.success.iter().any(|one| one.holds(json))
+}
+
+fn matches_not_found_pattern(
+    absent: &NotFoundPattern,
+    reply: &ProviderHttpResponse,
+    json: Option<&Json>,
+) -> bool {
+    match &absent.code {
+        Some((at, code)) => json.and_then(|json| json.value_at(at)?.scalar_text()) == Some(code),
+        None => {
+            (reply.body.trim_ascii().is_empty() && reply.status != 200)
+                || matches!(json, Some(Json::Object(members)) if members.is_empty())
+        }
+    }
+}
+
+/// Returns the provider's error message with its code.
+fn provider_error_message(
+    adapter: &Adapter,
+    json: &Json,
+    client: &ReadOnlyHttpClient,
+) -> Option<String> {
+    let part = |at: &Option<JsonPointer>| {
+        sanitize_provider_text(json.value_at(at.as_ref()?)?.scalar_text()?, client)
+    };
+    match (part(&adapter.error), part(&adapter.error_code)) {
+        (Some(text), Some(code)) => Some(format!("{text} (code {code})")),
+        (None, Some(code)) => Some(format!("code {code}")),
+        (text, None) => text,
+    }
+}
+
+/// Returns a provider's text on one line, shortened, with personal data and secrets masked.
+pub fn sanitize_provider_text(text: &str, client: &ReadOnlyHttpClient) -> Option<String> {
+    let plain = |c: char| if c.is_control() { ' ' } else { c };
+    let line = client
+        .redact_secrets(text)
+        .chars()
+        .take(MAX_ERROR_MESSAGE_CHARS.saturating_mul(4))
+        .map(plain)
+        .collect::<String>();
+    let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
+    let hidden = SensitiveDataMasker::default().mask_text(&line).into_owned();
+    // Stripe names the missing permission last, so a long text loses its middle.
+    let shown = match hidden.chars().count().checked_sub(MAX_ERROR_MESSAGE_CHARS) {
+        None | Some(0) => hidden,
+        Some(over) => {
+            let half = MAX_ERROR_MESSAGE_CHARS / 2;
+            let (start, end) = (hidden.chars().take(half), hidden.chars().skip(half + over));
+            start.chain(['…']).chain(end).collect()
+        }
+    };
+    // More text may follow the message, so its full stop is removed.
+    let shown = shown.trim_end_matches('.');
+    (!shown.is_empty()).then(|| shown.to_owned())
+}

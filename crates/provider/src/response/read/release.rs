@@ -1,0 +1,108 @@
+//! Tells the released rest of a partly captured hold from a refund.
+//!
+//! Stripe records that rest as a refund if the capture was requested in an API version before
+//! 2025-03-31.basil, and not at all in later ones. The version in which the charge is read makes no
+//! difference, so the refunds themselves have to show which applies.
+
+use payments::evidence::{ChargeAmounts, Refund, RefundState};
+use payments::time::{Seconds, age};
+
+use super::timestamp_at_pointer;
+use crate::adapter::object::ProviderObjectKind;
+use crate::adapter::{Adapter, UncapturedAmountPolicy};
+use crate::response::json::Json;
+
+/// A refund that was made within this time of the capture is treated as part of that capture.
+const MAX_HOLD_RELEASE_DELAY: Seconds = Seconds(120);
+
+/// Whether the refunded amount of a response includes the released, uncaptured part of an authorisation hold.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReleasedHoldInRefundedAmount {
+    NotCounted,
+    Counted,
+    /// The first refund is assumed to be the release of the hold: it has exactly the released amount, but the time of
+    /// the capture is not known.
+    Assumed,
+}
+
+impl ReleasedHoldInRefundedAmount {
+    pub fn warning_if_refund_taken_as_release(self) -> Option<String> {
+        (self == Self::Assumed).then(|| {
+            "A refund of exactly the uncaptured amount counts as the release of the hold, because \
+             the time of the capture could not be read."
+                .to_owned()
+        })
+    }
+}
+
+/// Removes the released, uncaptured part of an authorisation hold from the refunded amount and from the list of
+/// refunds.
+pub fn exclude_released_hold_from_refunds(
+    adapter: &Adapter,
+    object: &ProviderObjectKind,
+    json: &Json,
+    money: &mut ChargeAmounts,
+    refunds: &mut Vec<Refund>,
+) -> ReleasedHoldInRefundedAmount {
+    let (UncapturedAmountPolicy::CountsAsRefunded, Some(taken), Some(back)) =
+        (adapter.uncaptured, money.captured, money.refunded)
+    else {
+        return ReleasedHoldInRefundedAmount::NotCounted;
+    };
+    let rest = money.amount.saturating_sub(taken);
+    if rest <= 0 || back < rest {
+        return ReleasedHoldInRefundedAmount::NotCounted;
+    }
+    let made = || {
+        refunds
+            .iter()
+            .filter(|one| one.state != RefundState::Failed)
+    };
+    let listed = made().filter_map(|one| one.amount);
+    let is_listed = listed.fold(0, i64::saturating_add) >= back;
+    let first_at = made().map(|one| one.created_at).min().flatten();
+    let first = refunds.iter().position(|one| {
+        one.state != RefundState::Failed && one.created_at == first_at && one.amount == Some(rest)
+    });
+    let in_full = object.fields.refunded_in_full.as_ref();
+    let release = if back > taken {
+        ReleasedHoldInRefundedAmount::Counted
+    } else if in_full.and_then(|at| json.value_at(at)) == Some(&Json::Truth(true)) {
+        ReleasedHoldInRefundedAmount::NotCounted
+    } else if !is_listed {
+        ReleasedHoldInRefundedAmount::Counted
+    } else if first.is_none() {
+        ReleasedHoldInRefundedAmount::NotCounted
+    } else {
+        match first_at.zip(captured_at(adapter, object, json)) {
+            Some((at, capture)) if age(capture, at) > MAX_HOLD_RELEASE_DELAY => {
+                ReleasedHoldInRefundedAmount::NotCounted
+            }
+            Some(_) => ReleasedHoldInRefundedAmount::Counted,
+            None => ReleasedHoldInRefundedAmount::Assumed,
+        }
+    };
+    if release != ReleasedHoldInRefundedAmount::NotCounted {
+        money.refunded = Some(back.saturating_sub(rest));
+        if let Some(first) = first {
+            refunds.remove(first);
+        }
+    }
+    release
+}
+
+/// Returns the time at which a charge was captured. If the charge shows no sign of a delayed capture, the time at which
+/// it was paid is used.
+fn captured_at(
+    adapter: &Adapter,
+    object: &ProviderObjectKind,
+    json: &Json,
+) -> Option<payments::time::Instant> {
+    let fields = &object.fields;
+    let parent = object.parent.iter().map(|parent| &parent.id);
+    let mut signs = parent.chain(&fields.hold_expires);
+    let may_be_later = signs.any(|at| json.value_at(at).is_some());
+    let paid_at = fields.paid_at.as_ref().filter(|_| !may_be_later);
+    timestamp_at_pointer(adapter, json, fields.captured_at.as_ref())
+        .or_else(|| timestamp_at_pointer(adapter, json, paid_at))
+}

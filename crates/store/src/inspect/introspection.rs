@@ -1,0 +1,134 @@
+//! Gives a mapping the connection on which it reads the catalogue and checks its queries.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use crate::postgres::PgStore;
+use crate::sql::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
+use mapping::database::{Database, ResultColumnTypes};
+use mapping::own_rules::QueryFileOutcome;
+use mapping::readiness::{self, MappingProblem};
+use mapping::statement::Checked;
+use monitor::store_error::StoreError;
+
+impl PgStore {
+    /// Returns the column names of each of these tables that is on the login's search path. No table mapping is needed.
+    pub async fn table_column_names(
+        &self,
+        tables: &[&str],
+    ) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
+        self.run_interactive_read(
+            self.options.read_within,
+            "reading the catalogue",
+            async |reading| mapping::read_table_columns(tables, reading).await,
+        )
+        .await
+    }
+
+    /// Returns the problems of the table mapping that make resuming a payment unsafe or incomplete.
+    pub async fn table_mapping_problems(&self) -> Result<Vec<MappingProblem>, StoreError> {
+        let bound = self.get_or_inspect_database().await?;
+        let work = async |reading: &mut ReadOnlyConnection| {
+            readiness::find_all_mapping_problems(&bound.schema, reading).await
+        };
+        self.run_interactive_read(self.options.read_within, "checking the mapping", work)
+            .await
+    }
+
+    /// Whether `[finish]` uses a value that saved lists of charges do not keep. It may, if the database cannot be asked.
+    pub async fn finish_needs_whole_charge(&self) -> bool {
+        let bound = self.get_or_inspect_database().await;
+        bound.map_or(true, |bound| bound.schema.finish_needs_whole_charge())
+    }
+
+    /// Returns the suffix that `install` appends to the names of this database's roles.
+    pub async fn database_role_name_suffix(&self) -> Result<String, StoreError> {
+        crate::schema::install::read_database_role_name_suffix(&self.options).await
+    }
+
+    /// Returns the name of the role that owns the database.
+    pub async fn database_owner(&self) -> Result<String, StoreError> {
+        const DATABASE_OWNER_SQL: &str = "SELECT pg_catalog.pg_get_userbyid(d.datdba)::text FROM pg_catalog.pg_database d \
+            WHERE d.datname = pg_catalog.current_database()";
+        self.run_interactive_read(
+            self.options.read_within,
+            "reading the catalogue",
+            async |reading| {
+                expect_single_row(reading.query_catalogue(DATABASE_OWNER_SQL, &[]).await?)
+            },
+        )
+        .await
+    }
+
+    /// Connects, and returns the status of each replacement query file that was given with `--queries`.
+    pub async fn replacement_query_file_statuses(
+        &self,
+    ) -> Result<Vec<QueryFileOutcome>, StoreError> {
+        Ok(self
+            .get_or_inspect_database()
+            .await?
+            .profile
+            .replacements
+            .clone())
+    }
+}
+
+impl Database for ReadOnlyConnection {
+    async fn fetch_texts(
+        &mut self,
+        sql: &'static str,
+        arrays: &[Vec<String>],
+    ) -> Result<Vec<String>, StoreError> {
+        self.query_catalogue(sql, &text_array_parameters(arrays))
+            .await
+    }
+
+    async fn fetch_positions(
+        &mut self,
+        sql: &'static str,
+        arrays: &[Vec<String>],
+    ) -> Result<Vec<usize>, StoreError> {
+        self.query_catalogue(sql, &text_array_parameters(arrays))
+            .await
+    }
+
+    async fn fetch_document(
+        &mut self,
+        sql: &'static str,
+        arrays: &[Vec<String>],
+    ) -> Result<Value, StoreError> {
+        expect_single_row(
+            self.query_catalogue(sql, &text_array_parameters(arrays))
+                .await?,
+        )
+    }
+
+    async fn fetch_generated_with(
+        &mut self,
+        checked: &Checked,
+        parameters: &[Value],
+    ) -> Result<Value, StoreError> {
+        let given: Vec<SqlParameter> = parameters.iter().map(scalar_parameter).collect();
+        expect_single_row(self.run_query(checked, &given).await?)
+    }
+
+    async fn describe(&mut self, checked: &Checked) -> Result<ResultColumnTypes, StoreError> {
+        ReadOnlyConnection::describe_columns(self, checked).await
+    }
+
+    async fn plan(&mut self, checked: &Checked) -> Result<Vec<String>, StoreError> {
+        ReadOnlyConnection::explain_query(self, checked).await
+    }
+}
+
+fn text_array_parameters(arrays: &[Vec<String>]) -> Vec<SqlParameter> {
+    arrays.iter().cloned().map(SqlParameter::Texts).collect()
+}
+
+fn scalar_parameter(value: &Value) -> SqlParameter {
+    if let Some(text) = value.as_str() {
+        return SqlParameter::Text(text.to_owned());
+    }
+    value.as_i64().map_or(SqlParameter::Null, SqlParameter::Int)
+}

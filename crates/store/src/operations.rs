@@ -1,0 +1,8 @@
+//! Reads single operations and purchases, and searches for them.
+
+pub mod attribution;
+pub(crate) mod case;
+pub(crate) mod names;
+pub(crate) mod other_purchases;
+pub(crate) mod record_history;
+pub(crate) mod search;

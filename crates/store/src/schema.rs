@@ -1,0 +1,7 @@
+//! Installs schema `unstuck`, and checks what is installed.
+
+pub(crate) mod indexes;
+pub mod install;
+pub mod installed;
+pub(crate) mod operator_role;
+pub mod version;

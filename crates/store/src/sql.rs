@@ -1,0 +1,7 @@
+//! Sends statements within a deadline, and interprets their errors.
+
+pub(crate) mod batch;
+pub(crate) mod citus;
+pub(crate) mod error;
+pub mod reading;
+pub(crate) mod working_set;

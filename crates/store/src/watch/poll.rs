@@ -1,0 +1,446 @@
+//! One poll: runs the queries of the main screens and returns a snapshot.
+//!
+//! A failed query makes only its own panel NOT KNOWN. Signal counts and lists are read every time,
+//! the rest every few seconds, and rules when they are due. A poll never waits for a full audit or
+//! for the hour of requests before startup, which `background` reads.
+
+mod counts;
+pub(crate) mod data_warning;
+mod lists;
+mod locks;
+mod open_rows;
+pub(crate) mod rates;
+pub(crate) mod rules;
+mod settlement;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
+use crate::options::{StoreClientKind, StoreOptions};
+use crate::sql::reading::{
+    PrefetchRequests, SqlParameter, StatementRequest, TransactionAfterPrefetch, expect_single_row,
+};
+use crate::sql::working_set::scan::{Scan, Scans};
+use crate::{lock_ignoring_poison, monotonic_now, rows};
+use guard::approval::MAX_DECISIONS_PER_POLL;
+use mapping::named_query::NamedQuery;
+use monitor::snapshot::{
+    OperatorAttentionLevel, PROVIDER_STATS_WINDOW, PollCost, REJECTED_CLIENTS_WINDOW, Snapshot,
+};
+
+use counts::{CachedHealthSignalCounts, HealthSignalCountQuery};
+use lists::{CachedRecordLists, RecordListQuery};
+use monitor::checking::FirstRead;
+use monitor::remark::Remark;
+use payments::ids::ProviderName;
+use payments::time::Seconds;
+use rates::RequestRateCache;
+use reconcile::HarmlessOpenPaymentCriteria;
+use rules::{RuleCheckTracker, RuleRound};
+
+pub use data_warning::MAX_REPLICA_LAG;
+pub(crate) use open_rows::OpenRows;
+
+/// The interval between reads of the less frequently updated panels.
+const SLOW_PANEL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The extra delay before the record lists and the slow panels are refreshed while the operator is idle. A database
+/// that is not on the screen uses a separate delay.
+const IDLE_REFRESH_DELAY: Duration = Duration::from_secs(5);
+const OFF_SCREEN_REFRESH_DELAY: Duration = Duration::from_secs(50);
+/// The extra delay of the slow panels while the operator is idle and the checksum stays the same. The checksum covers the
+/// audit log, so no request for approval waits for this.
+const UNCHANGED_REFRESH_DELAY: Duration = Duration::from_secs(25);
+
+/// How far back the service's changes are read.
+const SERVICE_CHANGES_WINDOW: Seconds = Seconds(7_200);
+
+/// The row limit of the short panel lists, such as provider statistics and service changes.
+const SHORT_PANEL_ROW_LIMIT: i64 = 50;
+
+/// The cached results that one connection keeps from one poll to the next.
+#[derive(Default)]
+pub(crate) struct PollState {
+    /// The data of the console panels that are updated less often, and the time of the last poll that read it.
+    slow: Option<(Instant, Snapshot)>,
+    /// The checksum of the counted rows when the slow panels were read.
+    slow_checksum: Option<String>,
+    counts: Option<CachedHealthSignalCounts>,
+    lists: Option<CachedRecordLists>,
+    breaks: Option<settlement::CachedSettlementBreaks>,
+}
+
+/// The state that polls and background work share.
+#[derive(Default)]
+pub(crate) struct SharedPollingState {
+    pub(crate) rates: RequestRateCache,
+    pub(crate) rules: RuleCheckTracker,
+    pub(crate) scans: Scans,
+    pub(crate) attention: OperatorAttentionLevel,
+    /// The criteria by which open payments put no money at risk, as each provider's live reconciliation has determined
+    /// them.
+    pub(crate) compared: BTreeMap<ProviderName, HarmlessOpenPaymentCriteria>,
+    /// Whether this console has sent a change to the database since the last poll. If so, the next poll reads
+    /// everything again.
+    pub(crate) has_written: bool,
+    server: data_warning::ServerReplicationAndClockState,
+}
+
+impl SharedPollingState {
+    pub(crate) fn no_risk_payment_criteria(&self) -> Option<HarmlessOpenPaymentCriteria> {
+        self.compared.values().cloned().reduce(|mut all, one| {
+            all.merge(one);
+            all
+        })
+    }
+
+    /// Clears the state that is specific to one server: watermarks and cached results.
+    pub(crate) fn clear_server_specific_state(&mut self) {
+        self.rates = RequestRateCache::default();
+        self.rules.restart_all_checks();
+        self.scans = Scans::default();
+        self.server.clocks = None;
+    }
+}
+
+/// The inputs of a poll that are known before its transaction starts.
+pub(crate) struct PollInputs {
+    open_payments: Option<HarmlessOpenPaymentCriteria>,
+    counting: HealthSignalCountQuery,
+    scan: Option<Arc<Scan>>,
+    awaits_scan: bool,
+    /// The counts and lists, if this poll does not read them itself.
+    open_rows: Option<OpenRows>,
+    rules: RuleRound,
+}
+
+impl PollInputs {
+    pub(crate) fn new(
+        options: &StoreOptions,
+        shared_state: &Mutex<SharedPollingState>,
+        bound: &DatabaseInspection,
+        rules: RuleRound,
+    ) -> Self {
+        let mut shared_state = lock_ignoring_poison(shared_state);
+        let mut open_payments = shared_state.no_risk_payment_criteria();
+        let scan = shared_state.scans.current();
+        let open_rows = match &scan {
+            _ if !bound.finds_open_rows_by_scan() => None,
+            Ok(scan) => scan.open_rows.clone(),
+            Err(why) => Some(OpenRows::not_known(bound, why)),
+        };
+        if let (Ok(_), Some(counted)) = (&scan, &open_rows) {
+            if shared_state.has_written || counted.harmless.is_some() != open_payments.is_some() {
+                shared_state.scans.request();
+            }
+            open_payments.clone_from(&counted.harmless);
+        }
+        let counting =
+            HealthSignalCountQuery::new(options, shared_state.attention, open_payments.as_ref());
+        Self {
+            open_payments,
+            counting,
+            scan: if bound.is_scanned() { scan.ok() } else { None },
+            awaits_scan: shared_state.scans.awaits_first(bound),
+            open_rows,
+            rules,
+        }
+    }
+
+    /// Returns the queries that every poll sends first.
+    pub(crate) fn initial_poll_queries(&self, bound: &DatabaseInspection) -> PrefetchRequests {
+        let mut requests = vec![data_warning::server_status_statement(bound)];
+        if self.open_rows.is_none() {
+            requests.extend(self.counting.first_request_of_poll(bound));
+        }
+        let working_set = self.scan.as_ref().map(|scan| Arc::clone(&scan.keys));
+        PrefetchRequests::new(requests, TransactionAfterPrefetch::Continue).by_key(working_set)
+    }
+}
+
+/// Runs every query that is due, in the current transaction.
+pub(crate) async fn run_poll_queries(
+    options: &StoreOptions,
+    state: &mut PollState,
+    shared_state: &Mutex<SharedPollingState>,
+    asking: &mut QueryTransaction<'_>,
+    start: PollInputs,
+) -> Snapshot {
+    let PollInputs {
+        open_payments,
+        counting,
+        scan,
+        awaits_scan,
+        open_rows,
+        rules: round,
+    } = start;
+    if std::mem::take(&mut lock_ignoring_poison(shared_state).has_written) {
+        state.slow = None;
+        state.counts = None;
+        state.breaks = None;
+        state
+            .lists
+            .iter_mut()
+            .for_each(CachedRecordLists::force_reload_on_next_poll);
+    }
+    let spent_before = asking.reading.spent;
+    let db_now = asking.reading.now;
+    let profile = &asking.bound.profile;
+    let data_warning::DataWarnings {
+        behind,
+        mut warnings,
+    } = data_warning::read_data_warnings(shared_state, asking).await;
+    warnings.extend(asking.bound.schema.mapping().unmapped_status_warnings());
+    let last_counts = state.counts.take();
+    let lines = if let Some(counted) = &open_rows {
+        counted.counts.clone()
+    } else {
+        let counts = counting.read_or_reuse_counts(asking, last_counts).await;
+        state.counts = counts.as_ref().ok().cloned();
+        asking.query_result_to_panel_value(counts.map(|counts| counts.lines))
+    };
+    let compared = open_payments.as_ref().and(lines.value());
+    let set_aside = compared.map(|lines| rows::count_payments_not_at_risk(lines));
+    let counted = lines.map(|lines| rows::aggregate_health_signal_counts(&lines));
+    let at_risk = counted.value().and_then(|(_, at_risk)| at_risk.clone());
+    let pulse = counted.map(|(pulse, _)| pulse);
+    let attention = lock_ignoring_poison(shared_state).attention;
+    let (later, pages) = match attention {
+        OperatorAttentionLevel::Close => (Duration::ZERO, options.page..=options.longest_page),
+        OperatorAttentionLevel::Unattended => {
+            (IDLE_REFRESH_DELAY, options.page..=options.longest_page)
+        }
+        OperatorAttentionLevel::Distant => (
+            OFF_SCREEN_REFRESH_DELAY,
+            SHORT_PANEL_ROW_LIMIT..=SHORT_PANEL_ROW_LIMIT,
+        ),
+    };
+    let checksum = state
+        .counts
+        .as_ref()
+        .and_then(|counts| counts.checksum.clone());
+    let query = RecordListQuery::new(
+        options,
+        pages,
+        state.lists.as_ref(),
+        pulse.value().map_or(&[], Vec::as_slice),
+        checksum.clone(),
+        open_payments.as_ref(),
+    );
+    let current = match open_rows {
+        Some(counted) => Some(counted.lists),
+        None => state
+            .lists
+            .take()
+            .filter(|last| last.is_reusable_for(&query, later)),
+    };
+    let is_unchanged = checksum.is_some() && checksum == state.slow_checksum;
+    let slow_delay = if is_unchanged {
+        UNCHANGED_REFRESH_DELAY
+    } else {
+        later
+    };
+    let kept_slow = state
+        .slow
+        .take()
+        .filter(|(due, _)| monotonic_now() < *due + slow_delay);
+    let slow_queries = SlowPanelQueries::new(options, db_now);
+    let mut due = Vec::new();
+    if current.is_none() {
+        due.extend(query.statement_requests(asking.bound));
+    }
+    due.extend(rates::next_request_rate_query(
+        asking.bound,
+        shared_state,
+        options.rates_back,
+    ));
+    if kept_slow.is_none() {
+        state.slow_checksum = checksum;
+        due.extend(slow_queries.statement_requests(asking.bound));
+    }
+    asking
+        .prefetch(due, TransactionAfterPrefetch::Continue)
+        .await;
+    let lists = match current {
+        Some(lists) => lists,
+        None => query.read_stuck_and_unknown(asking).await,
+    };
+    state.lists = Some(lists.clone());
+    let late = options.policy.stuck_after.before(db_now);
+    let unresolved = lists.oldest_unresolved(late, locks::MAX_RECORDS);
+    let mut rates =
+        rates::read_newest_request_counts(asking, shared_state, options.rates_back).await;
+    let is_slow_due = kept_slow.is_none();
+    let (due, mut slow) = match kept_slow {
+        Some(known) => known,
+        None => (
+            monotonic_now() + SLOW_PANEL_INTERVAL,
+            slow_queries
+                .query_panels_into_snapshot(asking, options, state)
+                .await,
+        ),
+    };
+    if is_slow_due {
+        if !unresolved.is_empty() {
+            slow.locks = Box::pin(locks::read_locks(asking, &unresolved)).await;
+        }
+        // A command has no background work, but a cause and the rates of a quiet service need the whole hour.
+        if options.lifetime == StoreClientKind::Command
+            && let Ok(counted) = &mut rates
+            && (!unresolved.is_empty() || rates::is_too_short_to_judge(counted, db_now))
+        {
+            *counted = Box::pin(rates::back_fill_at_once(asking, shared_state)).await;
+        }
+    }
+    let rates = asking.query_result_to_panel_value(rates);
+    state.slow = Some((due, slow.clone()));
+    rules::check_rules_on_newest_rows(&options.policy.rules, asking, shared_state, round).await;
+    let shared = lock_ignoring_poison(shared_state);
+    let mut checking = BTreeSet::new();
+    if awaits_scan {
+        checking.insert(FirstRead::Scan);
+    }
+    if rates.value().is_some() && rates::is_still_reading(&shared, db_now) {
+        checking.insert(FirstRead::Responses);
+    }
+    if shared.rules.is_recalling() {
+        checking.insert(FirstRead::StoredViolations);
+    }
+    let rules =
+        shared
+            .rules
+            .rule_reports(&profile.rules, &profile.rules_off, &options.policy.rules);
+    let spent = asking.reading.spent.saturating_sub(spent_before);
+    let millis = u64::try_from(spent.as_millis()).unwrap_or(u64::MAX);
+    let (cost, signals_off) = (
+        PollCost {
+            queries: asking.reading.asked,
+            millis,
+        },
+        profile.signals_off.clone(),
+    );
+    Snapshot {
+        db_now,
+        behind,
+        warnings,
+        signals: pulse,
+        signals_off,
+        at_risk,
+        set_aside,
+        checking,
+        scanned_at: scan.map(|scan| scan.at),
+        stuck: lists.stuck,
+        unknown: lists.unknown,
+        rates,
+        rules,
+        cost,
+        ..slow
+    }
+}
+
+/// The SQL parameters of the queries for the screen panels that are not refreshed on every poll.
+struct SlowPanelQueries {
+    page: [SqlParameter; 1],
+    providers: [SqlParameter; 2],
+    offenders: [SqlParameter; 2],
+    changes: [SqlParameter; 2],
+    log: [SqlParameter; 1],
+    approvals: [SqlParameter; 5],
+    decisions: [SqlParameter; 1],
+}
+
+impl SlowPanelQueries {
+    fn new(options: &StoreOptions, now: payments::time::Instant) -> Self {
+        let back = |length: Seconds| {
+            [
+                SqlParameter::At(length.before(now)),
+                SqlParameter::Int(SHORT_PANEL_ROW_LIMIT),
+            ]
+        };
+        Self {
+            page: [SqlParameter::Int(options.page)],
+            providers: back(PROVIDER_STATS_WINDOW),
+            offenders: back(REJECTED_CLIENTS_WINDOW),
+            changes: back(SERVICE_CHANGES_WINDOW),
+            log: [SqlParameter::Int(SHORT_PANEL_ROW_LIMIT)],
+            approvals: [
+                SqlParameter::Int(SHORT_PANEL_ROW_LIMIT),
+                SqlParameter::Null,
+                SqlParameter::Null,
+                SqlParameter::Null,
+                SqlParameter::Text("one for each plan".to_owned()),
+            ],
+            decisions: [SqlParameter::int(MAX_DECISIONS_PER_POLL)],
+        }
+    }
+
+    fn statement_requests(&self, bound: &DatabaseInspection) -> Vec<StatementRequest> {
+        let queries: [(NamedQuery, &[SqlParameter]); 9] = [
+            (NamedQuery::Recoverer, &[]),
+            (NamedQuery::Reports, &self.page),
+            (NamedQuery::Providers, &self.providers),
+            (NamedQuery::Offenders, &self.offenders),
+            (NamedQuery::Changes, &self.changes),
+            (NamedQuery::Log, &self.log),
+            (NamedQuery::Approvals, &self.approvals),
+            (NamedQuery::Requests, &self.decisions),
+            (NamedQuery::HandedOver, &self.page),
+        ];
+        queries
+            .into_iter()
+            .filter_map(|(query, given)| bound.named_query_request(query, given))
+            .collect()
+    }
+
+    async fn query_panels_into_snapshot(
+        &self,
+        asking: &mut QueryTransaction<'_>,
+        options: &StoreOptions,
+        state: &mut PollState,
+    ) -> Snapshot {
+        let recoverer = asking
+            .run_query(NamedQuery::Recoverer, &[])
+            .await
+            .and_then(expect_single_row);
+        let reconciliation =
+            settlement::read_settlement_reconciliation(asking, options, &mut state.breaks).await;
+        let guesses = asking.bound.schema.mapping().unconfirmed_settings_warning();
+        let mismatch = asking.bound.version.version_mismatch_message();
+        let unused_files = asking.bound.profile.unused_query_file_warnings();
+        Snapshot {
+            recoverer: asking.query_result_to_panel_value(recoverer),
+            reconciliation: asking.query_result_to_panel_value(reconciliation),
+            providers: asking
+                .run_panel_query(NamedQuery::Providers, &self.providers)
+                .await,
+            offenders: asking
+                .run_panel_query(NamedQuery::Offenders, &self.offenders)
+                .await,
+            changes: asking
+                .run_panel_query(NamedQuery::Changes, &self.changes)
+                .await,
+            log: asking.run_panel_query(NamedQuery::Log, &self.log).await,
+            approvals: asking
+                .run_panel_query(NamedQuery::Approvals, &self.approvals)
+                .await,
+            resumes: asking
+                .run_panel_query(NamedQuery::Requests, &self.decisions)
+                .await,
+            escalated: asking
+                .run_panel_query(NamedQuery::HandedOver, &self.page)
+                .await,
+            comparison_gaps: asking.bound.schema.comparison_gaps(),
+            remarks: guesses
+                .map(Remark::GuessedMapping)
+                .into_iter()
+                .chain(mismatch.map(Remark::SchemaVersion))
+                .chain(unused_files.map(Remark::UnusedQueryFile))
+                .collect(),
+            ..Snapshot::default()
+        }
+    }
+}

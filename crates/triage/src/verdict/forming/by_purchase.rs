@@ -1,0 +1,574 @@
+//! Groups the rows of a case into purchases, and links each charge to its key, payment and order.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use super::charge_state::{self, ChargeStateSource, Contradiction, MergedCharge};
+use super::grouping::{CaseRowIndex, ChargeAttribution, PurchaseGroupingKey};
+use super::instalments::split_into_lowercase_words;
+use super::names::{ChargeAliases, IdPrefixMatch, compare_id_prefixes};
+use super::owners::{CaseOwners, Claim};
+use super::purchase::balance_of;
+use crate::case::{
+    Charge, IdempotencyKeyRecord, LoggedApiRequest, Payment, PaymentStatusChange,
+    ProviderNotQueryableReason, RecommendedRecoveryStep, SupportCase, Webhook,
+};
+use payments::balance::{Balance, UnpaidAttemptState};
+use payments::evidence::ChargeStatusClass;
+use payments::ids::{OrderId, RecordId, Scope};
+use payments::payment::PaymentStatus;
+use payments::time::Instant;
+
+/// The rows and charges of one purchase. A purchase is one order of one client or, if there is no order, one
+/// idempotency key.
+#[derive(Debug, Default)]
+pub(crate) struct Purchase<'a> {
+    /// The purchase's name as it appears in sentences, such as `order A1`.
+    pub name: String,
+    pub order: Option<String>,
+    pub order_code: Option<&'a OrderId>,
+    pub scope: Option<&'a str>,
+    pub charges: Vec<LinkedCharge<'a>>,
+    pub payments: Vec<&'a Payment>,
+    /// The purchase's payments that involve no provider. They are not in `payments`.
+    pub other_methods: Vec<&'a Payment>,
+    /// The state of each payment attempt that is known to have taken no money, by idempotency key.
+    pub attempts: BTreeMap<RecordId, UnpaidAttemptState>,
+    pub keys: BTreeSet<RecordId>,
+    pub records: Vec<&'a IdempotencyKeyRecord>,
+    /// The logged API requests that used one of the purchase's idempotency keys, or that named its order.
+    pub requests: Vec<&'a LoggedApiRequest>,
+    /// The purchase's payments that store the provider id of another purchase's charge, each with that charge.
+    pub claims: Vec<(&'a Payment, String)>,
+    /// The judgement of all this. Its first entries are `charges`, and its first rows are `payments`.
+    pub balance: Balance,
+    /// Maps each provider id to the index of its charge in `charges`. `by_payment` does the same for payment rows.
+    by_name: HashMap<String, usize>,
+    by_payment: HashMap<*const Payment, usize>,
+}
+
+/// A charge, with the idempotency key and the payment that it belongs to.
+#[derive(Debug, Clone)]
+pub(crate) struct LinkedCharge<'a> {
+    pub seen: MergedCharge<'a>,
+    /// Our idempotency key for the charge, if it can be determined.
+    pub key: Option<RecordId>,
+    /// The payment that records the charge.
+    pub payment: Option<&'a Payment>,
+    /// The payment that records the charge in another scope, which the purchase does not show.
+    pub other_scope_payment: Option<&'a Payment>,
+}
+
+impl<'a> LinkedCharge<'a> {
+    pub(crate) fn payment_in_any_scope(&self) -> Option<&'a Payment> {
+        self.payment.or(self.other_scope_payment)
+    }
+
+    /// Returns the charge's idempotency key, unless it is only the placeholder for a payment that has no key.
+    pub(crate) fn idempotency_key(&self) -> Option<&RecordId> {
+        self.key
+            .as_ref()
+            .filter(|key| !key.is_keyless_payment() && key.as_charge().is_none())
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct EvidenceByPurchase<'a> {
+    pub case: &'a SupportCase,
+    pub purchases: Vec<Purchase<'a>>,
+    /// The groups of provider ids that name the same charge.
+    pub names: ChargeAliases<'a>,
+    /// The status changes of each payment, in time order.
+    pub transitions: BTreeMap<&'a str, Vec<&'a PaymentStatusChange>>,
+    /// The contradictions among the support case's evidence rows.
+    pub contradictions: Vec<Contradiction>,
+    /// Refund and dispute events whose charge is not known.
+    pub loose_events: Vec<&'a Webhook>,
+}
+
+pub(crate) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_> {
+    let mut contradictions = Vec::new();
+    let mut names = ChargeAliases::new(case);
+    let mut loose_events = Vec::new();
+    let seen =
+        charge_state::merge_case_charges(case, &mut names, &mut contradictions, &mut loose_events);
+    let payments = latest_payment_versions(
+        case.payments.as_deref().unwrap_or_default(),
+        &mut contradictions,
+    );
+    let index = CaseRowIndex::new(case, &names, &payments);
+    let mut purchases = group_rows(case, &index, &payments);
+    let owners = CaseOwners::new(case, &purchases);
+    let only = match (purchases.keys().next(), purchases.len()) {
+        (Some(only), 1) => Some(only.clone()),
+        _ => None,
+    };
+    let mut claims = Vec::new();
+    for (nth, mut one) in seen.into_iter().enumerate() {
+        let ChargeAttribution {
+            place: at,
+            key,
+            payment,
+            claimed_by,
+            warning,
+        } = attribute_charge(case, &index, &owners, &one);
+        one.warning = one.warning.or(warning);
+        claims.extend(claimed_by.into_iter().map(|payment| {
+            (
+                index.purchase_of_payment(payment),
+                payment,
+                one.name.clone(),
+            )
+        }));
+        // A charge with none of our ids is assigned to the case's purchase, if there is only one.
+        if at.is_none() && one.source == ChargeStateSource::Reported && case.charges.is_some() {
+            one.warning = one.warning.or(Some(
+                "a charge in a settlement report or a provider event has none of our ids",
+            ));
+        }
+        let at = at
+            .or_else(|| only.clone())
+            .unwrap_or_else(|| match one.name.as_str() {
+                "" => PurchaseGroupingKey::Charge(format!("without a provider id ({nth})")),
+                name => PurchaseGroupingKey::Charge(name.to_owned()),
+            });
+        purchases.entry(at).or_default().charges.push(LinkedCharge {
+            seen: one,
+            key,
+            payment,
+            other_scope_payment: None,
+        });
+    }
+    for (at, payment, charge) in claims {
+        purchases
+            .entry(at)
+            .or_default()
+            .claims
+            .push((payment, charge));
+    }
+    for (at, purchase) in &mut purchases {
+        purchase.name = purchase
+            .order_code
+            .map_or_else(|| at.name(), |code| format!("order {code}"));
+        if let Some(id) = purchase.order.as_ref().filter(|_| purchase.is_orderless()) {
+            purchase.name = format!("payment {id}");
+        }
+        purchase.attempts = purchase
+            .recovery_steps(case)
+            .filter_map(|step| step.record_id().zip(step.attempt))
+            .collect();
+        purchase.order = match at {
+            PurchaseGroupingKey::Order(_, order) => Some(order.clone()),
+            PurchaseGroupingKey::Key(..)
+            | PurchaseGroupingKey::Payment(_)
+            | PurchaseGroupingKey::Charge(_) => None,
+        };
+        purchase.charges.sort_by(|a, b| {
+            (a.seen.at.is_none(), a.seen.at, &a.seen.name).cmp(&(
+                b.seen.at.is_none(),
+                b.seen.at,
+                &b.seen.name,
+            ))
+        });
+        assign_only_key(case, purchase, &index);
+        merge_authorisation_into_capture(purchase);
+        purchase.index_charges();
+    }
+    contradictions.sort();
+    contradictions.dedup();
+    let mut evidence = EvidenceByPurchase {
+        case,
+        purchases: purchases.into_values().collect(),
+        names,
+        transitions: status_changes_by_payment(case),
+        contradictions,
+        loose_events,
+    };
+    let balances: Vec<Balance> = (evidence.purchases.iter())
+        .map(|purchase| balance_of(&evidence, purchase))
+        .collect();
+    for (purchase, balance) in evidence.purchases.iter_mut().zip(balances) {
+        purchase.set_balance(balance, &evidence.names);
+        purchase.link_payments_of_other_scopes(case);
+    }
+    evidence
+}
+
+/// Returns the purchases of a case without their charges.
+pub(crate) fn group_rows_alone(case: &SupportCase) -> BTreeMap<PurchaseGroupingKey, Purchase<'_>> {
+    let rows = case.payments.as_deref().unwrap_or_default();
+    let payments = latest_payment_versions(rows, &mut Vec::new());
+    let index = CaseRowIndex::new(case, &ChargeAliases::new(case), &payments);
+    group_rows(case, &index, &payments)
+}
+
+fn group_rows<'a>(
+    case: &'a SupportCase,
+    index: &CaseRowIndex<'a>,
+    payments: &[&'a Payment],
+) -> BTreeMap<PurchaseGroupingKey, Purchase<'a>> {
+    let mut purchases: BTreeMap<PurchaseGroupingKey, Purchase<'a>> = BTreeMap::new();
+
+    for payment in payments {
+        let purchase = purchases
+            .entry(index.purchase_of_payment(payment))
+            .or_default();
+        purchase.set_idempotency_scope(payment.scope.as_ref());
+        purchase.keys.extend(payment.record_id());
+        purchase.order_code = purchase.order_code.max(payment.order_code.as_ref());
+        if payment.coverage == Some(ProviderNotQueryableReason::OtherMethod) {
+            purchase.other_methods.push(payment);
+        } else {
+            purchase.payments.push(payment);
+        }
+    }
+    for request in case.requests.as_deref().unwrap_or_default() {
+        let id = request.record_id();
+        let at = match (&id, &request.order) {
+            (_, Some(order)) => index.purchase_of_order(order.as_str(), request.scope.as_ref()),
+            (Some(id), None) => index.purchase_of_idempotency_key(id),
+            (None, None) => continue,
+        };
+        let purchase = purchases.entry(at).or_default();
+        purchase.set_idempotency_scope(request.scope.as_ref());
+        purchase.keys.extend(id);
+        purchase.requests.push(request);
+    }
+    let mut orders = purchases
+        .keys()
+        .filter(|at| matches!(at, PurchaseGroupingKey::Order(..)));
+    let only_order = match (orders.next(), orders.next()) {
+        (Some(PurchaseGroupingKey::Order(scope, order)), None) => {
+            Some((scope.clone(), order.clone()))
+        }
+        _ => None,
+    };
+    for record in case.records.as_deref().unwrap_or_default() {
+        let Some(id) = record.record_id() else {
+            continue;
+        };
+        let at = match (index.purchase_of_idempotency_key(&id), &only_order) {
+            // If the case has only one order, records of the same scope belong to it.
+            (PurchaseGroupingKey::Key(mine, _), Some((of, order)))
+                if of.as_ref().is_none_or(|of| *of == mine) =>
+            {
+                PurchaseGroupingKey::Order(of.clone(), order.clone())
+            }
+            (at, _) => at,
+        };
+        let purchase = purchases.entry(at).or_default();
+        purchase.set_idempotency_scope(record.scope.as_ref());
+        purchase.keys.insert(id);
+        purchase.records.push(record);
+        let code = record
+            .order
+            .as_ref()
+            .and_then(|order| case.operations.order_codes.get(order));
+        purchase.order_code = purchase.order_code.or(code);
+    }
+    for purchase in purchases.values_mut() {
+        purchase
+            .payments
+            .sort_by_key(|row| (row.created_at(), row.id().cloned(), row.key.clone()));
+        purchase
+            .records
+            .sort_by_key(|row| (row.key.clone(), row.created_at, row.attempt));
+        purchase
+            .requests
+            .sort_by_key(|row| (row.at, row.key.clone(), row.status));
+        purchase.requests.dedup();
+    }
+    purchases
+}
+
+fn attribute_charge<'a>(
+    case: &SupportCase,
+    index: &CaseRowIndex<'a>,
+    owners: &CaseOwners<'a>,
+    seen: &MergedCharge<'a>,
+) -> ChargeAttribution<'a> {
+    let claim = (seen.row).map(|row| owners.claim_on(&case.charge_for_balance(row)));
+    match claim {
+        Some(Claim::Owned(owner)) => index.attribute_charge_to_owner(seen, owner),
+        Some(Claim::Contested | Claim::Foreign | Claim::Nobody) | None => {
+            index.attribute_charge_to_purchase(seen)
+        }
+    }
+}
+
+/// Assigns the purchase's only idempotency key to the charges that name none.
+fn assign_only_key(case: &SupportCase, purchase: &mut Purchase<'_>, index: &CaseRowIndex<'_>) {
+    // If the provider receives our keys, a different provider key belongs to a key that is not in
+    // this case.
+    let reported = purchase.charges.iter().any(|charge| {
+        provider_key_of_charge(charge)
+            .is_some_and(|sent| index.extract_our_idempotency_key(sent).is_some())
+    });
+    let foreign = |charge: &LinkedCharge<'_>| {
+        reported && provider_key_of_charge(charge).is_some_and(|sent| !sent.is_empty())
+    };
+    if let (Some(only), 1) = (purchase.keys.first().cloned(), purchase.keys.len()) {
+        // All keys are known only if the requests are available. Otherwise the provider keys have
+        // to share a prefix.
+        let stem = |charge: &LinkedCharge<'_>| {
+            provider_key_of_charge(charge)
+                .and_then(|sent| split_into_lowercase_words(sent).into_iter().next())
+        };
+        let known: Vec<String> = purchase
+            .charges
+            .iter()
+            .filter(|charge| charge.key.as_ref() == Some(&only))
+            .filter_map(stem)
+            .collect();
+        for charge in &mut purchase.charges {
+            let alike = stem(charge).is_some_and(|stem| known.contains(&stem));
+            if (case.requests.is_some() || alike) && !foreign(charge) {
+                charge.key.get_or_insert_with(|| only.clone());
+            }
+        }
+    }
+}
+
+/// Reads a hold whose id a paid payment stores, and its capture, as one charge. Some providers give a capture an id of
+/// its own.
+fn merge_authorisation_into_capture(purchase: &mut Purchase<'_>) {
+    let mut standing = purchase.unrefunded_charges();
+    let (Some(capture), None) = (standing.next(), standing.next()) else {
+        return;
+    };
+    drop(standing);
+    let is_its_hold = |hold: &LinkedCharge<'_>| {
+        let amounts = hold.seen.charge.requested().zip(capture.seen.charge.kept());
+        hold.seen.status() == ChargeStatusClass::Authorised
+            && (hold.payment).is_some_and(|row| row.status == Some(PaymentStatus::Succeeded))
+            && compare_id_prefixes(&hold.seen.name, &capture.seen.name) != IdPrefixMatch::Same
+            && hold.seen.at <= capture.seen.at
+            && amounts.is_some_and(|(limit, kept)| {
+                limit.currency == kept.currency && kept.minor <= limit.minor
+            })
+    };
+    let Some(place) = purchase.charges.iter().position(is_its_hold) else {
+        return;
+    };
+    let hold = purchase.charges.remove(place);
+    if let Some(capture) = purchase
+        .charges
+        .iter_mut()
+        .find(|one| one.seen.charge.holds_money())
+    {
+        capture.seen.warning = Some(
+            "an authorisation hold and a charge have different ids, although they are most \
+             likely one payment",
+        );
+        let charge = &mut capture.seen.charge;
+        charge.aliases.push(hold.seen.charge.provider_ref);
+        charge.money.captured = charge.captured_minor();
+        charge.money.amount = hold.seen.charge.money.amount;
+        capture.payment = capture.payment.or(hold.payment);
+    }
+}
+
+fn status_changes_by_payment(case: &SupportCase) -> BTreeMap<&str, Vec<&PaymentStatusChange>> {
+    let mut all: BTreeMap<&str, Vec<&PaymentStatusChange>> = BTreeMap::new();
+    for change in case.transitions.as_deref().unwrap_or_default() {
+        if let Some(payment) = &change.payment {
+            all.entry(payment.as_str()).or_default().push(change);
+        }
+    }
+    for list in all.values_mut() {
+        list.sort_by_key(|change| (change.at, change.by.clone()));
+    }
+    all
+}
+
+/// Returns the latest version of each payment. Two different versions with the same time are a
+/// contradiction.
+fn latest_payment_versions<'a>(
+    rows: &'a [Payment],
+    contradictions: &mut Vec<Contradiction>,
+) -> Vec<&'a Payment> {
+    let mut by_id: BTreeMap<&str, &Payment> = BTreeMap::new();
+    let mut kept = Vec::new();
+    let mut rows: Vec<&Payment> = rows.iter().collect();
+    rows.sort_by_cached_key(|row| {
+        let status = row.status.as_ref().map(ToString::to_string);
+        (
+            row.changed_at(),
+            status,
+            row.provider_ref().cloned(),
+            row.amount(),
+            row.order_name().map(str::to_owned),
+            row.key.clone(),
+        )
+    });
+    for row in rows {
+        let Some(id) = row.id() else {
+            kept.push(row);
+            continue;
+        };
+        if let Some(before) = by_id.insert(id.as_str(), row) {
+            let later = before
+                .changed_at()
+                .zip(row.changed_at())
+                .is_some_and(|(before, then)| before < then);
+            if before != row && !later {
+                contradictions.push(Contradiction::about_charge_or_payment(
+                    id.as_str(),
+                    format!("payment {id} appears twice with different values"),
+                ));
+            }
+        }
+    }
+    kept.extend(by_id.into_values());
+    kept
+}
+
+impl<'a> Purchase<'a> {
+    /// Returns the charges that were captured and are not refunded.
+    pub(crate) fn unrefunded_charges(&self) -> impl Iterator<Item = &LinkedCharge<'a>> {
+        self.charges
+            .iter()
+            .filter(|charge| charge.seen.charge.holds_money())
+    }
+
+    /// Returns the recovery steps for this purchase's idempotency records.
+    pub(crate) fn recovery_steps<'c>(
+        &'c self,
+        case: &'c SupportCase,
+    ) -> impl Iterator<Item = &'c RecommendedRecoveryStep> {
+        let is_own = |step: &&RecommendedRecoveryStep| {
+            step.record_id().is_some_and(|id| self.keys.contains(&id))
+        };
+        case.steps.iter().filter(is_own)
+    }
+
+    /// Whether the service may have charged for a request without storing any row, as after a
+    /// rollback.
+    pub(crate) fn may_have_unrecorded_charge(&self) -> bool {
+        let is_rejected_early =
+            |status: u16| (400..500).contains(&status) && !matches!(status, 402 | 408 | 409);
+        self.payments.is_empty()
+            && self.records.is_empty()
+            && self.requests.iter().any(|request| {
+                request.replayed != Some(true) && !request.status.is_some_and(is_rejected_early)
+            })
+    }
+
+    pub(crate) fn charge_for_payment(&self, payment: &Payment) -> Option<&LinkedCharge<'a>> {
+        self.by_payment
+            .get(&std::ptr::from_ref(payment))
+            .and_then(|nth| self.charges.get(*nth))
+    }
+
+    /// Whether the purchase is one payment, to which no order is linked.
+    pub(crate) fn is_orderless(&self) -> bool {
+        let mut rows = self.payments.iter().chain(&self.other_methods).peekable();
+        rows.peek().is_some() && rows.all(|row| row.orderless)
+    }
+
+    pub(crate) fn charge_by_provider_id(&self, name: &str) -> Option<&LinkedCharge<'a>> {
+        self.by_name
+            .get(name)
+            .and_then(|nth| self.charges.get(*nth))
+    }
+
+    /// Sets the namespace of the purchase's idempotency keys. If rows name several, the first in alphabetical order
+    /// wins, so row order does not matter.
+    fn set_idempotency_scope(&mut self, scope: Option<&'a Scope>) {
+        let scope = scope.map(Scope::as_str);
+        self.scope = match (self.scope, scope) {
+            (Some(known), Some(new)) => Some(known.min(new)),
+            (known, new) => known.or(new),
+        };
+    }
+
+    /// Stores the balance, and gives each charge the payment that the balance has found for it.
+    fn set_balance(&mut self, balance: Balance, names: &ChargeAliases<'a>) {
+        for (charge, entry) in self.charges.iter_mut().zip(&balance.entries) {
+            // A payment that stores another charge does not record this one, even if both are of one checkout.
+            let row = entry
+                .row
+                .and_then(|index| self.payments.get(index).copied());
+            charge.payment = row.filter(|row| {
+                let Some(stored) = row.provider_ref() else {
+                    return true;
+                };
+                self.by_name.get(names.main(stored.as_str())) == Some(&entry.index)
+            });
+        }
+        self.balance = balance;
+        self.by_payment.clear();
+        self.index_charges();
+    }
+
+    /// Gives each charge the payment and the key that the balance has found for it in another scope.
+    fn link_payments_of_other_scopes(&mut self, case: &'a SupportCase) {
+        let others = case.other_scope_payments.as_deref().unwrap_or_default();
+        for (charge, entry) in self.charges.iter_mut().zip(&self.balance.entries) {
+            let Some(row) = entry.row.and_then(|index| self.balance.rows.get(index)) else {
+                continue;
+            };
+            let records_charge = row.provider_ref.is_none() || entry.is_stored();
+            if charge.payment.is_some() || !records_charge {
+                continue;
+            }
+            let is_row = |other: &&Payment| {
+                other.stored.payment == row.payment && other.record_id() == row.operation
+            };
+            if let Some(other) = others.iter().find(is_row) {
+                charge.key = other.record_id();
+                charge.other_scope_payment = Some(other);
+            }
+        }
+    }
+
+    /// Indexes the purchase's charges by provider id and by payment, because there may be a hundred thousand of them.
+    fn index_charges(&mut self) {
+        // The charges of one checkout share an alias, which must not hide the charge that is named by it.
+        for (nth, charge) in self.charges.iter().enumerate() {
+            self.by_name.entry(charge.seen.name.clone()).or_insert(nth);
+        }
+        for (nth, charge) in self.charges.iter().enumerate() {
+            for id in &charge.seen.charge.aliases {
+                self.by_name.entry(id.to_string()).or_insert(nth);
+            }
+            if let Some(payment) = charge.payment {
+                self.by_payment
+                    .entry(std::ptr::from_ref(payment))
+                    .or_insert(nth);
+            }
+        }
+    }
+
+    /// Returns the time of the earliest request or payment with this idempotency key. Charges are ignored, because the
+    /// provider has its own clock.
+    pub(crate) fn first_use_time_of_key(&self, id: &RecordId) -> Option<Instant> {
+        let requests = self.requests.iter().filter(|row| row.belongs_to_record(id));
+        let payments = self.payments.iter().filter(|row| row.belongs_to_record(id));
+        requests
+            .filter_map(|row| row.at)
+            .chain(payments.filter_map(|row| row.created_at()))
+            .min()
+    }
+
+    pub(crate) fn idempotency_record_for_key(
+        &self,
+        id: &RecordId,
+    ) -> Option<&'a IdempotencyKeyRecord> {
+        // The records are sorted by key.
+        let key = Some(&id.key);
+        let first = self.records.partition_point(|row| row.key.as_ref() < key);
+        let later = self.records.iter().skip(first).copied();
+        later
+            .take_while(|record| record.key.as_ref() == key)
+            .find(|record| record.belongs_to_record(id))
+    }
+}
+
+/// Returns the idempotency key that was sent to the provider with a charge, or `Some("")` if it was sent without one.
+pub(crate) fn provider_key_of_charge<'a>(charge: &LinkedCharge<'a>) -> Option<&'a str> {
+    charge
+        .seen
+        .row
+        .and_then(|row: &'a Charge| row.observed.provider_key.as_ref())
+        .map(payments::ids::ProviderKey::as_str)
+}

@@ -1,0 +1,16 @@
+//! What a ticket says and asks for besides its verdict. Each file has one topic.
+
+pub(super) mod caveats;
+pub(super) mod contradictions;
+pub(super) mod declined;
+pub(super) mod exits;
+pub(super) mod findings;
+pub(super) mod labels;
+pub(super) mod nearby;
+pub(super) mod note;
+pub(super) mod order;
+pub(super) mod other_method;
+pub(super) mod payer;
+pub(super) mod proof;
+pub(super) mod remark;
+pub(super) mod unattributed;

@@ -1,0 +1,35 @@
+//! Adds the provider's caveats to a verdict, and lowers its confidence where they matter.
+
+use super::remark::Remark;
+use crate::verdict::conclude::Ticket;
+use crate::verdict::{Confidence, DoubleChargeVerdict};
+use payments::evidence::ChargeStatusClass;
+use payments::next_step::NextStep;
+
+pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    // "Charged once" stays true after a refund, but these two verdicts claim that the merchant still has the money.
+    let claims_money = matches!(
+        ticket.verdict,
+        DoubleChargeVerdict::PaidNotRecorded | DoubleChargeVerdict::ChargedTwice
+    );
+    let mut all = Vec::new();
+    for seen in ticket.purchase.charges.iter().map(|one| &one.seen) {
+        let details = &seen.charge.details;
+        let caveats = details.caveats.iter().map(Remark::detail);
+        let was_reversed_by_provider = seen.status().has_ever_moved_money()
+            && seen
+                .row
+                .is_some_and(|row| row.observed.class != ChargeStatusClass::Succeeded);
+        if seen.charge.holds_money() {
+            all.extend(caveats);
+            let is_hidden = claims_money && !details.refund_visibility.is_shown();
+            all.extend(is_hidden.then(|| Remark::silent().at_most(Confidence::Medium)));
+        } else if was_reversed_by_provider {
+            // The merchant may still have a part of such a charge.
+            let to_check =
+                |remark: Remark| remark.needs(NextStep::Escalate).at_most(Confidence::Medium);
+            all.extend(caveats.map(to_check));
+        }
+    }
+    all
+}

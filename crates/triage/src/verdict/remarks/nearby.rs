@@ -1,0 +1,90 @@
+//! Adds to the verdict the customer's other purchases of the same amount.
+//!
+//! A customer who was wrongly told that a payment failed orders again, and then asks about the order that was confirmed.
+
+use super::remark::Remark;
+use crate::case::{NearbyCustomerOrder, SupportCase};
+use crate::verdict::cause::format_optional_time;
+use crate::verdict::conclude::PurchaseVerdict;
+use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd};
+use payments::ids::{PaymentId, ProviderRef};
+use payments::next_step::NextStep;
+
+pub(crate) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> {
+    let mut orders: Vec<&NearbyCustomerOrder> = case.nearby.iter().collect();
+    // Skip orders that are already part of the case, as when a customer asks about all their
+    // orders.
+    orders.retain(|nearby| {
+        let mut rows = case.payments.iter().flatten();
+        !rows.any(|row| row.purchase_id() == nearby.payment.purchase_id())
+    });
+    orders.sort_by_key(|nearby| (nearby.payment.purchase_id(), nearby.payment.created_at));
+    orders.dedup_by(|one, other| one.payment.purchase_id() == other.payment.purchase_id());
+    let mut all = Vec::new();
+    for nearby in orders {
+        let row = &nearby.payment;
+        let order = row.order_code.as_ref().or(row.order.as_ref());
+        let opening = format!(
+            "The same customer also has {} for the same amount, created at {}.",
+            order.map_or_else(
+                || format!(
+                    "payment {}",
+                    row.id.as_ref().map_or("without an id", PaymentId::as_str)
+                ),
+                |order| format!("order {order}")
+            ),
+            format_optional_time(row.created_at)
+        );
+        let unit = if order.is_some() { "order" } else { "payment" };
+        let charges: Vec<&str> = nearby.charges.iter().map(ProviderRef::as_str).collect();
+        let (finding, need) = match nearby.verdict {
+            Some(DoubleChargeVerdict::NotCharged) => {
+                (format!("That {unit} was not charged."), None)
+            }
+            Some(DoubleChargeVerdict::InDoubt) => (
+                format!("That {unit} has not been charged so far, and is still open."),
+                None,
+            ),
+            Some(verdict) if verdict != DoubleChargeVerdict::NotKnown => (
+                format!(
+                    "That {unit} was charged with {} ({}). The customer may not have wanted \
+                     both {unit}s.",
+                    charges.join(", "),
+                    verdict.as_str().replace('_', " ")
+                ),
+                Some(NextStep::Escalate),
+            ),
+            Some(_) => (
+                format!("It is not known whether that {unit} was charged."),
+                Some(NextStep::Escalate),
+            ),
+            None => (
+                format!("That {unit} was not looked up at the provider."),
+                Some(NextStep::LookUp),
+            ),
+        };
+        let sentence = format!("{opening} {finding}");
+        // A verdict that already needs action is not delayed by another order.
+        let is_all_clear = matches!(
+            own.verdict,
+            DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::NotCharged
+        );
+        // A payment without an order may be a second charge of this purchase.
+        let is_separate =
+            row.order.is_some() && nearby.charges.iter().all(|id| !own.charges.contains(id));
+        let is_charged_once = matches!(
+            nearby.verdict,
+            Some(DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::PaidNotRecorded)
+        ) && nearby.confidence == Some(Confidence::High)
+            && charges.len() == 1
+            && nearby.note != Some(ChargedOnceNote::Refunded);
+        all.push(match need.filter(|_| is_all_clear) {
+            Some(need) => Remark::lead(sentence)
+                .needs(need)
+                .at_most(Confidence::Medium)
+                .only_about((is_separate && is_charged_once).then_some(LooseEnd::RepeatedOrder)),
+            None => Remark::detail(sentence),
+        });
+    }
+    all
+}

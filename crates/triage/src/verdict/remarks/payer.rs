@@ -1,0 +1,145 @@
+//! Adds the payer's other charges to the verdict. A look-alike forbids "no second charge" and goes to a person.
+
+use std::collections::BTreeSet;
+
+use super::remark::Remark;
+use crate::case::{Charge, PayerCharges, SupportCase};
+use crate::verdict::conclude::{PurchaseVerdict, judge_purchase};
+use crate::verdict::forming::by_purchase::{Purchase, group_into_purchases};
+use crate::verdict::{Confidence, DoubleChargeVerdict};
+use payments::balance::{Charged, Role, look_alikes};
+use payments::evidence::ObservedCharge;
+use payments::ids::ProviderRef;
+use payments::next_step::NextStep;
+use payments::time::format_timestamp;
+
+/// The most charges that are listed only for information.
+const MAX_LISTED_CHARGES: usize = 5;
+
+pub(crate) fn remarks(
+    case: &SupportCase,
+    purchases: &[&Purchase<'_>],
+    verdict: DoubleChargeVerdict,
+) -> Vec<Remark> {
+    let Some(payer) = &case.payer else {
+        return Vec::new();
+    };
+    // A verdict that already needs action is not delayed by another purchase.
+    let is_all_clear = matches!(
+        verdict,
+        DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders
+    );
+    let doubt = |text: String, need: NextStep| {
+        if is_all_clear {
+            Remark::lead(text).needs(need).at_most(Confidence::Medium)
+        } else {
+            Remark::detail(text)
+        }
+    };
+    let listed = listed_charges(case, payer, purchases);
+    let mut named: BTreeSet<&ProviderRef> =
+        case.nearby.iter().flat_map(|one| &one.charges).collect();
+    let mut all = Vec::new();
+    let series = series_of_payer(purchases, &listed);
+    for own in paying_charges(purchases) {
+        for other in look_alikes(own, &series) {
+            if named.insert(&other.provider_ref) {
+                named.insert(&own.provider_ref);
+                let text = format!(
+                    "The same payer was also charged {}, like {}. Ask whether the customer \
+                     wanted both.",
+                    describe(other),
+                    own.provider_ref
+                );
+                all.push(doubt(text, NextStep::Escalate));
+            }
+        }
+    }
+    let rest = listed
+        .iter()
+        .filter(|one| one.holds_money() && !named.contains(&one.provider_ref));
+    all.extend(rest.take(MAX_LISTED_CHARGES).map(|other| {
+        let has_no_row = payer.without_row.contains(&other.provider_ref);
+        let row = if has_no_row {
+            ", which no payment row stores"
+        } else {
+            ""
+        };
+        Remark::detail(format!(
+            "The same customer was also charged {}{row}.",
+            describe(other)
+        ))
+    }));
+    all.extend(payer.unanswered.iter().map(|why| {
+        let text = format!("The customer's other charges could not be listed: {why}.");
+        doubt(text, NextStep::LookUp)
+    }));
+    all
+}
+
+fn paying_charges<'p>(purchases: &'p [&Purchase<'_>]) -> impl Iterator<Item = &'p ObservedCharge> {
+    let entries = purchases
+        .iter()
+        .flat_map(|one| one.balance.with_role(Role::Pays));
+    entries.map(|entry| &entry.charge)
+}
+
+/// Returns the customer's charges that belong to none of these purchases, the newest first.
+fn listed_charges(
+    case: &SupportCase,
+    payer: &PayerCharges,
+    purchases: &[&Purchase<'_>],
+) -> Vec<ObservedCharge> {
+    let counted = || purchases.iter().flat_map(|one| one.balance.counted());
+    let others = (payer.charges.iter())
+        .filter(|charge| !counted().any(|own| charge.has_id(&own.charge.provider_ref)));
+    let mut others: Vec<ObservedCharge> = others
+        .filter(|charge| charge.id().is_some())
+        .map(|charge| case.charge_for_balance(charge))
+        .collect();
+    others.sort_by_key(|charge| std::cmp::Reverse(charge.made_at()));
+    others
+}
+
+/// Returns the payer's charges of other purchases. An order that is paid several times stands for its payer.
+fn series_of_payer(purchases: &[&Purchase<'_>], listed: &[ObservedCharge]) -> Vec<ObservedCharge> {
+    let repeated: Vec<&Purchase<'_>> = (purchases.iter().copied())
+        .filter(|one| matches!(one.balance.charged, Charged::Separately(_)))
+        .collect();
+    paying_charges(&repeated).chain(listed).cloned().collect()
+}
+
+fn describe(charge: &ObservedCharge) -> String {
+    let money = charge.kept().unwrap_or_else(|| charge.money());
+    let at = charge
+        .made_at()
+        .map(|at| format!(" at {}", format_timestamp(at)));
+    format!(
+        "{money} with {}{}",
+        charge.provider_ref,
+        at.unwrap_or_default()
+    )
+}
+
+/// Returns the verdicts on the asked customer's charges that have no row. Each is a purchase of its own, and is never
+/// taken for a second charge of one that the case has.
+pub(crate) fn judge_rowless_charges(case: &SupportCase) -> Vec<PurchaseVerdict> {
+    let judge = |charge: &Charge| {
+        let alone = SupportCase {
+            origin: case.origin,
+            now: case.now,
+            calibration: case.calibration.clone(),
+            payments: Some(Vec::new()),
+            charges: Some(vec![charge.clone()]),
+            ..SupportCase::default()
+        };
+        let evidence = group_into_purchases(&alone);
+        let purchase = evidence.purchases.first()?;
+        Some(judge_purchase(&evidence, purchase))
+    };
+    let charges = case.rowless_charges_of_asked_customer().into_iter();
+    charges
+        .filter_map(judge)
+        .filter(|one| !one.charges.is_empty())
+        .collect()
+}

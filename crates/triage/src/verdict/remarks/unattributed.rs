@@ -1,0 +1,66 @@
+//! Lists the charges whose ids match no payment.
+
+use super::remark::Remark;
+use crate::case::Charge;
+use crate::verdict::cause::format_optional_time;
+use crate::verdict::conclude::Ticket;
+use payments::balance::{Entry, Role};
+
+/// The maximum number of unattributed charges that are listed. The rest are only counted.
+const MAX_LISTED_CHARGES: usize = 5;
+
+pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    let entries = ticket
+        .balance
+        .entries
+        .iter()
+        .skip(ticket.purchase.charges.len());
+    let mut charges: Vec<(&Charge, &Entry)> = ticket
+        .evidence
+        .case
+        .unattributed
+        .iter()
+        .zip(entries)
+        .collect();
+    charges.sort_by_key(|(row, entry)| {
+        (
+            entry.role != Role::Possible,
+            entry.charge.is_unpaid(),
+            row.observed.created_at,
+            row.id(),
+        )
+    });
+    let named = charges.iter().take(MAX_LISTED_CHARGES).map(|(row, entry)| {
+        let conclusion = if entry.role == Role::Possible {
+            "The charge may belong to this customer or to anyone else."
+        } else if entry.charge.is_unpaid() {
+            "No money was charged."
+        } else if row.other_payer {
+            "Another customer or card made this charge."
+        } else {
+            "The charge's amount differs from this order's."
+        };
+        format!("{} {conclusion}", describe(row))
+    });
+    let more = charges.len().saturating_sub(MAX_LISTED_CHARGES);
+    let more = (more > 0).then(|| format!("There are {more} more unattributed charges."));
+    named.chain(more).map(Remark::detail).collect()
+}
+
+/// Describes a provider charge that matches no payment: its id, amount, time and state.
+pub(crate) fn describe(charge: &Charge) -> String {
+    let amount = charge
+        .money_of(charge.amount())
+        .map_or_else(|| "an unknown amount".to_owned(), |money| money.to_string());
+    let order = charge.observed.order.as_ref().map_or_else(
+        || "no order".to_owned(),
+        |order| format!("order {order}, which no payment has"),
+    );
+    format!(
+        "Charge {} of {amount} at {} ({}) is unattributed: no payment stores its id, and the \
+         charge names {order}.",
+        charge.id().map_or("without an id", |id| id.as_str()),
+        format_optional_time(charge.observed.created_at),
+        charge.observed.class,
+    )
+}
