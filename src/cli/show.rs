@@ -3,6 +3,7 @@
 
 mod text;
 
+use guard::advice::Request;
 use payments::next_step::{NextStep, Underway};
 use payments::timeline::TimelineEntry;
 use serde_json::{Value, json};
@@ -20,6 +21,7 @@ use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::recovery::Decision;
 use triage::case::SupportCase;
+use triage::next::SupportNextStep;
 use triage::verdict::SupportCaseVerdict;
 
 /// Reads one payment or idempotency record and prints it.
@@ -54,7 +56,10 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
             return Err(Failure::problem_or_refusal(why));
         }
     };
-    let decision = plan::current_recovery_decision(&record_facts, &settings.safety_check_context());
+    let decision = record_facts.decide(&Request::new(
+        &settings.safety_check_context(),
+        record_facts.at,
+    ));
     if args.json {
         out.print_json(&record_json(
             &record_facts,
@@ -134,7 +139,7 @@ fn record_json(
     let step_of_table = NextStep::choose(&record_facts.detail, decision, Underway::Nothing, None);
     json!({
         "verdict": triage.map(|is| is.verdict),
-        "next": triage.map(|is| is.next),
+        "next": triage.map(|is| SupportNextStep::from(is.next)),
         "confidence": triage.map(|is| is.confidence),
         "because": triage.map(|is| &is.because),
         "order_code": triage.and_then(|is| is.orders.first()?.order_code.as_ref()),

@@ -12,6 +12,7 @@ mod refunds;
 use std::path::Path;
 
 use serde_json::{Value, json};
+use triage::next::SupportNextStep;
 use triage::reply::ReplyLanguages;
 
 use super::args::{self, TriageArgs};
@@ -308,7 +309,7 @@ fn verdict_json(
         "charges": is.charges,
         "unattributed": case.unattributed.iter().filter_map(Charge::id).collect::<Vec<_>>(),
         "lookup": case.lookup,
-        "next": is.next,
+        "next": SupportNextStep::from(is.next),
         "application_steps": ::triage::inquiry::application_recovery_instructions(case, is),
         "confidence": is.confidence,
         "story": is.story,

@@ -474,7 +474,7 @@ async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
     let (armed, lines) = arm(RequestedAction::Resume, &facts);
     let is_decision = |line: &PlanLine| matches!(line, PlanLine::Decided { .. });
     assert!(lines.iter().any(is_decision), "{lines:?}");
-    assert_eq!(facts.detail.terms.direct_writes.how_to_enable(), None);
+    assert_eq!(facts.detail.mapping.direct_writes.how_to_enable(), None);
     let outcome = store.execute_guarded_change(armed).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     let waiting = "SELECT payment_id FROM unstuck.recoverer_decisions()";

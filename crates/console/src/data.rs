@@ -11,7 +11,6 @@ use crate::navigation::TimeDisplayMode;
 use crate::texts::READ_ONLY_NOTICE;
 use crate::ui::Appearance;
 use guard::action::RequestedAction;
-use guard::plan::decide_recovery_for_lease_holder;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::PlanId;
 use guard::server::DatabaseServerInfo;
@@ -29,6 +28,7 @@ use payments::recovery::{Decision, RecoveryStep};
 use payments::refusal::StepRefusal;
 use payments::time::{Instant, Now, Seconds};
 
+mod advice;
 mod checklist;
 pub mod latest_poll;
 pub mod lesson;
@@ -193,29 +193,6 @@ impl ConsoleData {
             .as_ref()
             .filter(|(of, _)| of == id)
             .map(|(_, why)| why.as_str())
-    }
-
-    /// Returns the next recovery step for a payment record whose full details have been loaded.
-    pub fn next_recovery_step(&self, id: &RecordId, now: Now) -> Option<RecoveryStep> {
-        Some(self.recovery_decision(id, now)?.step)
-    }
-
-    /// Returns the refusal that speaks against a record's unclaimed decision or retry request.
-    pub(crate) fn objection_to_open_request(&self, id: &RecordId, now: Now) -> Option<StepRefusal> {
-        let record = self.records.get(id)?;
-        record.objection_to_open_request(&self.recovery_decision(id, now)?)
-    }
-
-    pub(crate) fn recovery_decision(&self, id: &RecordId, now: Now) -> Option<Decision> {
-        let record = self.records.get(id)?;
-        let context = &self.setup.context;
-        let at = self.database_time_for_ages(now).max(record.at);
-        Some(decide_recovery_for_lease_holder(
-            record,
-            context,
-            &context.operator_as_lease_holder(),
-            at,
-        ))
     }
 
     /// Returns the displayed database snapshot and the alarms that it raises.

@@ -55,7 +55,7 @@ pub(crate) fn enable_direct_writes_hint_line(data: &ConsoleData, id: &RecordId) 
         .records
         .get(id)?
         .detail
-        .terms
+        .mapping
         .direct_writes
         .how_to_enable()?;
     Some(Line::new(StyleRole::Dim, format!("   {advice}")))
@@ -72,7 +72,7 @@ pub(crate) fn application_instruction_lines(
         return Vec::new();
     };
     let Some(own) = record
-        .instruction_for_application(&step)
+        .instruction_for_application(&step, None)
         .filter(|own| !own.sentences.is_empty())
     else {
         return Vec::new();

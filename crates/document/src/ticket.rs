@@ -2,10 +2,12 @@
 
 use crate::{Document, Text, Tone, purchase};
 use payments::ids::ProviderRef;
+use payments::next_step::NextStep;
 use safetext::glyphs::Charset;
 use triage::case::SupportCase;
 use triage::inquiry::application_recovery_instructions;
 use triage::lanes::{CaseTimeline, TimelineLane};
+use triage::next::SupportNextStep;
 use triage::page::summary::PurchaseSummary;
 use triage::page::{
     MAX_SHOWN_TIMELINE_ENTRIES, format_timeline_date_range, format_timeline_timestamp,
@@ -13,9 +15,7 @@ use triage::page::{
 };
 use triage::reply::{ReplyLanguage, customer_reply_text, message_to_on_call_engineer};
 use triage::sequence::SequenceDiagram;
-use triage::verdict::{
-    OrderVerdict, SupportCaseVerdict, SupportNextStep, describe_incomplete_evidence,
-};
+use triage::verdict::{OrderVerdict, SupportCaseVerdict, describe_incomplete_evidence};
 
 /// Builds the page with the verdict on a support case and the customer reply in the given language. `link` is
 /// the command line that shows the page again.
@@ -33,7 +33,7 @@ pub fn build_support_verdict_page(
         page.add_section("Tell the customer");
         page.add_quotation(&reply);
         page.add_section("Next");
-        page.add_labelled_value("Action", triage.next.description());
+        page.add_labelled_value("Action", SupportNextStep::from(triage.next).description());
     });
     for step in application_recovery_instructions(case, triage) {
         page.add_labelled_value("Your step", step);
@@ -71,16 +71,14 @@ fn add_summary(page: &mut Document, case: &SupportCase, triage: &SupportCaseVerd
     page.add_labelled_value(
         "Next",
         match triage.purchase_step() {
-            SupportNextStep::TellCustomer => "Send the reply.",
-            SupportNextStep::RefundOne => {
-                "Send the reply, and ask payments on-call for the refund."
-            }
-            SupportNextStep::Resume => {
+            NextStep::Nothing => "Send the reply.",
+            NextStep::Refund => "Send the reply, and ask payments on-call for the refund.",
+            NextStep::Resume(_) | NextStep::Correct(_) => {
                 "Send the reply, and ask payments on-call to run unstuck resume."
             }
-            SupportNextStep::Escalate => "Send the reply, and escalate it to payments on-call.",
-            SupportNextStep::Wait => "Send the reply, and check again later.",
-            SupportNextStep::Lookup => "Ask the provider again, with --lookup.",
+            NextStep::Escalate => "Send the reply, and escalate it to payments on-call.",
+            NextStep::Wait => "Send the reply, and check again later.",
+            NextStep::LookUp => "Ask the provider again, with --lookup.",
         },
     );
 }
@@ -150,7 +148,7 @@ fn format_order_verdict(one: &OrderVerdict) -> String {
     format!(
         "{order}: {}{stands}. {}.",
         one.verdict.as_str(),
-        one.next.description()
+        SupportNextStep::from(one.next).description()
     )
 }
 

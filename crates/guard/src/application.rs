@@ -3,6 +3,7 @@
 use crate::record_history::RecordWithHistory;
 use payments::application::FinishViaAppInstruction;
 use payments::recovery::RecoveryStep;
+use payments::resume::NamedStep;
 use payments::resume::ResumeKind;
 
 impl RecordWithHistory {
@@ -12,11 +13,12 @@ impl RecordWithHistory {
     pub fn instruction_for_application(
         &self,
         step: &RecoveryStep,
+        requested: Option<NamedStep>,
     ) -> Option<FinishViaAppInstruction> {
         if matches!(step, RecoveryStep::LookUpFirst { .. }) {
             self.instruction_for_pending_resume()
         } else {
-            FinishViaAppInstruction::for_recovery_step(&self.detail, step)
+            step.instruction(&self.detail, requested)
         }
     }
 
@@ -29,7 +31,8 @@ impl RecordWithHistory {
         let decided = decision.provider_ref.as_ref()?;
         let mut charges = self.newest_provider_look_up()?.charges().iter();
         let charge = charges.find(|charge| charge.is_known_by_id(decided))?;
-        let mut instruction = FinishViaAppInstruction::for_recording_charge(&self.detail, charge)?;
+        let mut instruction =
+            FinishViaAppInstruction::for_recording_charge(&self.detail, charge, None)?;
         // The command runs with the plan that stored the decision, and never again.
         instruction.command = None;
         (!instruction.sentences.is_empty()).then_some(instruction)

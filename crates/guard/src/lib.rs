@@ -9,6 +9,7 @@
 
 pub mod acknowledgement;
 pub mod action;
+pub mod advice;
 mod application;
 pub mod approval;
 pub mod chain;
@@ -22,3 +23,4 @@ pub mod samples;
 pub mod saved_plan;
 pub mod server;
 pub mod uncharged;
+mod underway;

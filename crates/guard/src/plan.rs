@@ -4,40 +4,44 @@
 //! That is the only way to get an [`Armed`], which the store takes by value. An unguarded change is
 //! therefore a type error, and a plan can be used only once.
 
-use sha2::{Digest, Sha256};
+use std::fmt::Display;
 
 use super::action::{ConfirmationLevel, GuardedChange, RequestedAction};
 use super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState, StoredPlan};
 use super::record_history::RecordWithHistory;
 use payments::evidence::Evidence;
+use payments::fingerprint;
 use payments::ids::{Attempt, PlanHash, RecordId};
 use payments::policy::{OperatorContext, Policy};
 use payments::record::Record;
+use payments::resume::NamedStep;
 use payments::time::Instant;
 
 mod arm;
+mod assumptions;
 mod binding;
 mod command;
 mod draw;
 pub mod expect;
 mod finishing;
+mod hash;
+mod hold;
 mod last_look;
 mod pending_command;
 mod phrase;
+mod resume;
 mod writes;
 
+pub(super) use assumptions::describe_guarantees;
 pub(super) use binding::{
     check_mapping_and_order_unchanged, plan_hash_inputs_for_mapping_and_order,
 };
 pub use command::GuardedCallArguments;
-pub use draw::{
-    current_recovery_decision, decide_recovery_for_lease_holder, plan_requested_action,
-};
-pub(super) use draw::{describe_guarantees, order_id_hash_input, plan_resume_as_lease_holder};
+pub(super) use draw::plan_action;
+pub use draw::plan_requested_action;
 pub use expect::{ExpectedPaymentValues, PlanAssumptions, RetriedPurchase};
-pub(super) use finishing::{
-    expected_order_version, plan_lines_for_uncharged_payment, plan_lines_to_record_charge,
-};
+pub(super) use finishing::{Finishing, expected_order_version};
+pub(super) use hash::order_id_hash_input;
 pub use payments::refusal::StepRefusal;
 pub use pending_command::planned_resend;
 pub(super) use pending_command::{
@@ -45,6 +49,7 @@ pub(super) use pending_command::{
 };
 pub use pending_command::{PendingExternalCommand, planned_external_command};
 pub use phrase::ConfirmationPhrase;
+pub(super) use resume::plan_resume;
 pub(super) use writes::planned_writes;
 pub use writes::{PlannedWrite, WrittenRow};
 
@@ -56,6 +61,8 @@ pub const PLAN_EXPIRED_MESSAGE: &str = "The plan has expired.";
 #[derive(Debug)]
 pub struct Plan {
     request: RequestedAction,
+    /// The step that the operator has asked for by name.
+    named: Option<NamedStep>,
     change: GuardedChange,
     record: Record,
     attempt: Option<Attempt>,
@@ -257,16 +264,8 @@ impl Plan {
     }
 }
 
-/// Returns the SHA-256 of a plan's parts. Each part is prefixed with its length, so that two different lists never give
-/// the same input.
-pub fn hash_plan_parts(parts: &[&str]) -> PlanHash {
-    let mut digest = Sha256::new();
-    for part in parts {
-        digest.update(part.len().to_string());
-        digest.update(":");
-        digest.update(part);
-    }
-    PlanHash::new(hex::encode(digest.finalize()))
+pub fn hash_plan_parts(parts: &[impl Display]) -> PlanHash {
+    PlanHash::new(fingerprint::sha256(parts))
 }
 
 /// Counts the letters and digits in the reason that an operator gives. The policy setting `reason_min` is measured in

@@ -48,9 +48,7 @@ impl RecordWithHistory {
 
     /// Returns the newest provider lookup, ordered by start time and then by row id.
     pub fn newest_provider_look_up(&self) -> Option<&Evidence> {
-        self.evidence
-            .iter()
-            .max_by_key(|evidence| (evidence.started_at, evidence.id))
+        Evidence::newest(&self.evidence)
     }
 
     /// Judges the record's purchase by the newest lookup, and by the events and reports since.
@@ -66,7 +64,7 @@ impl RecordWithHistory {
 
     /// Whether a person has acknowledged money that the record's purchase still holds.
     pub fn is_acknowledged(&self) -> bool {
-        let decisions = &self.detail.terms.rows.purchases.decisions;
+        let decisions = &self.detail.rows.purchases.decisions;
         !decisions.acknowledged.is_empty()
             && self
                 .balance()
@@ -75,25 +73,25 @@ impl RecordWithHistory {
 
     /// Returns a payment of the same amount that the customer began for another order soon after this one.
     pub(crate) fn repeated_by(&self) -> Option<&PaymentId> {
-        self.detail.terms.plan_facts.as_ref()?.repeated_by.as_ref()
+        self.detail.rows.plan_facts.as_ref()?.repeated_by.as_ref()
     }
 
     /// Returns the order if it no longer waits, although marking the payment as paid would resend or insert an event.
     /// Staff may have served it by hand.
     pub(crate) fn order_served_without_event(&self) -> Option<&OrderRowState> {
-        let terms = &self.detail.terms;
-        let inserts = terms
+        let rows = &self.detail.rows;
+        let inserts = rows
             .plan_facts
             .as_ref()
             .is_some_and(|facts| !facts.finish.adopt.inserts.is_empty());
         let is_paid = self.detail.record.payment_status == Some(PaymentStatus::Succeeded);
         if is_paid
-            || terms.orders != OrderPaymentModel::PaidOnce
+            || self.detail.mapping.orders != OrderPaymentModel::PaidOnce
             || (!inserts && self.detail.resends_to().is_none())
         {
             return None;
         }
-        let order = terms.rows.order.as_ref()?;
+        let order = rows.order.as_ref()?;
         // An order that is paid in parts advances with each of them.
         let has_advanced =
             order.standing == OrderStatusCategory::Advanced && self.detail.siblings.is_empty();

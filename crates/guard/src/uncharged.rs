@@ -1,16 +1,14 @@
 //! Says which records without a charge a plan can end, before anybody has waited for their proof.
 
-use std::borrow::Cow;
-
-use crate::plan::{StepRefusal, current_recovery_decision};
+use crate::advice::Request;
+use crate::plan::StepRefusal;
 use crate::record_history::RecordWithHistory;
-use payments::application::Redelivery;
 use payments::command_line::CommandLine;
 use payments::evidence::ObservedCharge;
 use payments::next_step::{NextStep, Underway, check_resumable};
 use payments::policy::OperatorContext;
 use payments::record::{OtherPurchases, RecordStatus};
-use payments::recovery::{Decision, RecoveryStep, step_once_proven};
+use payments::recovery::{Decision, RecoveryStep};
 use payments::resume::{NamedStep, UnchargedStep};
 use payments::terms::ResumeExecutor;
 use payments::time::{self, Instant, Seconds};
@@ -50,24 +48,9 @@ impl From<StepRefusal> for Obstacle {
 }
 
 impl RecordWithHistory {
-    /// Returns the record as the recovery table sees it when this step is asked for by name.
-    pub fn asking_for(&self, step: Option<NamedStep>) -> Cow<'_, Self> {
-        let mut record = Cow::Borrowed(self);
-        match step {
-            Some(NamedStep::Uncharged(step)) => {
-                record.to_mut().detail.terms.uncharged.requested = Some(step);
-            }
-            Some(NamedStep::Resend) => {
-                record.to_mut().detail.terms.redelivery = Redelivery::Requested;
-            }
-            None => {}
-        }
-        record
-    }
-
     /// Returns the step by which a group can end this record without a recoverer. The one that cannot charge comes first.
     pub fn step_in_group(&self, context: &OperatorContext, at: Instant) -> Option<UnchargedStep> {
-        let terms = &self.detail.terms;
+        let terms = &self.detail.mapping;
         if self.detail.record.provider_ref.is_some() {
             return None;
         }
@@ -91,7 +74,7 @@ impl RecordWithHistory {
         context: &OperatorContext,
         at: Instant,
     ) -> Result<(), Obstacle> {
-        let detail = &self.asking_for(Some(NamedStep::Uncharged(step))).detail;
+        let detail = &self.detail;
         if let Some(request) = self.open_resume_request() {
             let why = format!(
                 "{} is {}, and has no result yet.",
@@ -134,15 +117,8 @@ impl RecordWithHistory {
         context: &OperatorContext,
         at: Instant,
     ) -> Decision {
-        let detail = &self.asking_for(Some(NamedStep::Uncharged(step))).detail;
-        step_once_proven(
-            detail,
-            &self.evidence,
-            &context.operator_as_lease_holder(),
-            &context.policy,
-            &context.provider_guarantees_for_record(&detail.record),
-            at,
-        )
+        let request = Request::new(context, at).naming(Some(NamedStep::Uncharged(step)));
+        self.case(&request, &[]).decide_once_proven()
     }
 
     fn check_in_group(
@@ -151,7 +127,7 @@ impl RecordWithHistory {
         context: &OperatorContext,
         at: Instant,
     ) -> Result<(), Obstacle> {
-        let terms = &self.detail.terms;
+        let terms = &self.detail.mapping;
         let refusal = match step {
             UnchargedStep::NotCharged
                 if terms.fail == ResumeExecutor::Service
@@ -179,7 +155,7 @@ impl RecordWithHistory {
                 )
             }
             UnchargedStep::LetRetry
-                if let OtherPurchases::SearchFailed(why) = &terms.uncharged.other_purchases =>
+                if let OtherPurchases::SearchFailed(why) = &self.detail.rows.other_purchases =>
             {
                 refuse_without_search(why)
             }
@@ -215,7 +191,7 @@ impl RecordWithHistory {
 
     /// Whether `retry_command` could charge this record, so that its payer's other purchases matter.
     pub fn may_be_retried(&self) -> bool {
-        let (record, terms) = (&self.detail.record, &self.detail.terms);
+        let (record, terms) = (&self.detail.record, &self.detail.mapping);
         terms.uncharged.retry_command.is_some()
             && record.status == RecordStatus::Processing
             && record.provider_ref.is_none()
@@ -225,13 +201,12 @@ impl RecordWithHistory {
     }
 
     pub fn awaits_search_for_other_purchases(&self) -> bool {
-        self.may_be_retried()
-            && self.detail.terms.uncharged.other_purchases == OtherPurchases::NotSearched
+        self.may_be_retried() && self.detail.rows.other_purchases == OtherPurchases::NotSearched
     }
 
     /// Returns a sentence about the purchase that a retry might repeat, if one was found.
     pub(crate) fn describe_other_purchase(&self) -> Option<String> {
-        let OtherPurchases::Found(name) = &self.detail.terms.uncharged.other_purchases else {
+        let OtherPurchases::Found(name) = &self.detail.rows.other_purchases else {
             return None;
         };
         Some(format!(
@@ -240,14 +215,18 @@ impl RecordWithHistory {
     }
 
     /// Returns the wait after which another lookup advances the proof, or `None` if the proof is complete.
-    pub fn wait_for_proof(&self, context: &OperatorContext) -> Option<ProofWait> {
-        let RecoveryStep::Wait { look_again, .. } = current_recovery_decision(self, context).step
-        else {
+    pub fn wait_for_proof(
+        &self,
+        step: UnchargedStep,
+        context: &OperatorContext,
+    ) -> Option<ProofWait> {
+        let request = Request::new(context, self.at).naming(Some(NamedStep::Uncharged(step)));
+        let RecoveryStep::Wait { look_again, .. } = self.decide(&request).step else {
             return None;
         };
         let demanded = self
             .detail
-            .terms
+            .rows
             .plan_facts
             .as_ref()
             .and_then(|facts| facts.absence_gap);

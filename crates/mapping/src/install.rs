@@ -190,7 +190,7 @@ impl<'s> GeneratedInstallSql<'s> {
             })
             .map(|function| function.body.as_str())
             .collect();
-        let mark = guard::plan::hash_plan_parts(&bodies).to_string();
+        let mark = payments::fingerprint::sha256(&bodies);
         functions.push(GeneratedFunction {
             name: "service_mapping",
             head: reader("sql"),

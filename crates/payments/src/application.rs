@@ -11,6 +11,7 @@ mod values;
 use crate::evidence::{ChargeEvents, ObservedCharge};
 use crate::payment::PaymentStatus;
 use crate::record::{RecordDetail, RecordStatus};
+use crate::resume::NamedStep;
 use crate::terms::{FinishViaApplicationConfig, ResumeExecutor, SecondDelivery};
 
 pub use command::{CommandNotRunnable, ExternalResumeCommand, FinishCommandOutcome, ResumeCommand};
@@ -48,7 +49,7 @@ pub enum RecordedPaidState {
 impl RecordDetail {
     /// Returns `[finish] retry_command` with this record's values, if it is set.
     pub fn retry_command(&self) -> Option<Result<ExternalResumeCommand, CommandNotRunnable>> {
-        let template = self.terms.uncharged.retry_command.as_ref()?;
+        let template = self.mapping.uncharged.retry_command.as_ref()?;
         Some(template.fill_placeholders(PlaceholderValues {
             detail: self,
             charge: None,
@@ -57,8 +58,8 @@ impl RecordDetail {
 
     /// Returns the values that are not plain in the command that records `charge`, or without one in `retry_command`.
     pub fn unusual_command_values(&self, charge: Option<&ObservedCharge>) -> Vec<String> {
-        let template = match (charge, &self.terms.application) {
-            (None, _) => self.terms.uncharged.retry_command.as_ref(),
+        let template = match (charge, &self.mapping.application) {
+            (None, _) => self.mapping.uncharged.retry_command.as_ref(),
             (Some(_), Some(application)) => application.command.as_ref(),
             (Some(_), None) => None,
         };
@@ -72,8 +73,8 @@ impl RecordDetail {
     /// Returns the endpoint to which a resume sends this payment's events. An application with `step_without_ref`
     /// ignores the events of a payment that stores no provider id.
     pub fn resends_to(&self) -> Option<&str> {
-        let application = self.terms.application.as_ref()?;
-        let stores_no_ref = self.record.provider_ref.is_none() || self.terms.rows.is_rowless_charge;
+        let application = self.mapping.application.as_ref()?;
+        let stores_no_ref = self.record.provider_ref.is_none() || self.rows.is_rowless_charge;
         if stores_no_ref && application.step_without_ref.is_some() {
             return None;
         }
@@ -83,11 +84,15 @@ impl RecordDetail {
 
 impl FinishViaAppInstruction {
     /// Returns the instructions that make the team's application record `charge` as paid.
-    pub fn for_recording_charge(detail: &RecordDetail, charge: &ObservedCharge) -> Option<Self> {
-        if detail.terms.adopt != ResumeExecutor::Service {
+    pub fn for_recording_charge(
+        detail: &RecordDetail,
+        charge: &ObservedCharge,
+        requested: Option<NamedStep>,
+    ) -> Option<Self> {
+        if detail.mapping.adopt != ResumeExecutor::Service {
             return None;
         }
-        let Some(application) = &detail.terms.application else {
+        let Some(application) = &detail.mapping.application else {
             return Self::suggest_resending_webhook(charge);
         };
         let values = PlaceholderValues {
@@ -97,8 +102,11 @@ impl FinishViaAppInstruction {
         if let Some(endpoint) = detail.resends_to() {
             let mut resend = ResendCommand::for_charge(endpoint, charge)?;
             let is_delivered = !charge.details.event.as_ref()?.is_undelivered();
-            if is_delivered && application.second_delivery == SecondDelivery::MayRepeatWork {
-                resend.redelivery = detail.terms.redelivery;
+            if is_delivered
+                && application.second_delivery == SecondDelivery::MayRepeatWork
+                && requested == Some(NamedStep::Resend)
+            {
+                resend.redelivery = Redelivery::Requested;
             }
             return Some(Self {
                 sentences: application
@@ -130,7 +138,7 @@ impl FinishViaAppInstruction {
     /// Returns the instructions for cancelling a payment that took no money in the team's application, if the table
     /// mapping declares such an application.
     pub fn for_failing_payment(detail: &RecordDetail) -> Option<Self> {
-        let terms = &detail.terms;
+        let terms = &detail.mapping;
         let sentence = "Cancel the payment in your application, not in its database.";
         (terms.application.is_some() && terms.fail == ResumeExecutor::Service).then(|| Self {
             sentences: vec![sentence.to_owned()],
@@ -220,7 +228,7 @@ impl RecordedPaidState {
         if !is_paid {
             return Self::PaymentNotPaid;
         }
-        match detail.terms.step_facts.is_order_paid {
+        match detail.rows.step_facts.is_order_paid {
             Some(true) => Self::PaymentAndOrder,
             Some(false) => Self::OrderNotPaid,
             None => Self::PaymentAlone,

@@ -238,6 +238,13 @@ pub struct Evidence {
 }
 
 impl Evidence {
+    /// Returns the lookup that began last. Of two that began together, it is the one that was stored last.
+    pub fn newest<'e>(lookups: impl IntoIterator<Item = &'e Self>) -> Option<&'e Self> {
+        lookups
+            .into_iter()
+            .max_by_key(|lookup| (lookup.started_at, lookup.id))
+    }
+
     /// Returns a sentence that says which operator disputed the result of the provider lookup, and why.
     pub(crate) fn describe_operator_objection(&self) -> Option<String> {
         let why = self.disputed.as_ref()?.trim_end_matches('.');

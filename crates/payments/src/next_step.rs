@@ -9,7 +9,6 @@ mod of_purchase;
 
 use serde::{Deserialize, Serialize};
 
-use crate::application::FinishViaAppInstruction;
 use crate::balance::{Balance, State};
 use crate::record::{RecordDetail, RecordStatus};
 use crate::recovery::{Decision, RecoveryStep, TableRow};
@@ -33,6 +32,31 @@ pub enum NextStep {
     /// The provider, a worker or the service has the next move.
     Wait,
     Nothing,
+}
+
+/// A next step with its reason. Screens and commands only choose the words for it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Advice {
+    pub step: NextStep,
+    pub reason: Reason,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "it is made for one payment at a time"
+)]
+pub enum Reason {
+    /// The recovery table's result for this payment.
+    Table(RecoveryStep),
+    /// A decision or a retry request is open, so the service has the next move.
+    OpenRequest,
+    /// A lookup in the background has shown the step. The text says why no stored lookup can be used.
+    EarlierLookup(String),
+    /// The customer may have bought the same again, as the text says.
+    RepeatedPurchase(String),
+    /// The verdict on the whole purchase.
+    Purchase,
 }
 
 /// What an operator has already begun for a payment.
@@ -126,6 +150,10 @@ impl NextStep {
         }
     }
 
+    pub fn is_resume(self) -> bool {
+        self.resume_kind().is_some()
+    }
+
     pub fn correction(self) -> Option<Correction> {
         let Self::Correct(correction) = self else {
             return None;
@@ -154,19 +182,13 @@ impl NextStep {
 
 /// Refuses a resume that the evidence allows, but that nothing could carry out for this payment.
 pub fn check_resumable(detail: &RecordDetail, step: &RecoveryStep) -> Result<(), StepRefusal> {
-    let needs_payment = match step {
-        RecoveryStep::Refuse(_)
-        | RecoveryStep::NothingToDo
-        | RecoveryStep::LookUpFirst { .. }
-        | RecoveryStep::Wait { .. } => return Ok(()),
-        RecoveryStep::FinishAsFailed { .. } if detail.terms.fails_without_payment_row() => false,
-        RecoveryStep::Adopt { .. }
-        | RecoveryStep::FinishAsFailed { .. }
-        | RecoveryStep::FinishAsReversed { .. }
-        | RecoveryStep::FinishAsNotCharged
-        | RecoveryStep::LetRetry
-        | RecoveryStep::Correct { .. } => detail.terms.payment_row == PaymentRowInsertTiming::First,
-    };
+    if !step.ends_payment() && *step != RecoveryStep::LetRetry {
+        return Ok(());
+    }
+    let ends_in_record = matches!(step, RecoveryStep::FinishAsFailed { .. })
+        && detail.mapping.fails_without_payment_row();
+    let needs_payment =
+        detail.mapping.payment_row == PaymentRowInsertTiming::First && !ends_in_record;
     if needs_payment && detail.record.payment.is_none() {
         return Err(StepRefusal::new(
             "The payment of this record is not known.",
@@ -174,7 +196,7 @@ pub fn check_resumable(detail: &RecordDetail, step: &RecoveryStep) -> Result<(),
         ));
     }
     if step.marks_paid()
-        && let Some(instruction) = FinishViaAppInstruction::for_recovery_step(detail, step)
+        && let Some(instruction) = step.instruction(detail, None)
         && instruction.not_runnable.is_some()
     {
         return Err(StepRefusal::new(

@@ -9,6 +9,7 @@ mod stored;
 
 use serde::{Deserialize, Serialize};
 
+use super::evidence::ObservedCharge;
 use super::ids::{
     Attempt, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef,
     RecordId, Scope, Version, VersionedRecordId,
@@ -16,7 +17,7 @@ use super::ids::{
 use super::money::Money;
 use super::payment::PaymentStatus;
 use super::policy::{OperatorContext, Policy, ProviderGuarantees};
-use super::terms::{OperatorHoldKind, PaymentMappingDetails};
+use super::terms::{MappingTerms, OperatorHoldKind};
 use super::time::Instant;
 
 pub(crate) use decisions::has_id;
@@ -26,7 +27,7 @@ pub use plan_facts::{FinishValues, InsertedRow, PlanFacts, StepValues, Unapplied
 pub use rows::{
     ApplicationInstructionValues, DatabaseApprovalLimit, FinalPaymentFacts, OrderRowState,
     OrderStatusCategory, OtherPurchases, PaymentWithSameIdempotencyKey,
-    ProviderIdempotencyKeyOwner, RowDataForResumeChecks,
+    ProviderIdempotencyKeyOwner, RowFacts,
 };
 pub use stored::{
     Books, OrderState, PaymentRowState, RefundBooking, StoredPurchases, StoredRow,
@@ -157,6 +158,12 @@ pub struct SiblingPayment {
 }
 
 impl SiblingPayment {
+    pub(crate) fn stores(&self, charge: &ObservedCharge) -> bool {
+        self.provider_ref
+            .as_ref()
+            .is_some_and(|id| charge.is_known_by_id(id))
+    }
+
     /// Returns true if this payment row has the idempotency record's scope and key, and so belongs to the same
     /// operation. Some services write one row for each attempt.
     pub(crate) fn has_same_idempotency_key(&self, record: &RecordId) -> bool {
@@ -179,8 +186,10 @@ pub struct RecordDetail {
     pub siblings: Vec<SiblingPayment>,
     /// Another payment that stores the same provider charge id as this record, if there is one.
     pub ref_owner: Option<PaymentId>,
-    #[serde(default)]
-    pub terms: PaymentMappingDetails,
+    /// What the team's mapping and its `[finish]` mean for this operation.
+    pub mapping: MappingTerms,
+    /// What else the rows of the operation and its order showed when they were read.
+    pub rows: RowFacts,
 }
 
 impl RecordDetail {
@@ -201,7 +210,11 @@ impl RecordDetail {
             return Some(known.max(sent_by));
         };
         let last = known.max(until);
-        Some(self.terms.worker_life.map_or(last, |life| life.after(last)))
+        Some(
+            self.mapping
+                .worker_life
+                .map_or(last, |life| life.after(last)),
+        )
     }
 
     /// Like [`Self::latest_possible_charge_request_time`], for a payment that the provider has declined. An open record
@@ -209,16 +222,16 @@ impl RecordDetail {
     pub fn latest_request_after_decline(&self, policy: &Policy) -> Option<Instant> {
         self.latest_possible_charge_request_time(policy)
             .or_else(|| {
-                let is_guarded = self.terms.rows.is_record_open && self.provider_key.is_some();
-                let life = self.terms.worker_life.filter(|_| is_guarded)?;
+                let is_guarded = self.rows.is_record_open && self.provider_key.is_some();
+                let life = self.mapping.worker_life.filter(|_| is_guarded)?;
                 Some(life.after(self.record.changed_at))
             })
     }
 
     /// Returns the time at which the lease in the service's own rows ends. An operator's advisory hold does not extend
     /// that time.
-    fn worker_lease_end(&self) -> Option<Instant> {
-        match self.terms.hold {
+    pub(crate) fn worker_lease_end(&self) -> Option<Instant> {
+        match self.mapping.hold {
             OperatorHoldKind::Lease => self.record.lease.until,
             OperatorHoldKind::Advisory { worker_lease } => worker_lease,
         }
@@ -227,7 +240,7 @@ impl RecordDetail {
     /// Whether an operator's hold on the idempotency record has replaced the lease of the last worker. If so, that
     /// worker's lease had already expired when the record last changed.
     pub(crate) fn is_lease_held_by_operator(&self) -> bool {
-        self.terms.hold == OperatorHoldKind::Lease
+        self.mapping.hold == OperatorHoldKind::Lease
             && self
                 .record
                 .lease
@@ -244,7 +257,7 @@ impl RecordDetail {
             .filter(|_| !self.is_lease_held_by_operator());
         let changed_at = self.record.changed_at;
         Some(
-            self.terms
+            self.mapping
                 .worker_life?
                 .after(lease.map_or(changed_at, |until| until.max(changed_at))),
         )

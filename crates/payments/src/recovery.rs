@@ -1,58 +1,124 @@
-//! The recovery table: a pure function that decides the next step for a record.
+//! Decides the next step for one operation, from its rows and the provider's lookups.
 //!
-//! docs/reference/recovery-table.md shows the table. The first line that matches wins. A row's number names a group of
-//! related cases, so the code does not test them in the order of their numbers.
-//!
-//! The console, the demo's recoverer and the tests all call [`next_step`].
-
-use serde::{Deserialize, Serialize};
+//! A [`Case`] holds all the inputs. `table.rs` is the recovery table of docs/reference/recovery-table.md, and the place
+//! to begin reading. The other files hold the conditions that it names, each with the words of its result.
 
 mod absent;
 mod charge_match;
 mod client_retry;
 mod correcting;
+mod declined;
 mod done;
-mod environment;
+mod facts;
 mod found;
-mod hits;
 mod not_found;
 mod other_attempts;
 mod overdue;
+mod own_purchase;
+mod paid;
 mod paid_order;
 mod resending;
 mod row;
 mod served;
+mod table;
 
-use super::evidence::reported::{self, ReportedChargeChange};
-use super::time::{self, Instant, Seconds};
+use serde::{Deserialize, Serialize};
+
 use crate::application::FinishViaAppInstruction;
-use crate::balance::ChargeOwner;
-use crate::evidence::{
-    ChargeStatusClass, Evidence, LookUpCalibrationResult, LookupOutcome, ObservedCharge,
-};
+use crate::environment::Environment;
+use crate::evidence::reported::{ReportedChargeChange, apply_webhook_and_settlement_changes};
+use crate::evidence::{Evidence, ObservedCharge};
 use crate::ids::{EvidenceId, Holder};
 use crate::policy::{Policy, ProviderGuarantees};
-use crate::record::{RecordDetail, RecordStatus, RecoveryPoint};
+use crate::record::RecordDetail;
 use crate::refusal::StepRefusal;
-use crate::resume::{Correction, UnchargedStep};
-
-use other_attempts::OrderCover;
+use crate::resume::{Correction, NamedStep};
+use crate::time::Instant;
+use facts::{Facts, Proof};
 
 pub use client_retry::ClientRetry;
-pub use environment::next_step_in_environment;
 pub use not_found::{NoChargeVerdict, evaluate_no_charge_proof};
+pub use other_attempts::is_dead_beside_paid_order;
 pub use overdue::explain_unprovable_charge_absence;
 pub use row::TableRow;
 
+const MANUAL_RECONCILIATION_ADVICE: &str =
+    "Escalate the record: someone has to compare our database with the provider's data.";
+const ESCALATION_ADVICE: &str = "Escalate the record and describe what you found.";
+
+/// Everything that a decision depends on. What is not known never leads to a change.
+#[derive(Debug, Clone, Copy)]
+pub struct Case<'a> {
+    /// The record, with the team's mapping and the rows that were read.
+    pub detail: &'a RecordDetail,
+    /// The lookups of this operation, in any order.
+    pub lookups: &'a [Evidence],
+    /// The refunds and disputes that events and settlement reports show.
+    pub reported: &'a [ReportedChargeChange],
+    /// The step that the operator has asked for by name.
+    pub requested: Option<NamedStep>,
+    /// Who would act. Only a lease of somebody else stands in the way.
+    pub caller: &'a Holder,
+    pub policy: &'a Policy,
+    pub guarantees: ProviderGuarantees,
+    /// The time by the database's clock.
+    pub now: Instant,
+}
+
+impl Case<'_> {
+    pub fn decide(self) -> Decision {
+        let lookups = apply_webhook_and_settlement_changes(self.lookups, self.reported);
+        table::decide(&Facts::new(self, &lookups, Proof::Required))
+    }
+
+    /// Also refuses a charge whose mode the database would reject in this environment. Tickets and plans both decide
+    /// here, so that a ticket advises no resume that a plan would refuse.
+    pub fn decide_in(self, environment: &Environment) -> Decision {
+        let decision = self.decide();
+        let Some(charge) = decision.step.charge() else {
+            return decision;
+        };
+        match charge_match::wrong_mode_for(environment, &self.detail.mapping, charge) {
+            Some(refusal) => decision.row.refuse(refusal),
+            None => decision,
+        }
+    }
+
+    /// Returns the decision that follows if a second lookup confirms an empty one, so that nobody waits for a proof
+    /// that leads nowhere. No change can rest on this, because a plan needs [`Self::proof_of_no_charge`].
+    pub fn decide_once_proven(self) -> Decision {
+        table::decide(&Facts::new(self, self.lookups, Proof::Assumed))
+    }
+
+    /// Returns `None` while nothing is proven, or if the lookups of the proof are not stored.
+    pub fn proof_of_no_charge(self) -> Option<NoChargeProof> {
+        let facts = Facts::new(self, self.lookups, Proof::Required);
+        match facts.no_charge_since(facts.last_possible_attempt()?) {
+            NoChargeVerdict::Proven { first, latest } => Some(NoChargeProof {
+                first: first.id?,
+                latest: latest.id?,
+            }),
+            NoChargeVerdict::NotYet { .. } => None,
+        }
+    }
+}
+
+/// A recovery step, and the row of the recovery table that chose it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Decision {
+    pub row: TableRow,
+    pub step: RecoveryStep,
+    /// The correction that the step would be if corrections were turned on. The step is then a refusal.
+    pub withheld: Option<Correction>,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RecoveryStep {
-    /// No step is allowed. The value gives the reason and what to do instead.
     Refuse(StepRefusal),
     /// No action is needed, because our database stores the payment's outcome and the provider does not contradict it.
     NothingToDo,
     /// The payment must be looked up at the provider before a recovery step can be chosen.
     LookUpFirst {
-        /// The reason why the existing lookups are not enough.
         why: String,
     },
     /// Nothing can be concluded yet. The payment has to be looked up again later.
@@ -63,7 +129,6 @@ pub enum RecoveryStep {
     },
     /// Mark the payment as paid with this existing charge. No new charge is made.
     Adopt {
-        /// The provider's existing charge with which the payment is marked as paid.
         charge: ObservedCharge,
     },
     /// Mark the payment as failed, because the provider declined it.
@@ -73,7 +138,9 @@ pub enum RecoveryStep {
     },
     /// The payment is marked as failed and keeps its provider id, because its charge was refunded and another payment
     /// paid the order.
-    FinishAsReversed { charge: ObservedCharge },
+    FinishAsReversed {
+        charge: ObservedCharge,
+    },
     /// Let the service retry with the same idempotency key, because there is no charge and the provider still remembers
     /// that key.
     #[serde(rename = "HandBack")]
@@ -88,25 +155,11 @@ pub enum RecoveryStep {
     },
 }
 
-impl FinishViaAppInstruction {
-    /// Returns what the team's application has to do for a recovery step, if anything.
-    pub fn for_recovery_step(detail: &RecordDetail, step: &RecoveryStep) -> Option<Self> {
-        match step {
-            RecoveryStep::Adopt { charge } => Self::for_recording_charge(detail, charge),
-            RecoveryStep::Correct { correction, charge } if correction.marks_paid() => {
-                Self::for_recording_charge(detail, charge)
-            }
-            RecoveryStep::Correct { .. }
-            | RecoveryStep::FinishAsFailed { .. }
-            | RecoveryStep::FinishAsReversed { .. }
-            | RecoveryStep::FinishAsNotCharged => Self::for_failing_payment(detail),
-            RecoveryStep::LetRetry
-            | RecoveryStep::LookUpFirst { .. }
-            | RecoveryStep::Wait { .. }
-            | RecoveryStep::NothingToDo
-            | RecoveryStep::Refuse(_) => None,
-        }
-    }
+/// The ids of two stored provider lookups that together prove that a payment has no charge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NoChargeProof {
+    pub first: EvidenceId,
+    pub latest: EvidenceId,
 }
 
 impl RecoveryStep {
@@ -115,362 +168,82 @@ impl RecoveryStep {
         matches!(self, Self::Adopt { .. })
             || matches!(self, Self::Correct { correction, .. } if correction.marks_paid())
     }
+
+    /// Whether the step gives the payment a final state.
+    pub fn ends_payment(&self) -> bool {
+        self.charge().is_some() || *self == Self::FinishAsNotCharged
+    }
+
+    /// Returns the charge with which the step ends the payment.
+    pub fn charge(&self) -> Option<&ObservedCharge> {
+        match self {
+            Self::Adopt { charge }
+            | Self::FinishAsFailed { charge, .. }
+            | Self::FinishAsReversed { charge }
+            | Self::Correct { charge, .. } => Some(charge),
+            Self::Refuse(_)
+            | Self::NothingToDo
+            | Self::LookUpFirst { .. }
+            | Self::Wait { .. }
+            | Self::LetRetry
+            | Self::FinishAsNotCharged => None,
+        }
+    }
+
+    /// Returns what the team's application has to do for this step, if anything.
+    pub fn instruction(
+        &self,
+        detail: &RecordDetail,
+        requested: Option<NamedStep>,
+    ) -> Option<FinishViaAppInstruction> {
+        if self.marks_paid() {
+            return FinishViaAppInstruction::for_recording_charge(
+                detail,
+                self.charge()?,
+                requested,
+            );
+        }
+        if self.ends_payment() {
+            return FinishViaAppInstruction::for_failing_payment(detail);
+        }
+        None
+    }
 }
 
-/// A recovery step, and the row of the recovery table that chose it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Decision {
-    pub row: TableRow,
-    pub step: RecoveryStep,
-    /// The correction that the step would be if corrections were turned on. The step is then a refusal.
-    pub withheld: Option<Correction>,
+/// Why nothing can be concluded yet, and the earliest time at which another lookup is useful.
+struct Wait {
+    why: String,
+    look_again: Instant,
 }
 
-impl Decision {
-    fn new(row: TableRow, step: RecoveryStep) -> Self {
-        Self {
-            row,
+impl From<Wait> for RecoveryStep {
+    fn from(Wait { why, look_again }: Wait) -> Self {
+        Self::Wait { why, look_again }
+    }
+}
+
+impl TableRow {
+    fn take(self, step: RecoveryStep) -> Decision {
+        Decision {
+            row: self,
             step,
             withheld: None,
         }
     }
 
-    fn refuse(row: TableRow, why: impl Into<String>, way_out: impl Into<String>) -> Self {
-        Self::new(row, RecoveryStep::Refuse(StepRefusal::new(why, way_out)))
+    fn refuse(self, refusal: StepRefusal) -> Decision {
+        self.take(RecoveryStep::Refuse(refusal))
     }
 
-    fn wait(row: TableRow, why: impl Into<String>, look_again: Instant) -> Self {
-        Self::new(
-            row,
-            RecoveryStep::Wait {
-                why: why.into(),
-                look_again,
-            },
-        )
+    fn wait(self, wait: Wait) -> Decision {
+        self.take(wait.into())
     }
 }
 
-const MANUAL_RECONCILIATION_ADVICE: &str =
-    "Escalate the record: someone has to compare our database with the provider's data.";
-const ESCALATION_ADVICE: &str = "Escalate the record and describe what you found.";
-/// The seconds to wait before asking an unreachable provider again, unless it sets its own delay.
-const PROVIDER_RETRY_DELAY_SECONDS: u64 = 30;
-
-/// Decides the next step for a record, for `caller`, at `now` by the database's clock.
-///
-/// `evidence` and `reported` may come in any order. What is not known never leads to a change.
-pub fn next_step(
-    detail: &RecordDetail,
-    evidence: &[Evidence],
-    reported: &[ReportedChargeChange],
-    caller: &Holder,
-    policy: &Policy,
-    guarantees: &ProviderGuarantees,
-    now: Instant,
-) -> Decision {
-    let evidence = reported::apply_webhook_and_settlement_changes(evidence, reported);
-    let case = RecoveryInputs {
-        detail,
-        evidence: &other_attempts::set_aside(detail, &evidence),
-        cover: OrderCover::of(detail, &evidence),
-        proof: Proof::Required,
-        policy,
-        guarantees,
-        now,
-    };
-    case.decide(caller)
+fn escalate(why: impl Into<String>) -> StepRefusal {
+    StepRefusal::new(why, ESCALATION_ADVICE)
 }
 
-/// Returns what [`next_step`] will decide if further lookups confirm an empty one, so that nobody waits for a proof
-/// that leads nowhere. No change can rest on this, because a plan needs [`lookups_proving_no_charge`].
-pub fn step_once_proven(
-    detail: &RecordDetail,
-    evidence: &[Evidence],
-    caller: &Holder,
-    policy: &Policy,
-    guarantees: &ProviderGuarantees,
-    now: Instant,
-) -> Decision {
-    let case = RecoveryInputs {
-        detail,
-        evidence: &other_attempts::set_aside(detail, evidence),
-        cover: OrderCover::of(detail, evidence),
-        proof: Proof::Assumed,
-        policy,
-        guarantees,
-        now,
-    };
-    case.decide(caller)
-}
-
-/// Whether other payments have paid the order, and a lookup after this record's last possible attempt shows no charge
-/// of its own.
-pub fn is_dead_beside_paid_order(
-    detail: &RecordDetail,
-    lookup: &Evidence,
-    policy: &Policy,
-    guarantees: &ProviderGuarantees,
-) -> bool {
-    let lookups = std::slice::from_ref(lookup);
-    let Some(last_attempt) = detail.latest_possible_charge_request_time(policy) else {
-        return false;
-    };
-    let mut detail = detail.clone();
-    detail.terms.uncharged.requested = Some(UnchargedStep::NotCharged);
-    OrderCover::of(&detail, lookups) == OrderCover::Full
-        && detail.record.provider_ref.is_none()
-        && lookup.disputed.is_none()
-        && detail.record.recovery_point != Some(RecoveryPoint::Charged)
-        && lookup.started_at > policy.skew.after(guarantees.settle.after(last_attempt))
-        && other_attempts::set_aside(&detail, lookups)
-            .iter()
-            .all(not_found::is_strongly_consistent_not_found)
-}
-
-/// The ids of two stored provider lookups that together prove that a payment has no charge.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NoChargeProof {
-    pub first: EvidenceId,
-    pub latest: EvidenceId,
-}
-
-/// Returns the proof that nothing was charged, or `None` while nothing is proven or its lookups are not stored.
-pub fn lookups_proving_no_charge(
-    detail: &RecordDetail,
-    evidence: &[Evidence],
-    policy: &Policy,
-    guarantees: &ProviderGuarantees,
-    now: Instant,
-) -> Option<NoChargeProof> {
-    let lookups = other_attempts::set_aside(detail, evidence);
-    let last_attempt = detail.latest_possible_charge_request_time(policy)?;
-    match evaluate_no_charge_proof(&lookups, last_attempt, policy, guarantees, now) {
-        NoChargeVerdict::Proven { first, latest } => Some(NoChargeProof {
-            first: first.id?,
-            latest: latest.id?,
-        }),
-        NoChargeVerdict::NotYet { .. } => None,
-    }
-}
-
-/// Returns a refusal if the provider lookup's test search for known paid payments (its calibration) failed, because an
-/// empty response then proves nothing. Waiting would not change that.
-fn refuse_if_calibration_failed(row: TableRow, latest: &Evidence, seen: &str) -> Option<Decision> {
-    let LookUpCalibrationResult::Failed { why } = latest.provider_calibration_result()? else {
-        return None;
-    };
-    Some(Decision::refuse(
-        row,
-        format!(
-            "{seen}, but that proves nothing because the check of the provider's settings failed."
-        ),
-        why,
-    ))
-}
-
-/// The inputs from which the next recovery step of one payment is decided.
-struct RecoveryInputs<'a> {
-    detail: &'a RecordDetail,
-    evidence: &'a [Evidence],
-    cover: OrderCover,
-    proof: Proof,
-    policy: &'a Policy,
-    guarantees: &'a ProviderGuarantees,
-    now: Instant,
-}
-
-/// Whether a step that rests on finding no charge has to wait for its two lookups.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Proof {
-    Required,
-    Assumed,
-}
-
-impl<'a> RecoveryInputs<'a> {
-    fn decide(&self, caller: &Holder) -> Decision {
-        if let Some(refusal) = self.refuse_if_leased_to_another(caller) {
-            return Decision::new(TableRow::Leased, RecoveryStep::Refuse(refusal));
-        }
-        let decision = match &self.detail.record.status {
-            RecordStatus::Done => self.decide_when_done(),
-            RecordStatus::Processing => self.decide_by_latest_lookup(),
-            RecordStatus::Unrecognised(word) => {
-                let why =
-                    format!("The record has a status that unstuck does not recognise: {word}.");
-                return Decision::refuse(TableRow::Leased, why, ESCALATION_ADVICE);
-            }
-        };
-        let served =
-            self.refuse_if_database_rows_conflict(self.refuse_change_without_row(decision));
-        let allowed = self.check_resend(self.withhold_correction(served));
-        self.wait_if_worker_may_write(allowed)
-    }
-
-    /// Decides rows 4 to 18, which all rest on the latest lookup.
-    fn decide_by_latest_lookup(&self) -> Decision {
-        let latest = match self.latest_usable_lookup() {
-            Ok(latest) => latest,
-            Err(why) => {
-                return Decision::new(TableRow::NoFreshLookup, RecoveryStep::LookUpFirst { why });
-            }
-        };
-        let decision = match &latest.outcome {
-            LookupOutcome::Unreachable { why, retry_after_s } => {
-                let pause = Seconds(retry_after_s.unwrap_or(PROVIDER_RETRY_DELAY_SECONDS).max(1));
-                let why = format!(
-                    "The provider gave no usable response ({why}), so the outcome is still not \
-                     known."
-                );
-                Decision::wait(
-                    TableRow::ProviderUnreachable,
-                    why,
-                    pause.after(latest.started_at),
-                )
-            }
-            LookupOutcome::Found {
-                unanswered, others, ..
-            } => {
-                // This builds the purchase and judges it.
-                let purchase = hits::OperationBalance::new(self.detail, latest, self.now);
-                found::LookupWithCharges {
-                    case: self,
-                    purchase: &purchase,
-                    hits: &purchase.hits(),
-                    unanswered: unanswered.as_deref(),
-                    others: *others,
-                    latest,
-                }
-                .decide_recovery_step()
-            }
-            LookupOutcome::NotFound { .. } => self.decide_when_no_charge(latest),
-        };
-        self.refuse_if_wait_is_overdue(decision, latest)
-    }
-
-    fn refuse_if_leased_to_another(&self, caller: &Holder) -> Option<StepRefusal> {
-        let lease = &self.detail.record.lease;
-        if !lease.is_live(self.now) || lease.holder.as_ref() == Some(caller) {
-            return None;
-        }
-        let until = lease.until.map_or_else(
-            || "an unknown time".to_owned(),
-            |until| time::format_time_dated_unless_today(until, self.now),
-        );
-        let holder = lease
-            .holder
-            .as_ref()
-            .map_or("another worker", Holder::as_str);
-        Some(StepRefusal::new(
-            format!("{holder} holds the lease until {until} and may be working on this payment."),
-            format!("Wait until {until}, then check again."),
-        ))
-    }
-
-    /// Replaces a recovery step that would mark the payment as paid or failed with a wait, as long as one of the
-    /// service's workers may still be running and could overwrite the result.
-    fn wait_if_worker_may_write(&self, decision: Decision) -> Decision {
-        let ends = matches!(
-            decision.step,
-            RecoveryStep::Adopt { .. }
-                | RecoveryStep::FinishAsFailed { .. }
-                | RecoveryStep::FinishAsReversed { .. }
-                | RecoveryStep::FinishAsNotCharged
-                | RecoveryStep::Correct { .. }
-        );
-        match self.detail.latest_time_worker_may_overwrite() {
-            Some(gone) if ends && self.now <= gone => {
-                let why = format!(
-                    "A worker may still be running until {} and could overwrite a resume.",
-                    time::format_time_dated_unless_today(gone, self.now)
-                );
-                Decision::wait(TableRow::Leased, why, gone)
-            }
-            Some(_) | None => decision,
-        }
-    }
-
-    /// Returns every charge of every provider lookup with the time it was seen, newest first. Lookups that an
-    /// operator has disputed are included only if `disputed` is set.
-    fn observed_charges_newest_first(&self, disputed: bool) -> Vec<(&'a ObservedCharge, Instant)> {
-        let mut look_ups: Vec<&'a Evidence> = self
-            .evidence
-            .iter()
-            .filter(|evidence| disputed || evidence.disputed.is_none())
-            .collect();
-        look_ups.sort_by_key(|evidence| std::cmp::Reverse((evidence.started_at, evidence.id)));
-        let reported = |evidence: &'a Evidence| {
-            evidence
-                .charges()
-                .iter()
-                .map(|hit| (hit, evidence.started_at))
-        };
-        look_ups.into_iter().flat_map(reported).collect()
-    }
-
-    /// Describes a charge that an earlier provider lookup found and the latest one lacks, which means that one of the
-    /// two is wrong. A missing declined charge counts only if the latest lookup found nothing, and a lookup that was
-    /// marked as disputed does not prevent marking the payment as paid.
-    fn describe_charge_no_longer_found(
-        &self,
-        latest: &[&ObservedCharge],
-        adopts: bool,
-    ) -> Option<String> {
-        let concerns_us = |hit: &ObservedCharge| match hit.determine_charge_owner(self.detail) {
-            ChargeOwner::ThisPayment | ChargeOwner::ThisOrder | ChargeOwner::Contested { .. } => {
-                true
-            }
-            // A charge without ids is not listed once a charge with our ids is found.
-            ChargeOwner::Unnamed => latest.is_empty(),
-            ChargeOwner::Another { .. } => false,
-        };
-        let (gone, at) = self
-            .observed_charges_newest_first(!adopts)
-            .into_iter()
-            .find(|(hit, _)| {
-                (latest.is_empty() || hit.class != ChargeStatusClass::Failed)
-                    && !latest.iter().any(|seen| seen.is_same_charge(hit))
-                    && concerns_us(hit)
-            })?;
-        let (name, class, money, at) = (
-            &gone.provider_ref,
-            gone.class,
-            gone.money(),
-            time::format_time_dated_unless_today(at, self.now),
-        );
-        Some(format!(
-            "The lookup at {at} found {name} ({class}, {money}), but the latest lookup \
-             does not show it."
-        ))
-    }
-
-    /// Returns the latest provider lookup, or the reason why it cannot be used.
-    fn latest_usable_lookup(&self) -> Result<&Evidence, String> {
-        let latest = self
-            .evidence
-            .iter()
-            .max_by_key(|evidence| (evidence.started_at, evidence.id));
-        let latest = latest.ok_or("No lookup has been made.")?;
-        if let Some(why) = latest.describe_operator_objection() {
-            return Err(why);
-        }
-        let age = time::age(latest.started_at, self.now);
-        if age > self.policy.evidence_freshness {
-            return Err(format!(
-                "The last lookup is {} old, and the limit is {}.",
-                time::format_duration(age),
-                time::format_duration(self.policy.evidence_freshness)
-            ));
-        }
-        if time::time_until(latest.started_at, self.now) > self.policy.skew {
-            return Err("The time of the last lookup is in the future.".to_owned());
-        }
-        if self
-            .detail
-            .last_attempt_at
-            .is_some_and(|attempt| attempt > latest.started_at)
-        {
-            return Err("The provider was called again after the last lookup.".to_owned());
-        }
-        Ok(latest)
-    }
+fn compare_by_hand(why: impl Into<String>) -> StepRefusal {
+    StepRefusal::new(why, MANUAL_RECONCILIATION_ADVICE)
 }

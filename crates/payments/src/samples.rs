@@ -31,7 +31,8 @@ pub fn seconds_before_sample_now(seconds: u64) -> Instant {
 /// Returns a sample idempotency record whose worker died twenty minutes ago, after the provider was called.
 pub fn stuck_record_detail() -> RecordDetail {
     RecordDetail {
-        terms: crate::terms::PaymentMappingDetails::default(),
+        mapping: crate::terms::MappingTerms::default(),
+        rows: crate::record::RowFacts::default(),
         record: Record {
             id: RecordId::new("shop-eu", "7Q4K-91ab"),
             order: Some(OrderId::new("ord_88213")),

@@ -1,5 +1,4 @@
-//! The effects of a team's mapping on one operation: who finishes it, what a hold does, and how its
-//! order is paid.
+//! What a team's mapping means for one operation: who finishes it, what a hold does, and how its order is paid.
 //!
 //! The defaults describe a service with a record, an attempt counter and a payment row that is
 //! written first.
@@ -11,10 +10,6 @@ mod uncharged;
 
 use serde::{Deserialize, Serialize};
 
-use crate::application::Redelivery;
-use crate::record::{
-    ApplicationInstructionValues, PlanFacts, ProviderIdempotencyKeyOwner, RowDataForResumeChecks,
-};
 use crate::time::{Instant, Seconds};
 
 pub use application::{FinishCommandTemplate, FinishViaApplicationConfig, SecondDelivery};
@@ -23,53 +18,27 @@ pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
 pub use uncharged::{SendFence, UnchargedTerms};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PaymentMappingDetails {
+pub struct MappingTerms {
     pub adopt: ResumeExecutor,
     /// The party that marks the payment as failed, as reversed or as not charged.
     pub fail: ResumeExecutor,
-    #[serde(default)]
     pub direct_writes: ServiceRowWriteSupport,
     pub hold: OperatorHoldKind,
     pub orders: OrderPaymentModel,
     pub payment_row: PaymentRowInsertTiming,
-    #[serde(default, skip_serializing_if = "BookedIn::is_record")]
     pub booked_in: BookedIn,
-    #[serde(default, skip_serializing_if = "PaidState::is_known")]
     pub paid_state: PaidState,
     /// The time after a lease has expired during which its worker may still overwrite a resumed payment. It is `None`
     /// if the worker's final write is guarded against that.
     pub worker_life: Option<Seconds>,
-    #[serde(
-        default,
-        skip_serializing_if = "NonProductionChargeModes::allows_only_test_charges"
-    )]
     pub staging_charges: NonProductionChargeModes,
-    #[serde(default, skip_serializing_if = "Corrections::is_off")]
     pub corrections: Corrections,
-    #[serde(default, skip_serializing_if = "UnchargedTerms::is_empty")]
     pub uncharged: UnchargedTerms,
-    /// This belongs to a plan, and is never stored with a record.
-    #[serde(skip)]
-    pub redelivery: Redelivery,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub plan_facts: Option<Box<PlanFacts>>,
-    /// The other payment operations whose provider idempotency key was found on a charge that seemed to belong to this
-    /// operation.
-    pub key_owners: Vec<ProviderIdempotencyKeyOwner>,
     /// How the team's application completes a payment with its own code, if the table mapping declares that.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub application: Option<Box<FinishViaApplicationConfig>>,
-    #[serde(
-        default,
-        skip_serializing_if = "ApplicationInstructionValues::is_empty"
-    )]
-    pub step_facts: ApplicationInstructionValues,
-    #[serde(default, skip_serializing_if = "RowDataForResumeChecks::is_empty")]
-    pub rows: RowDataForResumeChecks,
     /// The version of the table mapping that plans for this payment are bound to. It is `None` if schema `unstuck` is
     /// not installed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mapping: Option<TableMappingVersion>,
+    pub version: Option<TableMappingVersion>,
 }
 
 /// The hashes that identify one version of a table mapping, including its `[finish]` section.
@@ -236,12 +205,6 @@ pub enum BookedIn {
     UnlinkedRow,
 }
 
-impl BookedIn {
-    pub fn is_record(&self) -> bool {
-        *self == Self::Record
-    }
-}
-
 /// Whether the mapping can tell a paid payment from an open one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -258,7 +221,7 @@ impl PaidState {
     }
 }
 
-impl Default for PaymentMappingDetails {
+impl Default for MappingTerms {
     fn default() -> Self {
         let with_code = |code| {
             let record = IdempotencyRecordWriteOnResume::Done { code: Some(code) };
@@ -284,18 +247,18 @@ impl Default for PaymentMappingDetails {
             staging_charges: NonProductionChargeModes::Test,
             corrections: Corrections::Off,
             uncharged: UnchargedTerms::default(),
-            redelivery: Redelivery::Refused,
-            plan_facts: None,
-            key_owners: Vec::new(),
             application: None,
-            step_facts: ApplicationInstructionValues::default(),
-            rows: RowDataForResumeChecks::default(),
-            mapping: None,
+            version: None,
         }
     }
 }
 
-impl PaymentMappingDetails {
+impl MappingTerms {
+    /// Whether each payment of an order is a purchase of its own, so that a second one is no double charge.
+    pub fn pays_order_several_times(&self) -> bool {
+        self.orders == OrderPaymentModel::PaidSeveralTimes
+    }
+
     /// Returns the endpoint of `[finish] resend`.
     pub fn resend_endpoint(&self) -> Option<&str> {
         self.application.as_ref()?.resend.as_deref()

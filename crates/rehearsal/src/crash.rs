@@ -73,24 +73,24 @@ impl CrashModel {
         let expired = record.lease.until.filter(|until| *until <= now);
         record.lease.until = expired.or(self.has_lease.then_some(record.changed_at.min(now)));
         record.lease.holder = None;
-        if let OperatorHoldKind::Advisory { worker_lease } = &mut detail.terms.hold {
+        if let OperatorHoldKind::Advisory { worker_lease } = &mut detail.mapping.hold {
             *worker_lease = record.lease.until;
         }
         detail.response_code = None;
         detail.ref_owner = None;
-        let terms = &mut detail.terms;
-        terms.rows.is_record_open |= terms.rows.is_record_done;
-        terms.worker_life = terms.rows.is_record_open.then_some(Seconds(0));
-        if let Some(is_paid) = &mut terms.step_facts.is_order_paid {
+        let rows = &mut detail.rows;
+        rows.is_record_open |= rows.is_record_done;
+        detail.mapping.worker_life = rows.is_record_open.then_some(Seconds(0));
+        if let Some(is_paid) = &mut rows.step_facts.is_order_paid {
             *is_paid = false;
         }
-        terms.rows.is_record_done = false;
+        rows.is_record_done = false;
         // Nobody knows what the order's other payments, refunds and total were at that time.
-        terms.rows.purchases = StoredPurchases::default();
-        terms.rows.order_total = None;
-        terms.rows.possible_record = None;
-        terms.rows.expires_at = None;
-        if let Some(order) = &mut terms.rows.order
+        rows.purchases = StoredPurchases::default();
+        rows.order_total = None;
+        rows.possible_record = None;
+        rows.expires_at = None;
+        if let Some(order) = &mut rows.order
             && order.standing != OrderStatusCategory::Missing
         {
             order.standing = OrderStatusCategory::Unpaid;

@@ -5,12 +5,13 @@ use payments::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCha
 use payments::ids::{OrderId, ProviderKey};
 use payments::policy::OperatorContext;
 use payments::record::RecordDetail;
-use payments::recovery::{Decision, RecoveryStep, TableRow, next_step};
+use payments::recovery::{Decision, RecoveryStep, TableRow};
 use payments::refusal::{ChargeMismatch, StepRefusal};
 use payments::terms::{OperatorHoldKind, ResumeExecutor};
 use payments::time::age;
 
 use crate::history::{SampledOperationOutcome, SampledPaymentOperation};
+use payments::recovery::Case;
 
 /// The rows of the recovery table that refuse to resume because the order has another charge.
 const OTHER_CHARGE_ROWS: [TableRow; 3] = [
@@ -256,7 +257,7 @@ fn rehearsal_verdict_for_charge(
         agreed = RehearsalVerdict::AgreedWithOrder;
     }
     if let RecoveryStep::Refuse(refused) = &decision.step {
-        (detail.terms.adopt, detail.terms.fail) =
+        (detail.mapping.adopt, detail.mapping.fail) =
             (ResumeExecutor::Service, ResumeExecutor::Service);
         let left_to_service = decide_recovery_step(&detail, &evidence, context).step;
         if matches!(
@@ -357,15 +358,17 @@ fn decide_recovery_step(
     evidence: &Evidence,
     context: &OperatorContext,
 ) -> Decision {
-    next_step(
+    Case {
         detail,
-        std::slice::from_ref(evidence),
-        &[],
-        &context.operator_as_lease_holder(),
-        &context.policy,
-        &context.provider_guarantees_for_record(&detail.record),
-        evidence.started_at,
-    )
+        lookups: std::slice::from_ref(evidence),
+        reported: &[],
+        requested: None,
+        caller: &context.operator_as_lease_holder(),
+        policy: &context.policy,
+        guarantees: context.provider_guarantees_for_record(&detail.record),
+        now: evidence.started_at,
+    }
+    .decide()
 }
 
 /// Returns a copy of the simulated crashed operation, without the order's other payments and with its lease expired.
@@ -376,10 +379,10 @@ fn isolate_payment_and_expire_lease(crashed: &RecordDetail) -> RecordDetail {
     detail.siblings.clear();
     let record = &mut detail.record;
     record.lease.until = record.lease.until.map(|until| until.min(record.changed_at));
-    if let OperatorHoldKind::Advisory { worker_lease } = &mut detail.terms.hold {
+    if let OperatorHoldKind::Advisory { worker_lease } = &mut detail.mapping.hold {
         *worker_lease = record.lease.until;
     }
-    detail.terms.rows.key_payments.clear();
+    detail.rows.key_payments.clear();
     detail
 }
 

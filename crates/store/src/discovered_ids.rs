@@ -138,7 +138,7 @@ impl PgStore {
         evidence: &Evidence,
     ) -> bool {
         let record = &detail.record;
-        if detail.terms.rows.is_rowless_charge {
+        if detail.rows.is_rowless_charge {
             let own = evidence
                 .charges()
                 .iter()
@@ -247,7 +247,7 @@ fn sibling_payment_with_charge<'d>(
             .iter()
             .filter(|charge| charge.class != ChargeStatusClass::Failed)
     };
-    let mut others = detail.terms.rows.key_payments.iter();
+    let mut others = detail.rows.key_payments.iter();
     let charged = others.find(|other| {
         !other.status.is_final()
             && charges().any(|charge| names(charge, other, &own))

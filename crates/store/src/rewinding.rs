@@ -55,7 +55,7 @@ impl PgStore {
         let order = &mut record.detail.record.order;
         *order = order.take().or(self.discovered_payment_ids(&id).order);
         // The events of a finished payment were delivered, which forbids a resend. The rehearsal checks them apart.
-        if let Some(application) = &mut record.detail.terms.application {
+        if let Some(application) = &mut record.detail.mapping.application {
             application.resend = None;
         }
         record.evidence.clear();

@@ -9,13 +9,13 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::next::SupportNextStep;
 use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict};
 use crate::zone::ShopTimeZone;
 use payments::balance::UnpaidAttemptState;
 use payments::evidence::LookUpCalibrationResult;
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::money::Money;
+use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::record::Decisions;
 use payments::time::{Instant, Seconds};
@@ -297,7 +297,8 @@ pub struct RecommendedRecoveryStep {
     pub scope: Option<Scope>,
     pub key: Option<Key>,
     /// The recommended next action, or `None` if nothing is left to do.
-    pub next: Option<SupportNextStep>,
+    #[serde(with = "crate::next::optional")]
+    pub next: Option<NextStep>,
     pub why: Option<String>,
     /// Whether the step is to wait because an operator has begun to finish the payment, and not for lack of evidence.
     /// Such a wait does not lower the confidence.

@@ -19,9 +19,7 @@ use crate::case::{
     ChargeWarning, OrderStateAfterSuccessfulPayment, PayerCharges, Payment,
     RecommendedRecoveryStep, SupportCase,
 };
-use crate::verdict::{
-    DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep, decide_support_case_verdict,
-};
+use crate::verdict::{DoubleChargeVerdict, SupportCaseVerdict, decide_support_case_verdict};
 use payments::application::FinishViaAppInstruction;
 use payments::balance::ChargeOwner;
 use payments::evidence::reported::{
@@ -35,7 +33,7 @@ use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::next_step::{NextStep, Underway, check_resumable};
 use payments::policy::{OperatorContext, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
-use payments::recovery;
+use payments::recovery::Case;
 use payments::recovery::{
     Decision, NoChargeVerdict, RecoveryStep, evaluate_no_charge_proof,
     explain_unprovable_charge_absence,
@@ -120,12 +118,12 @@ pub fn application_recovery_instructions<'c>(
     case: &'c SupportCase,
     triage: &SupportCaseVerdict,
 ) -> Vec<&'c str> {
-    let is_unserved = triage.verdict == DoubleChargeVerdict::PaidNotRecorded
-        && triage.next == SupportNextStep::Escalate;
+    let is_unserved =
+        triage.verdict == DoubleChargeVerdict::PaidNotRecorded && triage.next == NextStep::Escalate;
     let is_due = |step: &&RecommendedRecoveryStep| match step.next {
-        None | Some(SupportNextStep::Escalate) => is_unserved,
-        Some(_) if step.being_finished => triage.next == SupportNextStep::Wait,
-        Some(_) => triage.next == SupportNextStep::Resume,
+        None | Some(NextStep::Escalate) => is_unserved,
+        Some(_) if step.being_finished => triage.next == NextStep::Wait,
+        Some(_) => triage.next.is_resume(),
     };
     let steps = case.steps.iter().filter(is_due);
     steps
@@ -260,21 +258,26 @@ fn recovery_step_for_record(
     };
     let terms = provider_guarantees_for_key(case, key, context);
     let decision = key.detail.map(|detail| {
-        recovery::next_step_in_environment(
+        Case {
             detail,
-            key.evidence,
-            &reported_charge_changes(case),
-            &context.operator_as_lease_holder(),
-            context,
+            lookups: key.evidence,
+            reported: &reported_charge_changes(case),
+            requested: None,
+            caller: &context.operator_as_lease_holder(),
+            policy: &context.policy,
+            guarantees: context.provider_guarantees_for_record(&detail.record),
             now,
-        )
+        }
+        .decide_in(&context.environment)
     });
     if let Some((detail, decision)) = key.detail.zip(decision.as_ref()) {
-        step.instruction = FinishViaAppInstruction::for_recovery_step(detail, &decision.step)
+        step.instruction = decision
+            .step
+            .instruction(detail, None)
             .map(|own| own.text_including_command());
         recommend_next_step(detail, decision, key.underway, &mut step);
         let is_done = (key.detail).is_some_and(|detail| detail.record.status == RecordStatus::Done);
-        if is_done && step.instruction.is_none() && step.next != Some(SupportNextStep::Wait) {
+        if is_done && step.instruction.is_none() && step.next != Some(NextStep::Wait) {
             step.instruction = order_completion_instruction(case, key);
         }
     }
@@ -301,7 +304,7 @@ fn recovery_step_for_record(
                     step.next,
                     latest_lookup_with_response(key).and_then(unprovable),
                 ) {
-                    step.next = Some(SupportNextStep::Escalate);
+                    step.next = Some(NextStep::Escalate);
                     step.why = Some(why);
                 }
             }
@@ -338,7 +341,7 @@ fn order_completion_instruction(
     let charge = charges
         .find(|hit| hit.class == ChargeStatusClass::Succeeded && hit.is_known_by_id(stored))?;
     // Only a resume runs the command of `[finish]`.
-    let step = FinishViaAppInstruction::for_recording_charge(key.detail?, charge)?
+    let step = FinishViaAppInstruction::for_recording_charge(key.detail?, charge, None)?
         .sentences
         .join(" ");
     (!step.is_empty()).then(|| {
@@ -410,7 +413,7 @@ fn recommend_next_step(
     step: &mut RecommendedRecoveryStep,
 ) {
     let next = NextStep::choose(detail, decision, underway, None);
-    step.next = (next != NextStep::Nothing).then_some(next.into());
+    step.next = (next != NextStep::Nothing).then_some(next);
     let lacks_evidence = matches!(
         decision.step,
         RecoveryStep::LookUpFirst { .. } | RecoveryStep::Wait { .. }

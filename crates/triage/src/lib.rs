@@ -12,7 +12,7 @@ pub mod case;
 pub mod inquiry;
 pub mod lanes;
 pub mod matched_order;
-mod next;
+pub mod next;
 pub mod others;
 pub mod page;
 pub mod refunds;

@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use super::case::{Charge, RecommendedRecoveryStep, SupportCase};
+use super::next::SupportNextStep;
 use crate::verdict::{
-    ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict, SupportNextStep,
+    ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict,
 };
 use payments::evidence::OrderChargeSearchCoverage;
 use payments::ids::ProviderRef;
 use payments::money::{Money, Totals};
+use payments::next_step::NextStep;
 use payments::time::{Instant, format_time_of_day};
 
 mod language;
@@ -73,13 +75,11 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
         && triage.note != Some(ChargedOnceNote::Refunded)
         && matches!(
             (triage.verdict, triage.next),
-            (
-                DoubleChargeVerdict::ChargedOnce,
-                SupportNextStep::TellCustomer
-            ) | (
-                DoubleChargeVerdict::PaidNotRecorded,
-                SupportNextStep::Resume
-            )
+            (DoubleChargeVerdict::ChargedOnce, NextStep::Nothing)
+                | (
+                    DoubleChargeVerdict::PaidNotRecorded,
+                    NextStep::Resume(_) | NextStep::Correct(_)
+                )
         );
     let is_orderless = case.payments.iter().flatten().any(|row| row.orderless);
     if listed && is_one_charge && (is_orderless || case.steps.iter().any(is_limited)) {
@@ -91,10 +91,7 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
     if !listed
         || is_unproven
         || triage.confidence == Confidence::Low
-        || matches!(
-            triage.next,
-            SupportNextStep::Escalate | SupportNextStep::Lookup
-        )
+        || matches!(triage.next, NextStep::Escalate | NextStep::LookUp)
     {
         return CustomerReplyKind::Checking;
     }
@@ -107,8 +104,8 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
         }
         (DoubleChargeVerdict::ChargedOnce, Some(ChargedOnceNote::Refunded)) => {
             match (triage.next, triage.confidence) {
-                (SupportNextStep::Wait, Confidence::High) => CustomerReplyKind::Refunding,
-                (SupportNextStep::Wait, Confidence::Medium | Confidence::Low) => {
+                (NextStep::Wait, Confidence::High) => CustomerReplyKind::Refunding,
+                (NextStep::Wait, Confidence::Medium | Confidence::Low) => {
                     CustomerReplyKind::Checking
                 }
                 _ if !partial_refunds(case, triage).is_empty() => CustomerReplyKind::PartBack,
@@ -317,10 +314,10 @@ fn amount_for_reply(case: &SupportCase, triage: &SupportCaseVerdict) -> Option<M
 /// Returns the message from support to the payments on-call engineer, if the next action is that engineer's.
 pub fn message_to_on_call_engineer(triage: &SupportCaseVerdict) -> Option<String> {
     let request = match triage.next {
-        SupportNextStep::RefundOne => "Please refund the extra charge",
-        SupportNextStep::Resume => "Please resume the payment",
-        SupportNextStep::Escalate => "Please look into it",
-        SupportNextStep::TellCustomer | SupportNextStep::Lookup | SupportNextStep::Wait => {
+        NextStep::Refund => "Please refund the extra charge",
+        NextStep::Resume(_) | NextStep::Correct(_) => "Please resume the payment",
+        NextStep::Escalate => "Please look into it",
+        NextStep::Nothing | NextStep::LookUp | NextStep::Wait => {
             return None;
         }
     };
@@ -395,7 +392,10 @@ pub fn engineering_summary(
     for message in &triage.missing {
         line(format!("- {message}"));
     }
-    line(format!("Next: {}.", triage.next.description()));
+    line(format!(
+        "Next: {}.",
+        SupportNextStep::from(triage.next).description()
+    ));
     let asked = case
         .asked
         .as_deref()

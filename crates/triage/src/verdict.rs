@@ -8,6 +8,7 @@ use super::case::SupportCase;
 use payments::balance::State;
 use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
+use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 
 mod cause;
@@ -20,7 +21,6 @@ mod not_queried;
 mod remarks;
 mod to_refund;
 
-pub use crate::next::SupportNextStep;
 pub use cause::DoubleChargeCause;
 pub(crate) use forming::owners::{CaseOwners, Claim};
 pub use forming::report_evidence::evidence_from_reports_or_events;
@@ -98,7 +98,8 @@ pub struct SupportCaseVerdict {
     pub note: Option<ChargedOnceNote>,
     /// The charges that were captured and are not refunded, sorted.
     pub charges: Vec<ProviderRef>,
-    pub next: SupportNextStep,
+    #[serde(with = "crate::next")]
+    pub next: NextStep,
     /// The strength of the evidence.
     pub confidence: Confidence,
     /// One sentence that describes the sequence of events, with times.
@@ -132,7 +133,8 @@ pub struct OrderVerdict {
     /// The amount of the order's charges that the provider lists as refunded in full. Only the reply uses it.
     #[serde(skip)]
     pub refunded: Totals,
-    pub next: SupportNextStep,
+    #[serde(with = "crate::next")]
+    pub next: NextStep,
     /// The charges to refund. Empty unless a refund is the next step and the charges are known.
     #[serde(default)]
     #[serde(rename = "give_back")]
@@ -169,7 +171,7 @@ impl OrderVerdict {
     pub(crate) fn certain_refunds(&self) -> &[ChargeToRefund] {
         let is_certain = self.verdict == DoubleChargeVerdict::ChargedTwice
             && self.confidence == Confidence::High
-            && self.next == SupportNextStep::RefundOne;
+            && self.next == NextStep::Refund;
         if is_certain { &self.to_refund } else { &[] }
     }
 }
@@ -282,11 +284,11 @@ pub fn decide_support_case_verdict(case: &SupportCase) -> SupportCaseVerdict {
             None => leak,
         });
         // One tenant saw another tenant's data, which always needs escalation.
-        triage.next = SupportNextStep::Escalate;
+        triage.next = NextStep::Escalate;
         triage.loose_end = None;
     }
     if triage.confidence == Confidence::Low {
-        triage.next = SupportNextStep::Escalate;
+        triage.next = NextStep::Escalate;
     }
     triage
 }

@@ -14,15 +14,17 @@ use payments::samples::{
 
 fn decide_next_step(record_facts: &RecordWithHistory) -> Decision {
     let me = Holder::new("operator:dana");
-    recovery::next_step(
-        &record_facts.detail,
-        &record_facts.evidence,
-        &[],
-        &me,
-        &Policy::default(),
-        &sample_provider_guarantees(),
-        sample_now(),
-    )
+    recovery::Case {
+        detail: &record_facts.detail,
+        lookups: &record_facts.evidence,
+        reported: &[],
+        requested: None,
+        caller: &me,
+        policy: &Policy::default(),
+        guarantees: sample_provider_guarantees(),
+        now: sample_now(),
+    }
+    .decide()
 }
 
 fn render_record_text(record_facts: &RecordWithHistory) -> String {

@@ -3,6 +3,7 @@
 use document::record::{add_lookups, describe_lease, text_or_placeholder};
 use document::{Document, Text, Tone, purchase};
 use guard::action;
+use guard::approval::ResumeRequest;
 use guard::record_history::RecordWithHistory;
 use payments::command_line::CommandLine;
 use payments::money::Money;
@@ -11,9 +12,10 @@ use payments::recovery::{Decision, RecoveryStep};
 use payments::time::{self, Instant, format_timestamp};
 use payments::timeline::TimelineEntry;
 use triage::case::SupportCase;
+use triage::next::SupportNextStep;
 use triage::page::summary::PurchaseSummary;
 use triage::reply::{ReplyLanguage, customer_reply_text};
-use triage::verdict::{SupportCaseVerdict, SupportNextStep};
+use triage::verdict::SupportCaseVerdict;
 
 /// The purchase of a record, as far as its stored lookups show it.
 #[derive(Clone, Copy)]
@@ -145,22 +147,31 @@ fn next_step_text(
     decision: &Decision,
     verdict: Option<&SupportCaseVerdict>,
 ) -> String {
-    let objection = record.objection_to_open_request(decision);
-    if objection.is_none()
-        && let Some(waiting) = record.resume_request_awaiting_service()
-    {
-        return format!(
-            "wait. Decision {} is waiting for your service to {}, until {}.",
-            waiting.number,
-            waiting.service_task_text(),
-            time::format_time_dated_unless_today(waiting.not_after, record.at)
-        );
+    let request = record.open_resume_request();
+    let mut advice = record.advice(decision.clone(), request, record.at);
+    if let Some(verdict) = verdict {
+        advice = verdict.advice(Some(advice));
     }
-    let step = objection.map_or_else(|| decision.step.clone(), RecoveryStep::Refuse);
-    verdict
-        .filter(|verdict| !verdict.is_better_explained_by(&step))
-        .and_then(describe_purchase_step)
-        .unwrap_or_else(|| describe_next_step(&step))
+    let text = match advice.reason {
+        Reason::Table(step) => Some(describe_next_step(&step)),
+        Reason::OpenRequest => request.map(|request| describe_open_request(request, record.at)),
+        Reason::Purchase => verdict.and_then(describe_purchase_step),
+        // These come from the console's lookups in the background.
+        Reason::EarlierLookup(_) | Reason::RepeatedPurchase(_) => None,
+    };
+    text.unwrap_or_else(|| describe_next_step(&decision.step))
+}
+
+fn describe_open_request(request: &ResumeRequest, now: Instant) -> String {
+    let (number, until) = (
+        request.number,
+        time::format_time_dated_unless_today(request.not_after, now),
+    );
+    if request.is_retry() {
+        return format!("wait. Retry request {number} is open until {until}.");
+    }
+    let task = request.service_task_text();
+    format!("wait. Decision {number} is waiting for your service to {task}, until {until}.")
 }
 
 /// Adds what the console's page of the purchase shows above its timeline.
@@ -270,12 +281,12 @@ pub fn describe_next_step(step: &RecoveryStep) -> String {
 
 fn describe_purchase_step(verdict: &SupportCaseVerdict) -> Option<String> {
     let next = verdict.purchase_step();
-    if next == SupportNextStep::RefundOne {
+    if next == NextStep::Refund {
         let refunds = verdict.named_refunds().into_iter();
         let named: Vec<String> = refunds
             .map(|refund| format!("{} ({})", refund.charge, refund.money))
             .collect();
         return Some(format!("refund {} at the provider.", named.join(" and ")));
     }
-    (next != SupportNextStep::TellCustomer).then(|| format!("{}.", next.description()))
+    (next != NextStep::Nothing).then(|| format!("{}.", SupportNextStep::from(next).description()))
 }

@@ -212,7 +212,7 @@ async fn one_search_finds_the_other_holder_of_a_charge_and_the_repeated_order() 
         let detail = record.unwrap().detail;
         let others = [
             detail.ref_owner,
-            detail.terms.plan_facts.unwrap().repeated_by,
+            detail.rows.plan_facts.unwrap().repeated_by,
         ];
         found.push(others.map(|payment| payment.map(|id| id.to_string()).unwrap_or_default()));
     }

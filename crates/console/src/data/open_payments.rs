@@ -89,13 +89,6 @@ impl ConsoleData {
         })
     }
 
-    /// Returns the next step of a payment that has been read in full.
-    pub fn next_step(&self, id: &RecordId, now: Now) -> Option<NextStep> {
-        let record = self.records.get(id)?;
-        let at = self.database_time_for_ages(now).max(record.at);
-        Some(record.next_step(&self.setup.context, at))
-    }
-
     pub(crate) fn payment_state_at_provider(&self, record: &Record) -> Option<PaymentState> {
         self.state_and_step(record).map(|one| one.state)
     }
@@ -197,11 +190,6 @@ impl ConsoleData {
             .is_some_and(|server| server.resend_endpoint.is_some())
     }
 
-    pub(crate) fn is_bulk_resumable(&self, record: &Record) -> bool {
-        self.state_and_step(record)
-            .is_some_and(|known| known.next.fits_bulk_plan())
-    }
-
     /// Whether a payment needs manual attention: the provider has responded about it, no bulk plan can resume it, and
     /// nobody is handling it yet.
     pub(crate) fn needs_manual_attention(&self, record: &Record) -> bool {
@@ -247,7 +235,7 @@ impl ConsoleData {
     /// Like [`Self::order_number`], but it also works for a payment record that is in no list.
     pub(crate) fn order_number_of_record(&self, record: &Record) -> Option<String> {
         let history = self.records.get(&record.id);
-        let code = history.and_then(|history| history.detail.terms.step_facts.order_code.clone());
+        let code = history.and_then(|history| history.detail.rows.step_facts.order_code.clone());
         code.or_else(|| self.order_number(record.order.as_ref()))
     }
 

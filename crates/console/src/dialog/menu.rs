@@ -214,7 +214,7 @@ impl ActionMenu {
         request: RequestedAction,
         now: Now,
     ) -> Result<String, String> {
-        let hold_of = |id: &RecordId| Some(data.records.get(id)?.detail.terms.hold);
+        let hold_of = |id: &RecordId| Some(data.records.get(id)?.detail.mapping.hold);
         let does = match (request, &self.id) {
             (RequestedAction::LookUp, None) => "no charge, no change of state.",
             (RequestedAction::Escalate, None) => "one owner and one note for all of them.",

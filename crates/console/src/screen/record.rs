@@ -19,7 +19,7 @@ mod timeline;
 pub(crate) use fields::{configured_links_for_record, raw_json_lines};
 pub(crate) use sequence::sequence_diagram_lines;
 pub(crate) use summary::{
-    describe_record_state, next_recovery_step_lines, provider_key_time_left_text,
+    advice_lines, describe_record_state, next_recovery_step_lines, provider_key_time_left_text,
     record_preview_lines, record_severity_marker,
 };
 

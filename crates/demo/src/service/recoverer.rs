@@ -20,7 +20,8 @@ use crate::task::AbortOnDropTask;
 use payments::evidence::{Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{Holder, Operator, ProviderName, RecordId};
 use payments::record::{RecordDetail, RecordStatus};
-use payments::recovery::{Decision, RecoveryStep, next_step};
+use payments::recovery::Case;
+use payments::recovery::{Decision, RecoveryStep};
 use payments::time::{Instant, Seconds};
 
 pub use recovery_pass::RecoveryAttemptResult;
@@ -199,15 +200,17 @@ impl RecoveryWorker {
         evidence: &[Evidence],
     ) -> Result<Decision, sqlx::Error> {
         let (options, now) = (&self.flow.options, self.flow.records.now().await?);
-        Ok(next_step(
-            before,
-            evidence,
-            &[],
-            &Holder::new(RECOVERY_WORKER_NAME),
-            &options.policy,
-            &options.terms,
+        Ok(Case {
+            detail: before,
+            lookups: evidence,
+            reported: &[],
+            requested: None,
+            caller: &Holder::new(RECOVERY_WORKER_NAME),
+            policy: &options.policy,
+            guarantees: options.terms,
             now,
-        ))
+        }
+        .decide())
     }
 
     /// Performs the recovery action while holding the lease. Every write is fenced, and a charge is sent only before

@@ -190,15 +190,13 @@ impl<'a> PlanningJob<'a> {
 
     fn propose(&mut self, record: RecordWithHistory, lookup: Evidence) -> ProposedRecoveryStep {
         let context = &self.session.context;
-        let record = match self.named {
-            Some(_) => record.asking_for(self.named).into_owned(),
-            None => record,
-        };
         let Some(proving) = &mut self.proving else {
-            return ProposedRecoveryStep::new(record, lookup, context, clock::now());
+            return ProposedRecoveryStep::new(record, lookup, self.named, context, clock::now());
         };
         let checked = record.check_uncharged_step(proving.step, proving.chosen, context, record.at);
-        let wait = checked.is_ok().then(|| record.wait_for_proof(context));
+        let wait = checked
+            .is_ok()
+            .then(|| record.wait_for_proof(proving.step, context));
         match wait.flatten() {
             Some(ProofWait::Gap(pause)) => {
                 proving.unproven.push(record.detail.record.id.clone());
@@ -207,7 +205,8 @@ impl<'a> PlanningJob<'a> {
             Some(ProofWait::Settling(wait)) => proving.settling.push(wait),
             None => {}
         }
-        let mut proposal = ProposedRecoveryStep::new(record, lookup, context, clock::now());
+        let mut proposal =
+            ProposedRecoveryStep::new(record, lookup, self.named, context, clock::now());
         if let Err(obstacle) = checked {
             proposal.leave_out(obstacle);
         }

@@ -9,7 +9,7 @@ use payments::evidence::{EndpointState, Evidence, LookupOutcome, WebhookEndpoint
 use payments::finding::FindingAcknowledgementKey;
 use payments::query::ProviderLookUpQuery;
 use payments::record::{RecordDetail, RecordStatus};
-use payments::terms::{PaymentMappingDetails, ResumeExecutor, SecondDelivery};
+use payments::terms::{MappingTerms, ResumeExecutor, SecondDelivery};
 use payments::time::Instant;
 use provider::{EventQuery, EventsWanted, HttpProvider};
 use reconcile::{AccountCharge, EndpointReading, ReconciliationState, UndeliveredWebhooks};
@@ -34,7 +34,7 @@ pub async fn add_events(
     });
     let Some(query) = lookups
         .first()
-        .and_then(|first| event_query(&first.detail.terms, freshness))
+        .and_then(|first| event_query(&first.detail.mapping, freshness))
     else {
         return;
     };
@@ -83,16 +83,13 @@ pub async fn add_events(
 }
 
 fn may_be_finished(detail: &RecordDetail) -> bool {
-    let may_be_corrected = !detail.terms.corrections.is_off()
+    let may_be_corrected = !detail.mapping.corrections.is_off()
         && !RecordedPaidState::from_record_detail(detail).is_recorded_as_paid();
     detail.record.status == RecordStatus::Processing || may_be_corrected
 }
 
 /// Chooses what to ask: the events that the step names, or only those that a plan has to warn of.
-fn event_query(
-    terms: &PaymentMappingDetails,
-    freshness: EvidenceFreshness,
-) -> Option<EventQuery<'_>> {
+fn event_query(terms: &MappingTerms, freshness: EvidenceFreshness) -> Option<EventQuery<'_>> {
     let application = terms.application.as_deref();
     let names_events = match application {
         Some(application) => application.needs_webhook_event(),

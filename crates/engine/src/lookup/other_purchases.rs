@@ -24,6 +24,6 @@ pub(crate) async fn search(store: &PgStore, mut uncharged: Vec<&mut RecordWithHi
         vec![OtherPurchases::SearchFailed(format!("the search failed: {error}")); rows.len()]
     });
     for (record, result) in uncharged.into_iter().zip(results) {
-        record.detail.terms.uncharged.other_purchases = result;
+        record.detail.rows.other_purchases = result;
     }
 }

@@ -16,7 +16,8 @@ pub(crate) async fn add_charges_of_paid_siblings(
     detail: &RecordDetail,
     evidence: &mut Evidence,
 ) {
-    if detail.terms.orders != OrderPaymentModel::PaidOnce || !evidence.has_charge_that_moved_money()
+    if detail.mapping.orders != OrderPaymentModel::PaidOnce
+        || !evidence.has_charge_that_moved_money()
     {
         return;
     }
@@ -32,7 +33,6 @@ pub(crate) async fn add_charges_of_paid_siblings(
             continue;
         }
         let row = detail
-            .terms
             .rows
             .purchases
             .rows

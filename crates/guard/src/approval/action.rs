@@ -4,9 +4,10 @@
 use std::mem::discriminant;
 
 use super::request::{ApprovalRequest, ApprovalState, ResumeRequest};
+use crate::advice::Request;
 use crate::plan::{
     ConfirmationPhrase, GuardedCallArguments, OperatorInput, StepRefusal,
-    check_mapping_and_order_unchanged, named_step, plan_resume_as_lease_holder,
+    check_mapping_and_order_unchanged, named_step, plan_resume,
 };
 use crate::record_history::RecordWithHistory;
 use crate::saved_plan::PlanSummary;
@@ -104,14 +105,14 @@ fn check_approval_conditions(
         check_mapping_and_order_unchanged(
             plan.mapping.as_deref(),
             &plan.promises,
-            &history.detail.terms,
+            &history.detail,
             |why| StepRefusal::new(why, way_out),
         )?;
     }
     let Some(plan) = request
         .plan
         .as_ref()
-        .filter(|plan| plan.is_intact(request, &history.detail.terms))
+        .filter(|plan| plan.is_intact(request, &history.detail))
     else {
         return Err(StepRefusal::new(
             "The plan does not match its hash, so it may do something other than what it \
@@ -126,9 +127,23 @@ fn check_approval_conditions(
         ));
     }
     let kind: Option<ResumeKind> = request.action.parse().ok();
-    let asking = history.asking_for(kind.and_then(|kind| named_step(kind, &plan.promises)));
-    let asker = Holder::for_operator(&request.operator);
-    let (own, evidence) = plan_resume_as_lease_holder(&asking, context, &asker)?;
+    // The approver plans again as the operator who asked, whose hold would otherwise be in the way.
+    let as_asker = Request {
+        context,
+        caller: Holder::for_operator(&request.operator),
+        step: kind.and_then(|kind| named_step(kind, &plan.promises)),
+        at: history.at,
+    };
+    let own = plan_resume(history, &as_asker)?.change;
+    let Some(evidence) = history
+        .newest_provider_look_up()
+        .and_then(|lookup| lookup.id)
+    else {
+        return Err(StepRefusal::new(
+            "Your lookup is not stored.",
+            "Look the payment up again.",
+        ));
+    };
     if discriminant(&own) != discriminant(&plan.change)
         || own.plan_hash_inputs() != plan.change.plan_hash_inputs()
     {

@@ -6,15 +6,14 @@
 use super::request::{ApprovalRequest, StoredPlan};
 use crate::action::GuardedChange;
 use crate::plan::{
-    COMMAND_HASH_PREFIX, describe_guarantees, expected_order_version, hash_plan_parts,
+    COMMAND_HASH_PREFIX, Finishing, describe_guarantees, expected_order_version, hash_plan_parts,
     order_id_hash_input, plan_hash_inputs_for_mapping_and_order,
-    plan_hash_part_for_external_command, plan_lines_for_uncharged_payment,
-    plan_lines_to_record_charge, planned_writes,
+    plan_hash_part_for_external_command, planned_writes,
 };
 use crate::plan_line::{CorrectionNotice, PlanLine};
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
-use payments::terms::PaymentMappingDetails;
+use payments::record::RecordDetail;
 
 /// The number of inputs with which every plan's hash begins. They include the idempotency scope and key, which may be
 /// any text.
@@ -23,11 +22,7 @@ const COMMON_PLAN_HASH_INPUT_COUNT: usize = 10;
 impl StoredPlan {
     /// Returns true if the hash covers the plan's content, the plan is for the approval request's record, amount and
     /// action, and the plan's text describes its actual change.
-    pub(super) fn is_intact(
-        &self,
-        request: &ApprovalRequest,
-        terms: &PaymentMappingDetails,
-    ) -> bool {
+    pub(super) fn is_intact(&self, request: &ApprovalRequest, detail: &RecordDetail) -> bool {
         let parts: Vec<&str> = self.hashed.iter().map(String::as_str).collect();
         let attempt = request
             .attempt
@@ -39,22 +34,33 @@ impl StoredPlan {
             &attempt,
             &request.action,
         ];
-        let record = &self.record;
-        hash_plan_parts(&parts) == request.plan_hash
+        let is_hashed = hash_plan_parts(&self.hashed) == request.plan_hash
             && self.hash == request.plan_hash
             && parts.starts_with(&named)
-            && self.change.as_str() == request.action
-            && self.action == request.action
-            && self.hashed.ends_with(&self.change.plan_hash_inputs())
-            && (&record.id, &record.version, record.attempt)
-                == (&request.id, &request.version, request.attempt)
-            && order_id_hash_input(record).is_none_or(|order| self.hashed.contains(&order) && record.order == request.order)
- // Where the rows have no amount, the request has that of the charge.
- && (record.money == request.money || (record.money.is_none() && self.change.charge_id().is_some()))
+            && self.hashed.ends_with(&self.change.plan_hash_inputs());
+        is_hashed
+            && self.is_for(request)
             && self.expect.correction == self.change.correction()
             && self.binds_table_mapping_and_order()
             && self.is_shown_command_the_hashed_one()
-            && self.description_matches_planned_change(terms)
+            && self.description_matches_planned_change(detail)
+    }
+
+    /// Whether the plan has the request's action, record, order and amount.
+    fn is_for(&self, request: &ApprovalRequest) -> bool {
+        let record = &self.record;
+        let has_order = order_id_hash_input(record)
+            .is_none_or(|order| self.hashed.contains(&order) && record.order == request.order);
+        // Where the rows have no amount, the request has that of the charge.
+        let has_amount = record.money == request.money
+            || (record.money.is_none() && self.change.charge_id().is_some());
+        self.change.as_str() == request.action
+            && self.action == request.action
+            && record.id == request.id
+            && record.version == request.version
+            && record.attempt == request.attempt
+            && has_order
+            && has_amount
     }
 
     /// Returns true if the table mapping and the order version that the approver is shown are among the inputs of the
@@ -75,7 +81,7 @@ impl StoredPlan {
     }
 
     /// Returns true if the plan text that the approver reads describes the change that the plan makes.
-    fn description_matches_planned_change(&self, terms: &PaymentMappingDetails) -> bool {
+    fn description_matches_planned_change(&self, detail: &RecordDetail) -> bool {
         let wording = &self.wording;
         let message = [
             wording.will_not.as_str(),
@@ -83,8 +89,9 @@ impl StoredPlan {
             &wording.if_it_fails,
         ];
         message == describe_guarantees(&self.change, &self.promises)
-            && self.plan_lines_match_change(terms)
-            && wording.writes == planned_writes(&self.change, &self.promises, &self.record, terms)
+            && self.plan_lines_match_change(detail)
+            && wording.writes
+                == planned_writes(&self.change, &self.promises, &self.record, &detail.rows)
     }
 
     /// Whether the effects that the stored plan lists are the ones that planning its change would produce. Only the
@@ -93,7 +100,7 @@ impl StoredPlan {
         clippy::wildcard_enum_match_arm,
         reason = "what is not listed cannot be approved"
     )]
-    fn plan_lines_match_change(&self, terms: &PaymentMappingDetails) -> bool {
+    fn plan_lines_match_change(&self, detail: &RecordDetail) -> bool {
         let newest = self.promises.iter().find_map(|line| match line {
             PlanLine::Decided { newest, .. } => *newest,
             _ => None,
@@ -105,25 +112,24 @@ impl StoredPlan {
         let promises = match (self.change.correction(), promises) {
             (None, all) => all,
             (Some(correction), [PlanLine::Correction(shown), rest @ ..])
-                if *shown == CorrectionNotice::new(correction, terms) =>
+                if *shown == CorrectionNotice::new(correction, detail) =>
             {
                 rest
             }
             (Some(_), _) => return false,
         };
+        let finishing = Finishing {
+            record: &self.record,
+            mapping: &detail.mapping,
+            rows: &detail.rows,
+            newest_request: newest,
+        };
         let ends = |status: PaymentStatus, charge: &ProviderRef| {
-            let names = |line: &&PlanLine| matches!(line, PlanLine::NoCharge { provider_ref, .. } if provider_ref == charge);
-            let found = self.promises.iter().find(names).cloned();
-            found.is_some_and(|found| {
-                promises
-                    == plan_lines_to_record_charge(
-                        &self.record,
-                        terms,
-                        found,
-                        status,
-                        charge,
-                        newest,
-                    )
+            let report = self.promises.iter().find(
+                |line| matches!(line, PlanLine::NoCharge { provider_ref, .. } if provider_ref == charge),
+            );
+            report.is_some_and(|report| {
+                promises == finishing.lines_with_charge(report.clone(), status, charge)
             })
         };
         match &self.change {
@@ -134,9 +140,7 @@ impl StoredPlan {
             | GuardedChange::Reverse { provider_ref, .. } => {
                 ends(PaymentStatus::Failed, provider_ref)
             }
-            GuardedChange::NotCharged { .. } => {
-                self.promises == plan_lines_for_uncharged_payment(&self.record, terms, newest)
-            }
+            GuardedChange::NotCharged { .. } => self.promises == finishing.lines_without_charge(),
             GuardedChange::LetRetry { .. } => {
                 matches!(
                     self.promises.as_slice(),

@@ -132,13 +132,7 @@ fn approval_need_by_amount_limit(
     environment: &Environment,
 ) -> ApprovalRequirement {
     let production = format!("The environment {environment} is production");
-    match record
-        .detail
-        .terms
-        .rows
-        .approval_limit
-        .map(|limit| limit.minor)
-    {
+    match record.detail.rows.approval_limit.map(|limit| limit.minor) {
         Some(None) => ApprovalRequirement::Yes(format!(
             "{production}, and its database requires approval for every {} amount.",
             money.currency
@@ -161,14 +155,15 @@ fn doubt_about_application_step(
     change: &GuardedChange,
     record: &RecordWithHistory,
 ) -> Option<String> {
-    let terms = &record.detail.terms;
+    let terms = &record.detail.mapping;
     if terms.application.is_none() || !matches!(change, GuardedChange::Adopt { .. }) {
         return None;
     }
-    if let Some(decision) = terms
+    if let Some(decision) = record
+        .detail
         .rows
         .sent_by_decision
-        .or(terms.rows.fruitless_decision)
+        .or(record.detail.rows.fruitless_decision)
     {
         return Some(format!(
             "Decision {decision} has ended, and the payment is still not recorded. An application that cannot complete an order \
@@ -176,7 +171,7 @@ fn doubt_about_application_step(
         ));
     }
     let mut doubts = Vec::new();
-    if terms.rows.is_rowless_charge {
+    if record.detail.rows.is_rowless_charge {
         doubts.push("No row stores this charge, so the approver has to check that it is this application's.");
     }
     if record.detail.resends_to().is_some()
@@ -184,7 +179,8 @@ fn doubt_about_application_step(
     {
         doubts.push("The handler is not declared idempotent, so the approver has to check that no earlier delivery did part of its work.");
     }
-    let is_expired = terms
+    let is_expired = record
+        .detail
         .rows
         .order
         .as_ref()

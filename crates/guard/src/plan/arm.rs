@@ -7,7 +7,7 @@ use super::super::approval::{ApprovalAction, withdraw_retry_request};
 use super::super::record_history::RecordWithHistory;
 use super::{
     Armed, GuardedCallArguments, OperatorInput, Plan, StepRefusal,
-    check_mapping_and_order_unchanged, plan_requested_action,
+    check_mapping_and_order_unchanged, plan_action,
 };
 use payments::ids::{Attempt, Holder};
 use payments::policy::OperatorContext;
@@ -209,11 +209,11 @@ impl Plan {
             check_mapping_and_order_unchanged(
                 self.installed_functions_hash(),
                 &self.promises,
-                &record.detail.terms,
+                &record.detail,
                 |why| StepRefusal::unsent(why, NEW_PLAN_ADVICE),
             )?;
         }
-        let again = plan_requested_action(self.request, record, context, now)?;
+        let again = plan_action(self.request, self.named, record, context, now)?;
         if again.change != self.change || again.hash != self.hash {
             return Err(StepRefusal::unsent(
                 "The facts that the plan relies on have changed.",

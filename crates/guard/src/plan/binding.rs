@@ -3,18 +3,19 @@
 use super::{StepRefusal, expected_order_version};
 use crate::action::{ConfirmationLevel, GuardedChange};
 use crate::plan_line::{PlanLine, retries_by_command};
-use payments::terms::{PaymentMappingDetails, TableMappingVersion};
+use payments::record::RecordDetail;
+use payments::terms::{MappingTerms, TableMappingVersion};
 
 /// Returns the version of the table mapping that a change is bound to. Notes, provider lookups and withdrawals write
 /// none of the team's rows, so they have none.
 pub(super) fn mapping_version_for_change<'t>(
     change: &GuardedChange,
-    terms: &'t PaymentMappingDetails,
+    mapping: &'t MappingTerms,
 ) -> Option<&'t TableMappingVersion> {
-    terms
-        .mapping
-        .as_ref()
-        .filter(|_| change.required_confirmation_level() == ConfirmationLevel::Phrase)
+    if change.required_confirmation_level() != ConfirmationLevel::Phrase {
+        return None;
+    }
+    mapping.version.as_ref()
 }
 
 /// Returns the strings that tie a plan's hash to the table mapping and to the version of the customer's order. The
@@ -38,11 +39,11 @@ pub(crate) fn plan_hash_inputs_for_mapping_and_order(
 pub(crate) fn check_mapping_and_order_unchanged(
     installed: Option<&str>,
     promises: &[PlanLine],
-    now: &PaymentMappingDetails,
+    now: &RecordDetail,
     refuse: impl FnOnce(String) -> StepRefusal,
 ) -> Result<(), StepRefusal> {
     let order = now.rows.order.as_ref();
-    let why = match (installed, now.mapping.as_ref()) {
+    let why = match (installed, now.mapping.version.as_ref()) {
         (None, Some(_)) => "The plan was made by an earlier release, and does not say which [finish] it was made for.".to_owned(),
         (Some(planned), Some(mapping)) if planned != mapping.installed => {
             "The mapping or its [finish] changed after the plan was made.".to_owned()

@@ -3,93 +3,110 @@
 use crate::plan_line::PlanLine;
 use payments::ids::{ProviderRef, ResumeId, Version};
 use payments::payment::PaymentStatus;
-use payments::record::{Record, ResumeEffectOnOrder};
+use payments::record::{Record, ResumeEffectOnOrder, RowFacts};
 use payments::terms::{
-    IdempotencyRecordWriteOnResume, PaymentMappingDetails, PaymentRowWriteOnResume, ResumeExecutor,
+    IdempotencyRecordWriteOnResume, MappingTerms, PaymentRowWriteOnResume, ResumeExecutor,
     RowWritesOnResume,
 };
 
-/// Returns the plan lines for marking a payment as paid or failed with an existing charge. `charge` is the line with
-/// the provider's report of that charge, and `newest` is the id of the payment's latest resume request so far.
-pub(crate) fn plan_lines_to_record_charge(
-    record: &Record,
-    terms: &PaymentMappingDetails,
-    charge: PlanLine,
-    status: PaymentStatus,
-    provider_ref: &ProviderRef,
-    newest: Option<ResumeId>,
-) -> Vec<PlanLine> {
-    let finisher = if status == PaymentStatus::Succeeded {
-        terms.adopt
-    } else {
-        terms.fail
-    };
-    let ResumeExecutor::Function(writes) = finisher else {
-        let may_refund = terms.application.is_some() && status == PaymentStatus::Succeeded;
-        let mut lines = vec![charge, PlanLine::Decided { status, newest }];
-        lines.extend(may_refund.then_some(PlanLine::ApplicationMayRefund));
-        return lines;
-    };
-    let effect = if status == PaymentStatus::Succeeded {
-        ResumeEffectOnOrder::for_marking_paid(terms, writes)
-    } else {
-        ResumeEffectOnOrder::when_payment_is_marked_failed(terms, writes)
-    };
-    let provider_ref = provider_ref.clone();
-    let payment = match writes.payment {
-        PaymentRowWriteOnResume::None | PaymentRowWriteOnResume::Never => None,
-        PaymentRowWriteOnResume::Kept => Some(PlanLine::PaymentStays { status }),
-        PaymentRowWriteOnResume::Update => Some(PlanLine::PaymentEnds {
-            status,
-            provider_ref,
-        }),
-        PaymentRowWriteOnResume::Insert | PaymentRowWriteOnResume::InsertWithOrder => {
-            Some(PlanLine::PaymentInserted {
-                status,
-                provider_ref,
-                order: record.order.clone(),
-            })
-        }
-    };
-    [
-        lease_taken_plan_line(record, writes),
-        Some(charge),
-        payment,
-        plan_line_for_effect_on_order(record, effect),
-        plan_line_for_completing_record(writes),
-    ]
-    .into_iter()
-    .flatten()
-    .collect()
+/// An operation that a plan ends.
+pub(crate) struct Finishing<'a> {
+    pub record: &'a Record,
+    pub mapping: &'a MappingTerms,
+    pub rows: &'a RowFacts,
+    /// The operation's latest decision or retry request so far. A new decision is recognised by its higher number.
+    pub newest_request: Option<ResumeId>,
 }
 
-/// Returns the plan lines that end a payment operation that was never charged. No payment row is inserted for it.
-pub(crate) fn plan_lines_for_uncharged_payment(
-    record: &Record,
-    terms: &PaymentMappingDetails,
-    newest: Option<ResumeId>,
-) -> Vec<PlanLine> {
-    let ResumeExecutor::Function(writes) = terms.fail else {
-        return vec![PlanLine::Decided {
-            status: PaymentStatus::Failed,
-            newest,
-        }];
-    };
-    let payment =
-        (writes.payment == PaymentRowWriteOnResume::Update).then_some(PlanLine::EndsUncharged);
-    let order = plan_line_for_effect_on_order(
-        record,
-        ResumeEffectOnOrder::when_payment_is_marked_failed(terms, writes),
-    );
-    [
-        lease_taken_plan_line(record, writes),
-        payment,
-        order,
-        plan_line_for_completing_record(writes),
-    ]
-    .into_iter()
-    .flatten()
-    .collect()
+impl Finishing<'_> {
+    /// Returns the lines that mark the payment as paid or failed. `report` says what the provider showed of the charge.
+    pub fn lines_with_charge(
+        &self,
+        report: PlanLine,
+        status: PaymentStatus,
+        charge: &ProviderRef,
+    ) -> Vec<PlanLine> {
+        let marks_paid = status == PaymentStatus::Succeeded;
+        let executor = if marks_paid {
+            self.mapping.adopt
+        } else {
+            self.mapping.fail
+        };
+        let ResumeExecutor::Function(writes) = executor else {
+            let mut lines = vec![report, self.decision(status)];
+            if marks_paid && self.mapping.application.is_some() {
+                lines.push(PlanLine::ApplicationMayRefund);
+            }
+            return lines;
+        };
+        let effect = if marks_paid {
+            ResumeEffectOnOrder::for_marking_paid(self.mapping, self.rows, writes)
+        } else {
+            ResumeEffectOnOrder::for_marking_failed(self.rows, writes)
+        };
+        let mut lines = Vec::from_iter(self.lease_line(writes));
+        lines.push(report);
+        lines.extend(self.payment_line(writes, status, charge.clone()));
+        lines.extend(self.order_line(effect));
+        lines.extend(record_line(writes));
+        lines
+    }
+
+    /// Returns the lines that end an operation that was never charged. No payment row is inserted for it.
+    pub fn lines_without_charge(&self) -> Vec<PlanLine> {
+        let ResumeExecutor::Function(writes) = self.mapping.fail else {
+            return vec![self.decision(PaymentStatus::Failed)];
+        };
+        let mut lines = Vec::from_iter(self.lease_line(writes));
+        if writes.payment == PaymentRowWriteOnResume::Update {
+            lines.push(PlanLine::EndsUncharged);
+        }
+        lines.extend(self.order_line(ResumeEffectOnOrder::for_marking_failed(self.rows, writes)));
+        lines.extend(record_line(writes));
+        lines
+    }
+
+    fn decision(&self, status: PaymentStatus) -> PlanLine {
+        let newest = self.newest_request;
+        PlanLine::Decided { status, newest }
+    }
+
+    fn lease_line(&self, writes: RowWritesOnResume) -> Option<PlanLine> {
+        let from = self.record.attempt?;
+        writes
+            .raises_attempt
+            .then_some(PlanLine::LeaseTaken { from })
+    }
+
+    fn payment_line(
+        &self,
+        writes: RowWritesOnResume,
+        status: PaymentStatus,
+        provider_ref: ProviderRef,
+    ) -> Option<PlanLine> {
+        match writes.payment {
+            PaymentRowWriteOnResume::None | PaymentRowWriteOnResume::Never => None,
+            PaymentRowWriteOnResume::Kept => Some(PlanLine::PaymentStays { status }),
+            PaymentRowWriteOnResume::Update => Some(PlanLine::PaymentEnds {
+                status,
+                provider_ref,
+            }),
+            PaymentRowWriteOnResume::Insert | PaymentRowWriteOnResume::InsertWithOrder => {
+                Some(PlanLine::PaymentInserted {
+                    status,
+                    provider_ref,
+                    order: self.record.order.clone(),
+                })
+            }
+        }
+    }
+
+    fn order_line(&self, effect: Option<ResumeEffectOnOrder>) -> Option<PlanLine> {
+        Some(PlanLine::Order {
+            order: self.record.order.clone()?,
+            effect: effect?,
+        })
+    }
 }
 
 /// Returns the row version that the order must have for these plan lines to write it, or to charge for it.
@@ -105,22 +122,7 @@ pub(crate) fn expected_order_version(lines: &[PlanLine]) -> Option<&Version> {
     })
 }
 
-fn plan_line_for_effect_on_order(
-    record: &Record,
-    effect: Option<ResumeEffectOnOrder>,
-) -> Option<PlanLine> {
-    let (order, effect) = record.order.clone().zip(effect)?;
-    Some(PlanLine::Order { order, effect })
-}
-
-fn lease_taken_plan_line(record: &Record, writes: RowWritesOnResume) -> Option<PlanLine> {
-    record
-        .attempt
-        .filter(|_| writes.raises_attempt)
-        .map(|from| PlanLine::LeaseTaken { from })
-}
-
-fn plan_line_for_completing_record(writes: RowWritesOnResume) -> Option<PlanLine> {
+fn record_line(writes: RowWritesOnResume) -> Option<PlanLine> {
     match writes.record {
         IdempotencyRecordWriteOnResume::None => None,
         IdempotencyRecordWriteOnResume::Done { code } => Some(PlanLine::RecordDone { code }),

@@ -1,7 +1,7 @@
 //! The final check with the provider, between the confirmation and the change. No database lock can
 //! detect a refund or a late charge.
 
-use super::draw::provider_look_up_hash_input;
+use super::hash::lookup_hash_input;
 use super::{Armed, GuardedCallArguments};
 use crate::action::GuardedChange;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
@@ -23,7 +23,7 @@ impl Armed {
                     .iter()
                     .any(|then| has_same_charge_references(then, now))
             };
-            provider_look_up_hash_input(before) == provider_look_up_hash_input(last_look)
+            lookup_hash_input(before) == lookup_hash_input(last_look)
                 && counted.into_iter().all(is_known)
                 && incomplete_look_up_reasons(before) == incomplete_look_up_reasons(last_look)
         })

@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::action::GuardedChange;
 use crate::plan_line::PlanLine;
 use payments::payment::PaymentStatus;
-use payments::record::{InsertedRow, PlanFacts, Record, ResumeEffectOnOrder, StepValues};
-use payments::terms::PaymentMappingDetails;
+use payments::record::{InsertedRow, PlanFacts, Record, ResumeEffectOnOrder, RowFacts, StepValues};
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "write")]
@@ -58,9 +57,9 @@ pub(crate) fn planned_writes(
     change: &GuardedChange,
     lines: &[PlanLine],
     record: &Record,
-    terms: &PaymentMappingDetails,
+    rows: &RowFacts,
 ) -> Vec<PlannedWrite> {
-    let Some(facts) = &terms.plan_facts else {
+    let Some(facts) = &rows.plan_facts else {
         return Vec::new();
     };
     let (values, result) = match change {
@@ -78,7 +77,7 @@ pub(crate) fn planned_writes(
     };
     let step = Step {
         record,
-        terms,
+        rows,
         facts,
         values,
         result,
@@ -106,7 +105,7 @@ pub(crate) fn planned_writes(
 /// One step of `[finish]` for one operation.
 struct Step<'a> {
     record: &'a Record,
-    terms: &'a PaymentMappingDetails,
+    rows: &'a RowFacts,
     facts: &'a PlanFacts,
     values: &'a StepValues,
     result: PaymentStatus,
@@ -136,7 +135,7 @@ impl Step<'_> {
                 ..
             } => (
                 WrittenRow::Order,
-                self.terms.rows.order.as_ref()?.status_label(),
+                self.rows.order.as_ref()?.status_label(),
                 self.values
                     .order_status
                     .as_deref()
@@ -148,7 +147,7 @@ impl Step<'_> {
                 ..
             } => (
                 WrittenRow::Order,
-                self.terms.rows.order.as_ref()?.status_label(),
+                self.rows.order.as_ref()?.status_label(),
                 self.values.order_status.clone()?,
             ),
             PlanLine::RecordDone { .. } => (

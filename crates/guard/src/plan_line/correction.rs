@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::PlanEffectVerification;
 use crate::approval::ApprovalState;
 use crate::record_history::RecordWithHistory;
+use payments::record::RecordDetail;
 use payments::resume::Correction;
-use payments::terms::PaymentMappingDetails;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CorrectionNotice {
@@ -18,9 +18,10 @@ pub struct CorrectionNotice {
 }
 
 impl CorrectionNotice {
-    pub fn new(correction: Correction, terms: &PaymentMappingDetails) -> Self {
-        let final_payment = terms.rows.final_payment.as_ref();
-        let reversal = terms
+    pub fn new(correction: Correction, detail: &RecordDetail) -> Self {
+        let final_payment = detail.rows.final_payment.as_ref();
+        let reversal = detail
+            .mapping
             .corrections
             .terms()
             .filter(|_| !correction.marks_paid());

@@ -76,7 +76,7 @@ impl PlanLine {
             } => verify_status_and_charge(after, status, provider_ref),
             Self::PaymentStays { status } => verify_payment_status(after, status),
             Self::Order { order, effect } => {
-                order::verify_order_effect(effect, order, after.detail.terms.rows.order.as_ref())
+                order::verify_order_effect(effect, order, after.detail.rows.order.as_ref())
             }
             Self::ApplicationMayRefund => verify_not_refunded(after),
             Self::Decided { newest, .. } => verify_resume_decision_stored(after, *newest),
@@ -197,7 +197,7 @@ fn verify_payment_status(
     after: &RecordWithHistory,
     wanted: &PaymentStatus,
 ) -> PlanEffectVerification {
-    let of_key = &after.detail.terms.rows.key_payments;
+    let of_key = &after.detail.rows.key_payments;
     match &after.detail.record.payment_status {
         Some(now) if now == wanted => PlanEffectVerification::Yes(now.to_string()),
         Some(now) if !now.is_final() && of_key.iter().any(|other| other.status == *wanted) => {
@@ -215,7 +215,7 @@ fn verify_status_and_charge(
     status: &PaymentStatus,
     charge: &ProviderRef,
 ) -> PlanEffectVerification {
-    let terms = &after.detail.terms;
+    let terms = &after.detail.mapping;
     let finisher = if *status == PaymentStatus::Succeeded {
         terms.adopt
     } else {
@@ -240,7 +240,7 @@ fn verify_status_and_charge(
 /// Returns true if a payment row with this idempotency key, other than the row that is shown, has failed without a
 /// charge.
 fn has_failed_payment_with_same_key(after: &RecordWithHistory) -> bool {
-    let mut others = after.detail.terms.rows.key_payments.iter();
+    let mut others = after.detail.rows.key_payments.iter();
     after.detail.record.payment_status != Some(PaymentStatus::Failed)
         && others.any(|other| other.status == PaymentStatus::Failed && other.provider_ref.is_none())
 }
@@ -250,7 +250,7 @@ fn verify_retry_gets_stored_response(
     after: &RecordWithHistory,
     code: Option<i32>,
 ) -> PlanEffectVerification {
-    let (record, rows) = (&after.detail.record, &after.detail.terms.rows);
+    let (record, rows) = (&after.detail.record, &after.detail.rows);
     if record.status != RecordStatus::Done && !rows.is_record_done {
         return PlanEffectVerification::No(format!("record is {}", record.status));
     }
@@ -393,7 +393,7 @@ fn verify_stored_charge_id(
         *stored == wanted
             || charges.any(|charge| charge.is_known_by_id(stored) && charge.is_known_by_id(wanted))
     };
-    let rows = &after.detail.terms.rows;
+    let rows = &after.detail.rows;
     let own = after
         .detail
         .record

@@ -147,12 +147,12 @@ impl VerifiedPlanStepOutcome {
                         .instruction_for_pending_resume()
                         .map(|step| step.text_including_command()),
                 );
-                sentences.extend(after.detail.terms.direct_writes.how_to_enable());
+                sentences.extend(after.detail.mapping.direct_writes.how_to_enable());
                 Self::WaitingForService(sentences.join(" "))
             }
             ResumeRequestState::Finished
                 if after.detail.record.status == RecordStatus::Done
-                    || after.detail.terms.rows.is_record_done =>
+                    || after.detail.rows.is_record_done =>
             {
                 let mut parts: Vec<String> =
                     command_end.iter().map(|end| (*end).to_owned()).collect();

@@ -6,7 +6,7 @@ use crate::action::RequestedAction;
 use crate::approval::{ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
 use crate::plan::{
     Armed, ConfirmationPhrase, OperatorInput, StepRefusal, check_mapping_and_order_unchanged,
-    named_step, plan_requested_action,
+    named_step, plan_action,
 };
 use crate::record_history::RecordWithHistory;
 use payments::evidence::Evidence;
@@ -182,8 +182,8 @@ impl ConfirmedPlan {
             ));
         }
         check_record_unchanged(step, record)?;
-        let record = &*record.asking_for(named_step(step.step, &step.promises));
-        let plan = plan_requested_action(RequestedAction::Resume, record, context, now)?;
+        let named = named_step(step.step, &step.promises);
+        let plan = plan_action(RequestedAction::Resume, named, record, context, now)?;
         if *plan.hash() != step.hash
             && step.retries_by_command()
             && let Some(why) = record.describe_other_purchase()
@@ -289,7 +289,7 @@ fn check_record_unchanged(
         return check_mapping_and_order_unchanged(
             step.mapping.as_deref(),
             &step.promises,
-            &history.detail.terms,
+            &history.detail,
             |why| StepRefusal::unapplied(why, NEW_PLAN_ADVICE),
         );
     }

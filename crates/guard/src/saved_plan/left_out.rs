@@ -101,12 +101,11 @@ impl KnownFinding {
     }
 
     /// Returns why the plan has no step for the finding, or `None` if the rows show that it has ended since.
-    fn reason(&self, rows: Option<&RecordDetail>) -> Option<LeftOutReason> {
+    fn reason(&self, detail: Option<&RecordDetail>) -> Option<LeftOutReason> {
         let kind = self.finding.kind;
-        if let Some(rows) = rows {
-            let is_paid = rows.record.payment_status == Some(PaymentStatus::Succeeded);
-            let is_served = rows
-                .terms
+        if let Some(detail) = detail {
+            let is_paid = detail.record.payment_status == Some(PaymentStatus::Succeeded);
+            let is_served = detail
                 .rows
                 .order
                 .as_ref()
@@ -117,12 +116,14 @@ impl KnownFinding {
                 return None;
             }
         }
-        Some(match rows {
+        Some(match detail {
             _ if self.is_acknowledged => LeftOutReason::Acknowledged,
             _ if self.finding.record.is_none() => LeftOutReason::NoRow,
             _ if !kind.may_be_corrected() => LeftOutReason::Refused,
-            Some(rows) if rows.record.status != RecordStatus::Done => LeftOutReason::NotLookedUp,
-            Some(rows) if rows.terms.corrections.is_off() => LeftOutReason::CorrectionsOff,
+            Some(detail) if detail.record.status != RecordStatus::Done => {
+                LeftOutReason::NotLookedUp
+            }
+            Some(detail) if detail.mapping.corrections.is_off() => LeftOutReason::CorrectionsOff,
             Some(_) => LeftOutReason::Deferred,
             None => LeftOutReason::NotLookedUp,
         })

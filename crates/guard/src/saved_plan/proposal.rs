@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{MAX_PLAN_STEPS, SavedPlanStep, UnwantedRetry};
 use crate::action::RequestedAction;
+use crate::advice::Request;
 use crate::approval::{ApprovalProgress, ApprovalRequirement};
 use crate::payment_state::PaymentState;
-use crate::plan::{Plan, PlanAssumptions, current_recovery_decision, plan_requested_action};
+use crate::plan::{Plan, PlanAssumptions, plan_action};
 use crate::plan_line::PlanLine;
 use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use crate::uncharged::Obstacle;
@@ -19,6 +20,7 @@ use payments::next_step::NextStep;
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{ClientRetry, Decision, RecoveryStep};
+use payments::resume::NamedStep;
 use payments::resume::{Correction, ResumeKind, UnchargedStep};
 use payments::terms::ResumeExecutor;
 use payments::time::{self, Instant, Now};
@@ -65,6 +67,7 @@ impl ProposedRecoveryStep {
     pub fn new(
         mut record: RecordWithHistory,
         look_up: Evidence,
+        named: Option<NamedStep>,
         context: &OperatorContext,
         now: Now,
     ) -> Self {
@@ -73,7 +76,7 @@ impl ProposedRecoveryStep {
             record.evidence.insert(0, Evidence { id, ..look_up });
         }
         let is_open = record.detail.record.status != RecordStatus::Done;
-        let is_unasked = is_open && record.detail.terms.uncharged.requested.is_none();
+        let is_unasked = is_open && !matches!(named, Some(NamedStep::Uncharged(_)));
         let in_group = if is_unasked {
             record.step_in_group(context, record.at)
         } else {
@@ -81,10 +84,9 @@ impl ProposedRecoveryStep {
         };
         let balance = if is_open { record.balance() } else { None };
         let mut proposal = Self {
-            order_code: record.detail.terms.step_facts.order_code.clone(),
+            order_code: record.detail.rows.step_facts.order_code.clone(),
             order_tenant: record
                 .detail
-                .terms
                 .rows
                 .order
                 .as_ref()
@@ -93,7 +95,7 @@ impl ProposedRecoveryStep {
             too_much: balance.and_then(|balance| balance.too_much()),
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
-            ..Self::from_record_with_history(record, context, now)
+            ..Self::from_record_with_history(record, named, context, now)
         };
         if in_group.is_some() {
             proposal.state = Some(PaymentState::NoCharge);
@@ -103,27 +105,28 @@ impl ProposedRecoveryStep {
 
     fn from_record_with_history(
         record: RecordWithHistory,
+        named: Option<NamedStep>,
         context: &OperatorContext,
         now: Now,
     ) -> Self {
-        let decision = current_recovery_decision(&record, context);
+        let decision = record.decide(&Request::new(context, record.at).naming(named));
         if let Some(objection) = record.objection_to_open_request(&decision) {
             let why = objection.to_string();
             return Self::excluded_from_plan(record.detail.record, NextStep::Escalate, why);
         }
+        let chosen = record.step_after(&decision);
         let Decision {
             step: next,
             withheld,
             ..
         } = decision;
         let awaits_payment =
-            next.marks_paid() && record.detail.terms.adopt == ResumeExecutor::Service;
-        let chosen = record.next_step(context, record.at);
-        let plan = plan_requested_action(RequestedAction::Resume, &record, context, now);
+            next.marks_paid() && record.detail.mapping.adopt == ResumeExecutor::Service;
+        let plan = plan_action(RequestedAction::Resume, named, &record, context, now);
         let refused = match (plan, chosen.resume_kind()) {
             (Ok(plan), Some(kind)) => {
                 return Self {
-                    instruction: record.instruction_for_application(&next),
+                    instruction: record.instruction_for_application(&next, named),
                     awaits_payment,
                     retry: ClientRetry::after(&next, &record.detail, record.at),
                     progress: plan.approval_status(&record, context),
@@ -143,16 +146,16 @@ impl ProposedRecoveryStep {
             return Self {
                 // The new lookup may speak against the decision.
                 instruction: record
-                    .instruction_for_application(&next)
+                    .instruction_for_application(&next, named)
                     .and(record.instruction_for_pending_resume()),
                 awaits_payment,
                 ..Self::excluded_from_plan(record.detail.record, NextStep::Wait, why)
             };
         }
         let agreement = RecordedPaidState::from_record_detail(&record.detail);
-        let has_own_step = record.detail.terms.application.is_some();
+        let has_own_step = record.detail.mapping.application.is_some();
         let instruction = record
-            .instruction_for_application(&next)
+            .instruction_for_application(&next, named)
             .filter(|step| step.not_runnable.is_some());
         let (step, why) = match next {
             RecoveryStep::NothingToDo if has_own_step => {
@@ -198,7 +201,7 @@ impl ProposedRecoveryStep {
         why: &str,
         context: &OperatorContext,
     ) -> Self {
-        let decision = current_recovery_decision(&record, context);
+        let decision = record.decide(&Request::new(context, record.at));
         let (step, why) = if decision.step == RecoveryStep::NothingToDo {
             (NextStep::Nothing, format!("The record is done. {why}"))
         } else if let RecoveryStep::Refuse(refused) = decision.step
@@ -209,7 +212,7 @@ impl ProposedRecoveryStep {
             (NextStep::Escalate, why.to_owned())
         };
         Self {
-            order_code: record.detail.terms.step_facts.order_code,
+            order_code: record.detail.rows.step_facts.order_code,
             ..Self::excluded_from_plan(record.detail.record, step, why)
         }
     }

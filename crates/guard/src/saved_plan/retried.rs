@@ -125,7 +125,7 @@ fn may_be_of_retry(charge: &ObservedCharge, detail: &RecordDetail) -> bool {
     match charge.determine_charge_owner(detail) {
         ChargeOwner::ThisPayment => true,
         ChargeOwner::ThisOrder => {
-            detail.terms.orders == OrderPaymentModel::PaidOnce && charge.holds_money()
+            detail.mapping.orders == OrderPaymentModel::PaidOnce && charge.holds_money()
         }
         ChargeOwner::Another { .. } | ChargeOwner::Contested { .. } | ChargeOwner::Unnamed => false,
     }

@@ -26,7 +26,7 @@ impl UnwantedRetry {
             return None;
         }
         let balance = record.balance()?;
-        let order = record.detail.terms.rows.order.as_ref();
+        let order = record.detail.rows.order.as_ref();
         let mut unwanted = None;
         for entry in balance.counted() {
             let charge = &entry.charge;

@@ -57,7 +57,7 @@ fn an_open_decision_waits_for_the_service() {
 #[test]
 fn the_finish_section_is_named_where_direct_writes_are_possible() {
     let mut after = decided(ResumeRequestState::Waiting);
-    after.detail.terms.direct_writes = ServiceRowWriteSupport::Possible {
+    after.detail.mapping.direct_writes = ServiceRowWriteSupport::Possible {
         schema: "shop".to_owned(),
     };
     assert!(waiting_text(&after).contains("[schemas.shop.finish]"));

@@ -59,9 +59,13 @@ fn charge(facts: &mut RecordWithHistory) -> &mut ObservedCharge {
 fn plan(all: &[RecordWithHistory]) -> SavedPlan {
     let context = sample_operator_context();
     let propose = |facts: &RecordWithHistory| match facts.evidence.first() {
-        Some(look_up) => {
-            ProposedRecoveryStep::new(facts.clone(), look_up.clone(), &context, Now(sample_now()))
-        }
+        Some(look_up) => ProposedRecoveryStep::new(
+            facts.clone(),
+            look_up.clone(),
+            None,
+            &context,
+            Now(sample_now()),
+        ),
         None => {
             ProposedRecoveryStep::without_provider_look_up(facts.clone(), "No adapter.", &context)
         }
@@ -347,7 +351,7 @@ fn a_lookup_that_was_made_for_the_plan_is_shown_without_a_number() {
     let mut look_up = record.evidence.remove(0);
     look_up.id = None;
     let context = sample_operator_context();
-    let proposal = ProposedRecoveryStep::new(record, look_up, &context, Now(sample_now()));
+    let proposal = ProposedRecoveryStep::new(record, look_up, None, &context, Now(sample_now()));
     let relies_on = proposal.assumptions.unwrap().relies_on;
     assert!(
         relies_on[1].starts_with("this plan's lookup ("),
@@ -368,6 +372,7 @@ fn a_summary_has_each_kind_of_warning_with_its_own_count() {
         let mut proposal = ProposedRecoveryStep::new(
             record,
             lookup,
+            None,
             &sample_operator_context(),
             Now(sample_now()),
         );

@@ -5,7 +5,7 @@ use guard::plan::plan_requested_action;
 use guard::samples::sample_record_with_look_ups;
 use payments::evidence::{ChargeStatusClass, Evidence};
 use payments::next_step::NextStep;
-use payments::record::{RecordDetail, RowDataForResumeChecks};
+use payments::record::{RecordDetail, RowFacts};
 use payments::resume::{Correction, ResumeKind};
 use payments::samples::{
     charge_of_sample_payment, empty_lookup, paid_sibling_payment, sample_lookup_with_charges,
@@ -90,7 +90,7 @@ fn every_released_field_of_row_facts_is_read() {
         "purchase_version": "v2",
         "final_payment": { "failure_reason": "timeout", "obstacle": "It was cancelled.", "has_record": true }
     });
-    let read: RowDataForResumeChecks = serde_json::from_value(released.clone()).unwrap();
+    let read: RowFacts = serde_json::from_value(released.clone()).unwrap();
     let written = serde_json::to_value(read).unwrap();
     for (name, value) in released.as_object().unwrap() {
         assert_eq!(&written[name], value, "{name}");

@@ -100,8 +100,10 @@ pub(super) fn parse_finish_config_section(
         section.report_error_on_line(adopt.line, MARK_PAID_CONFLICT_MESSAGE);
     }
     // A late worker can only overwrite what the installed function writes, or send after a proof of absence.
-    let may_omit_both =
-        application.is_some() && steps.is_empty() && uncharged.is_empty() && life.is_none();
+    let may_omit_both = application.is_some()
+        && steps.is_empty()
+        && uncharged == UnchargedTerms::default()
+        && life.is_none();
     if guarded.is_some() == life.is_some() && !may_omit_both {
         section.report_error(
             &section.source_span(),

@@ -123,7 +123,7 @@ fn mapping_version(schema: &Schema) -> TableMappingVersion {
         .map(FinishViaApplicationConfig::fingerprint_text);
     TableMappingVersion {
         installed: GeneratedInstallSql::new(schema).functions_hash().to_owned(),
-        settings: guard::plan::hash_plan_parts(&[&roles, &step.unwrap_or_default()]).to_string(),
+        settings: payments::fingerprint::sha256([&roles, &step.unwrap_or_default()]),
     }
 }
 

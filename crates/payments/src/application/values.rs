@@ -15,7 +15,7 @@ pub(super) struct PlaceholderValues<'a> {
 impl PlaceholderValues<'_> {
     pub fn get(self, placeholder: &Placeholder) -> Option<String> {
         let record = &self.detail.record;
-        let facts = &self.detail.terms.step_facts;
+        let facts = &self.detail.rows.step_facts;
         let order = || record.order.as_ref().map(ToString::to_string);
         let money = self
             .charge

@@ -63,7 +63,7 @@ fn purchase_around(
     charges: &[ObservedCharge],
     coverage: Coverage,
 ) -> Purchase {
-    let stored = &detail.terms.rows.purchases;
+    let stored = &detail.rows.purchases;
     let payments = stored
         .rows
         .iter()
@@ -83,10 +83,10 @@ fn purchase_around(
     let read = ReadCharges {
         order: detail.record.order.clone(),
         charges: charges.to_vec(),
-        key_owners: detail.terms.key_owners.clone(),
+        key_owners: detail.rows.key_owners.clone(),
         coverage,
     };
-    let terms = Terms::mapped(match detail.terms.orders {
+    let terms = Terms::mapped(match detail.mapping.orders {
         OrderPaymentModel::PaidSeveralTimes => PaymentsPerOrder::Several,
         OrderPaymentModel::PaidOnce | OrderPaymentModel::NotMapped => PaymentsPerOrder::Once,
     });
@@ -124,7 +124,6 @@ impl ReadRow {
     pub fn of_operation(detail: &RecordDetail) -> Self {
         let record = &detail.record;
         let with_id = detail
-            .terms
             .rows
             .purchases
             .rows
@@ -168,24 +167,24 @@ fn stand_in_for_own(detail: &RecordDetail) -> StoredRow {
     let state = match &record.payment_status {
         Some(status) => status.into(),
         None if record.status != RecordStatus::Done => PaymentRowState::Unfinished,
-        None => PaymentRowState::of_finished_record(detail.response_code, detail.terms.booked_in),
+        None => PaymentRowState::of_finished_record(detail.response_code, detail.mapping.booked_in),
     };
     let mut row = StoredRow::of_record(record.id.clone(), state);
     if record.payment.is_some() {
         row.payment.clone_from(&record.payment);
         row.books = Books::default();
     }
-    if let Some(order) = &detail.terms.rows.order
+    if let Some(order) = &detail.rows.order
         && order.must_be_paid
     {
         row.order_state = order.standing.into();
     }
-    if detail.terms.rows.is_rowless_charge && detail.siblings.is_empty() {
-        let order = detail.terms.rows.order.as_ref();
+    if detail.rows.is_rowless_charge && detail.siblings.is_empty() {
+        let order = detail.rows.order.as_ref();
         row.order_state = order.map_or(OrderState::Missing, |order| order.standing.into());
     }
     row.changed_at = Some(record.changed_at);
-    row.books.order_total = detail.terms.rows.order_total;
+    row.books.order_total = detail.rows.order_total;
     row
 }
 

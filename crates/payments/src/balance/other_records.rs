@@ -42,8 +42,8 @@ impl Evidence {
     /// stores would have been dropped as somebody else's.
     pub fn doubt_absence_without_link(&mut self, detail: &RecordDetail) {
         let may_have_payment = detail.record.status == RecordStatus::Done
-            || detail.terms.payment_row == PaymentRowInsertTiming::First;
-        if detail.terms.booked_in != BookedIn::UnlinkedRow
+            || detail.mapping.payment_row == PaymentRowInsertTiming::First;
+        if detail.mapping.booked_in != BookedIn::UnlinkedRow
             || !may_have_payment
             || !matches!(self.outcome, LookupOutcome::NotFound { .. })
         {

@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::OrderStatusCategory;
+use super::RowFacts;
 use crate::ids::Version;
 use crate::terms::{
-    ColumnWriteOnResume, OrderPaymentModel, PaymentMappingDetails, PaymentRowWriteOnResume,
+    ColumnWriteOnResume, MappingTerms, OrderPaymentModel, PaymentRowWriteOnResume,
     RowWritesOnResume,
 };
 
@@ -35,42 +36,38 @@ pub enum ResumeEffectOnOrder {
 impl ResumeEffectOnOrder {
     /// Returns the effect on the order of marking its payment as paid.
     pub fn for_marking_paid(
-        terms: &PaymentMappingDetails,
+        mapping: &MappingTerms,
+        rows: &RowFacts,
         writes: RowWritesOnResume,
     ) -> Option<Self> {
-        let order = terms.rows.order.as_ref()?;
+        let order = rows.order.as_ref()?;
         // The service has finished the payment, and with it an order that needs no more.
         let is_complete = writes.payment == PaymentRowWriteOnResume::Kept
             && (order.standing.is_paid()
-                || (terms.orders == OrderPaymentModel::PaidSeveralTimes
+                || (mapping.orders == OrderPaymentModel::PaidSeveralTimes
                     && order.standing != OrderStatusCategory::Unpaid));
-        let version = order
-            .version
-            .clone()
-            .filter(|_| writes.order == ColumnWriteOnResume::Written && !is_complete);
-        match version {
-            Some(version) if order.standing == OrderStatusCategory::Unpaid => {
+        let is_written = writes.order == ColumnWriteOnResume::Written && !is_complete;
+        match order.version.clone() {
+            Some(version) if is_written && order.standing == OrderStatusCategory::Unpaid => {
                 Some(Self::MarkedPaid { version })
             }
-            Some(version) => Some(Self::KeepsStatus { version }),
-            None => order.must_be_paid.then_some(Self::EndsPaid),
+            Some(version) if is_written => Some(Self::KeepsStatus { version }),
+            Some(_) | None => order.must_be_paid.then_some(Self::EndsPaid),
         }
     }
 
     /// Returns what happens to an order when its payment is marked as failed, reversed or not charged.
-    pub fn when_payment_is_marked_failed(
-        terms: &PaymentMappingDetails,
-        writes: RowWritesOnResume,
-    ) -> Option<Self> {
-        let order = terms
-            .rows
-            .order
-            .as_ref()
-            .filter(|_| writes.order == ColumnWriteOnResume::Written)?;
+    pub fn for_marking_failed(rows: &RowFacts, writes: RowWritesOnResume) -> Option<Self> {
+        if writes.order != ColumnWriteOnResume::Written {
+            return None;
+        }
+        let order = rows.order.as_ref()?;
         let is_unclaimed =
             order.standing == OrderStatusCategory::Unpaid && !order.has_other_payment;
-        let version = order.version.clone().filter(|_| is_unclaimed);
-        Some(version.map_or(Self::LeftAlone, |version| Self::MarkedFailed { version }))
+        match order.version.clone() {
+            Some(version) if is_unclaimed => Some(Self::MarkedFailed { version }),
+            Some(_) | None => Some(Self::LeftAlone),
+        }
     }
 
     /// Returns the version that the order's row must have when the resume writes it, or `None` if the order is not

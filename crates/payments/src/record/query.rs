@@ -20,7 +20,7 @@ impl ProviderLookUpQuery {
             provider_key: detail.provider_key.clone(),
             payment: record.payment.clone(),
             order: record.order.clone(),
-            tenant: detail.terms.rows.tenant.clone(),
+            tenant: detail.rows.tenant.clone(),
             money: detail.price(),
             window: Some(TimeWindow {
                 from: record.first_key_use.unwrap_or(record.created_at),
@@ -53,8 +53,8 @@ impl RecordDetail {
     /// Returns what the shop asked for. A charge without a row has that only from its order.
     fn price(&self) -> Option<Money> {
         let mut money = self.record.money.clone()?;
-        if self.terms.rows.is_rowless_charge
-            && let Some(total) = self.terms.rows.order_total
+        if self.rows.is_rowless_charge
+            && let Some(total) = self.rows.order_total
         {
             money.minor = total;
         }

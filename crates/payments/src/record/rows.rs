@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::PlanFacts;
 use crate::ids::{
     OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, ResumeId, Tenant, Version,
 };
@@ -11,12 +12,12 @@ use crate::payment::PaymentStatus;
 use crate::record::StoredPurchases;
 use crate::time::Instant;
 
-/// The facts about a payment operation's rows that are checked before a resume. They come from the column `row_facts`
-/// of the query `get_record`.
+/// The facts about an operation's rows that are checked before a resume. Most come from the column `row_facts` of the
+/// query `get_record`, whose names are released.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "one row of a query")]
-pub struct RowDataForResumeChecks {
+pub struct RowFacts {
     /// The state of the payment's order row. It is `None` if the payment has no order, or the orders table is not
     /// mapped.
     pub order: Option<OrderRowState>,
@@ -62,12 +63,13 @@ pub struct RowDataForResumeChecks {
     /// What decides whether a paid or failed payment may be corrected. It is `None` for any other payment.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub final_payment: Option<FinalPaymentFacts>,
-}
-
-impl RowDataForResumeChecks {
-    pub fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
+    pub step_facts: ApplicationInstructionValues,
+    pub plan_facts: Option<Box<PlanFacts>>,
+    /// The other operations whose provider key is on a charge that seemed to be this one's.
+    pub key_owners: Vec<ProviderIdempotencyKeyOwner>,
+    /// This is searched for only after a lookup has shown no charge.
+    #[serde(skip)]
+    pub other_purchases: OtherPurchases,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -186,10 +188,4 @@ pub struct ApplicationInstructionValues {
     pub is_order_paid: Option<bool>,
     /// The values of the payment columns that `{payment.COLUMN}` placeholders refer to, by column name.
     pub columns: BTreeMap<String, Option<String>>,
-}
-
-impl ApplicationInstructionValues {
-    pub fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
 }

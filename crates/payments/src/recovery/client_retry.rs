@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::record::RecordDetail;
 use crate::recovery::RecoveryStep;
-use crate::terms::{IdempotencyRecordWriteOnResume, OperatorHoldKind, ResumeExecutor};
+use crate::terms::{IdempotencyRecordWriteOnResume, ResumeExecutor};
 use crate::time::Instant;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -22,11 +22,8 @@ pub enum ClientRetry {
 impl ClientRetry {
     /// What a retry gets while the rows stay as they are.
     pub fn at(detail: &RecordDetail, now: Instant) -> Self {
-        let rows = &detail.terms.rows;
-        let lease = match detail.terms.hold {
-            OperatorHoldKind::Lease => detail.record.lease.until,
-            OperatorHoldKind::Advisory { worker_lease } => worker_lease,
-        };
+        let rows = &detail.rows;
+        let lease = detail.worker_lease_end();
         let is_over = |end: Option<Instant>| end.is_some_and(|end| end <= now);
         if is_over(rows.expires_at) || (rows.is_record_open && is_over(lease)) {
             Self::RunsAgain
@@ -42,21 +39,15 @@ impl ClientRetry {
     /// What a retry gets right after a step, before the service has acted on a decision. Returns `None` if the step
     /// changes nothing, or if the service's own retry decides that.
     pub fn after(step: &RecoveryStep, detail: &RecordDetail, now: Instant) -> Option<Self> {
-        let executor = match step {
-            RecoveryStep::LetRetry if detail.terms.uncharged.retry_command.is_some() => {
-                return None;
-            }
-            RecoveryStep::LetRetry => ResumeExecutor::Service,
-            _ if step.marks_paid() => detail.terms.adopt,
-            RecoveryStep::Adopt { .. }
-            | RecoveryStep::Correct { .. }
-            | RecoveryStep::FinishAsFailed { .. }
-            | RecoveryStep::FinishAsReversed { .. }
-            | RecoveryStep::FinishAsNotCharged => detail.terms.fail,
-            RecoveryStep::Refuse(_)
-            | RecoveryStep::NothingToDo
-            | RecoveryStep::LookUpFirst { .. }
-            | RecoveryStep::Wait { .. } => return None,
+        let mapping = &detail.mapping;
+        let executor = if step.marks_paid() {
+            mapping.adopt
+        } else if step.ends_payment() {
+            mapping.fail
+        } else if *step == RecoveryStep::LetRetry && mapping.uncharged.retry_command.is_none() {
+            ResumeExecutor::Service
+        } else {
+            return None;
         };
         Some(match executor {
             ResumeExecutor::Function(writes)

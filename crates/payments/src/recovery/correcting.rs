@@ -1,202 +1,201 @@
 //! Decides when a step is a correction, and what rules one out.
 
-use super::found::LookupWithCharges;
-use super::hits::Hit;
-use super::{Decision, ESCALATION_ADVICE, RecoveryInputs, RecoveryStep, TableRow};
+use super::facts::Facts;
+use super::found::{Found, FoundCharge};
+use super::{Decision, RecoveryStep, Wait, escalate};
 use crate::balance::DoubtKind;
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::finding::FindingKind;
 use crate::payment::PaymentStatus;
 use crate::record::{OrderStatusCategory, RecordDetail, RecordStatus};
-use crate::refusal::{ChargeMismatch, StepRefusal};
+use crate::refusal::StepRefusal;
 use crate::resume::Correction;
-use crate::terms::{OrderPaymentModel, ResumeExecutor};
+use crate::terms::ResumeExecutor;
 
 const RECOVERER_ADVICE: &str =
     "Escalate the record: a correction needs [finish], and is never given to a recoverer.";
 const WITHHELD_ADVICE: &str = "To allow that, set corrections = true in [finish] and run unstuck install --apply. \
                                Otherwise escalate the record.";
 
-impl<'a> LookupWithCharges<'a> {
-    /// Returns the charge to name in a reversal, if every charge of this payment was refunded in full or declined.
-    pub(super) fn only_refunded_charges(&self) -> Option<&'a Hit<'a>> {
-        let stored = self.case.detail.record.provider_ref.as_ref();
-        let mut own = self.hits.iter().filter(|hit| hit.is_own());
-        let refunded = own.clone().filter(|hit| hit.is_refunded());
-        let named =
-            refunded.min_by_key(|hit| !stored.is_some_and(|id| hit.charge.is_known_by_id(id)))?;
-        own.all(|hit| hit.is_refunded() || hit.is(ChargeStatusClass::Failed))
-            .then_some(named)
+impl<'a> Found<'a> {
+    /// Returns the charge to name in a reversal, if every charge of this open payment was refunded in full or declined.
+    pub(super) fn refunded_open_payment(&self) -> Option<&'a ObservedCharge> {
+        let has_all_ended = self
+            .own()
+            .all(|own| own.is_refunded() || own.is(ChargeStatusClass::Failed));
+        if !self.has_most_urgent(FindingKind::RefundedStillOpen) || !has_all_ended {
+            return None;
+        }
+        let refunded: Vec<&ObservedCharge> = self
+            .own()
+            .filter(|own| own.is_refunded())
+            .map(|own| own.charge)
+            .collect();
+        let id = self.facts.detail.record.provider_ref.as_ref();
+        let stored = refunded
+            .iter()
+            .find(|charge| id.is_some_and(|id| charge.is_known_by_id(id)));
+        stored.or(refunded.first()).copied()
     }
 
-    pub(super) fn correct_refunded_row(&self, refunded: &Hit<'_>) -> Decision {
-        let charge = refunded.charge;
-        if self
-            .hits
-            .iter()
-            .any(|hit| hit.is_own() && hit.has_pending_refund())
-        {
-            let why = format!("The refund of {} is still pending.", charge.provider_ref);
-            return Decision::wait(TableRow::ChargeDiffers, why, self.next_refund_lookup_time());
+    pub(super) fn pending_refund(&self, refunded: &ObservedCharge) -> Option<Wait> {
+        if !self.own().any(FoundCharge::has_pending_refund) {
+            return None;
         }
-        let ours = self.case.detail.record.money.as_ref();
-        if let Some(ours) = ours.filter(|ours| ours.currency != charge.money().currency) {
-            let why = format!(
-                "{} is for {}, but our payment is for {ours}.",
-                charge.provider_ref,
-                charge.money()
-            );
-            let refusal =
-                StepRefusal::new(why, ESCALATION_ADVICE).with_mismatch(ChargeMismatch::Amount);
-            return Decision::new(TableRow::ChargeDiffers, RecoveryStep::Refuse(refusal));
-        }
-        self.wait_or_refuse_if_inconclusive(charge)
-            .or_else(|| self.refuse_if_no_payment_row(charge, false))
-            .unwrap_or_else(|| {
-                self.correct(TableRow::ChargeDiffers, Correction::RefundedRow, charge)
-            })
+        Some(self.wait_for_refund(format!(
+            "The refund of {} is still pending.",
+            refunded.provider_ref
+        )))
     }
 
     /// Returns the correction that marking the payment as paid would be, or `None` if it is an ordinary step.
     pub(super) fn correction_to_mark_paid(&self) -> Option<Correction> {
-        let record = &self.case.detail.record;
-        let is_ours = |hit: &&Hit<'_>| hit.is_own() || hit.is_of_order();
-        let mut ours = self.hits.iter().filter(is_ours);
-        match record.payment_status {
-            Some(PaymentStatus::Failed) => Some(Correction::FailedRow),
-            _ if record.status == RecordStatus::Done => Some(Correction::WaitingOrder),
-            _ => ours
-                .any(|hit| hit.is_refunded() && !self.pays_another_purchase(hit))
-                .then_some(Correction::RefundedDouble),
+        let record = &self.facts.detail.record;
+        if record.payment_status == Some(PaymentStatus::Failed) {
+            return Some(Correction::FailedRow);
         }
+        if record.status == RecordStatus::Done {
+            return Some(Correction::WaitingOrder);
+        }
+        let has_refunded_double = self.charges.iter().any(|found| {
+            (found.is_own() || found.is_of_order())
+                && found.is_refunded()
+                && !self.pays_another_purchase(found)
+        });
+        has_refunded_double.then_some(Correction::RefundedDouble)
     }
 
-    /// Returns the decision to make a correction with a charge that has passed the checks of the ordinary step, unless
-    /// something shows that the old state is meant.
-    pub(super) fn correct(
+    pub(super) fn obstacle_to_correction(
         &self,
-        row: TableRow,
         correction: Correction,
         charge: &ObservedCharge,
-    ) -> Decision {
-        let detail = self.case.detail;
-        let obstacle = (self.doubt())
-            .or_else(|| other_stored_charge(detail, charge))
-            .or_else(|| acknowledgement(detail, charge).filter(|_| correction.marks_paid()))
-            .or_else(|| match correction {
-                Correction::FailedRow => order_obstacle(detail)
-                    .or_else(|| row_obstacle(detail))
-                    .or_else(|| open_sibling(detail)),
-                Correction::WaitingOrder => order_obstacle(detail).or_else(|| row_obstacle(detail)),
-                Correction::RefundedRow | Correction::RefundedDouble => None,
-            })
-            .or_else(|| held_order(detail, correction));
-        if let Some(obstacle) = obstacle {
-            let why = format!("{} {obstacle}", situation(correction, charge));
-            return Decision::refuse(row, why, ESCALATION_ADVICE);
-        }
-        let charge = charge.clone();
-        Decision::new(row, RecoveryStep::Correct { correction, charge })
+    ) -> Option<StepRefusal> {
+        let obstacle = self.describe_obstacle(correction, charge)?;
+        Some(escalate(format!(
+            "{} {obstacle}",
+            situation(correction, charge)
+        )))
     }
 
-    /// Returns why the purchase may have a charge that the lookup does not tie to it.
-    fn doubt(&self) -> Option<String> {
+    fn describe_obstacle(&self, correction: Correction, charge: &ObservedCharge) -> Option<String> {
+        let detail = self.facts.detail;
+        // A doubt about refunding does not matter here, because a correction refunds nothing.
         let mut doubts = self.purchase.balance.doubts.iter();
-        let doubt = doubts.find(|doubt| doubt.kind != DoubtKind::UnsafeToRefund)?;
-        let why = doubt.why.trim_end_matches('.');
-        Some(format!("The order may have other charges: {why}."))
+        if let Some(doubt) = doubts.find(|doubt| doubt.kind != DoubtKind::UnsafeToRefund) {
+            return Some(format!(
+                "The order may have other charges: {}.",
+                doubt.why.trim_end_matches('.')
+            ));
+        }
+        if let Some(stored) = &detail.record.provider_ref
+            && !charge.is_known_by_id(stored)
+        {
+            return Some(format!("Our database stores {stored} for it."));
+        }
+        // The remaining obstacles are reasons not to serve the order, which a reversal does not do.
+        if !correction.marks_paid() {
+            return None;
+        }
+        if !detail
+            .rows
+            .purchases
+            .decisions
+            .acknowledged_kinds(charge)
+            .is_empty()
+        {
+            return Some(
+                "That was acknowledged, so somebody has dealt with it in another way.".to_owned(),
+            );
+        }
+        if correction != Correction::RefundedDouble
+            && let Some(why) = reason_for_final_state(detail)
+        {
+            return Some(why);
+        }
+        if correction == Correction::FailedRow
+            && let Some(why) = later_payment(detail)
+        {
+            return Some(why);
+        }
+        let held = detail
+            .rows
+            .order
+            .as_ref()
+            .filter(|order| order.may_be_held)?;
+        Some(format!(
+            "The order is {}, so somebody may be holding it. If that status only waits for the payment, \
+             list it under `waiting` in the mapping of the orders.",
+            held.status_label()
+        ))
     }
 }
 
-fn other_stored_charge(detail: &RecordDetail, charge: &ObservedCharge) -> Option<String> {
-    let stored = detail.record.provider_ref.as_ref()?;
-    (!charge.is_known_by_id(stored)).then(|| format!("Our database stores {stored} for it."))
-}
-
-fn acknowledgement(detail: &RecordDetail, charge: &ObservedCharge) -> Option<String> {
-    let kinds = detail
-        .terms
-        .rows
-        .purchases
-        .decisions
-        .acknowledged_kinds(charge);
-    (!kinds.is_empty())
-        .then(|| "That was acknowledged, so somebody has dealt with it in another way.".to_owned())
-}
-
-fn order_obstacle(detail: &RecordDetail) -> Option<String> {
-    let order = detail.terms.rows.order.as_ref()?;
-    let waits = match order.standing {
-        OrderStatusCategory::Unpaid => true,
-        OrderStatusCategory::Paid | OrderStatusCategory::Later | OrderStatusCategory::Advanced => {
-            detail.terms.orders == OrderPaymentModel::PaidSeveralTimes
+/// Says what shows that the state of a paid or failed payment is meant, or that its customer has moved on.
+fn reason_for_final_state(detail: &RecordDetail) -> Option<String> {
+    if let Some(order) = &detail.rows.order {
+        let waits = match order.standing {
+            OrderStatusCategory::Unpaid => true,
+            OrderStatusCategory::Paid
+            | OrderStatusCategory::Later
+            | OrderStatusCategory::Advanced => detail.mapping.pays_order_several_times(),
+            OrderStatusCategory::Cancelled
+            | OrderStatusCategory::Expired
+            | OrderStatusCategory::Missing
+            | OrderStatusCategory::Unclear => false,
+        };
+        if !waits {
+            let status = order.status_label();
+            return Some(format!(
+                "The order is {status}, so it does not simply wait for this payment."
+            ));
         }
-        OrderStatusCategory::Cancelled
-        | OrderStatusCategory::Expired
-        | OrderStatusCategory::Missing
-        | OrderStatusCategory::Unclear => false,
-    };
-    let status = order.status_label();
-    (!waits).then(|| format!("The order is {status}, so it does not simply wait for this payment."))
+    }
+    match &detail.rows.final_payment {
+        Some(payment) => payment.obstacle.clone(),
+        None => Some("What our database says about that state could not be read.".to_owned()),
+    }
 }
 
-fn held_order(detail: &RecordDetail, correction: Correction) -> Option<String> {
-    let order = detail.terms.rows.order.as_ref()?;
-    if !order.may_be_held || !correction.marks_paid() {
+/// A customer who was told that the payment failed may have paid again.
+fn later_payment(detail: &RecordDetail) -> Option<String> {
+    if detail.mapping.pays_order_several_times() {
         return None;
     }
-    Some(format!(
-        "The order is {}, so somebody may be holding it. If that status only waits for the payment, \
-         list it under `waiting` in the mapping of the orders.",
-        order.status_label()
-    ))
-}
-
-fn row_obstacle(detail: &RecordDetail) -> Option<String> {
-    let not_read = || Some("What our database says about that state could not be read.".to_owned());
-    let final_payment = detail.terms.rows.final_payment.as_ref();
-    final_payment.map_or_else(not_read, |final_payment| final_payment.obstacle.clone())
-}
-
-fn open_sibling(detail: &RecordDetail) -> Option<String> {
-    let is_paid_once = detail.terms.orders != OrderPaymentModel::PaidSeveralTimes;
-    let mut siblings = detail.siblings.iter();
-    let other = siblings.find(|sibling| is_paid_once && sibling.status != PaymentStatus::Failed)?;
+    let other = detail
+        .siblings
+        .iter()
+        .find(|sibling| sibling.status != PaymentStatus::Failed)?;
     Some(format!(
         "The order has another payment, {}, which is {}.",
         other.payment, other.status
     ))
 }
 
-impl RecoveryInputs<'_> {
-    /// Replaces a correction with a refusal if corrections are off, or if `[finish]` cannot carry it out.
-    pub(super) fn withhold_correction(&self, decision: Decision) -> Decision {
+impl Facts<'_> {
+    /// Refuses a correction if corrections are off, or if `[finish]` cannot carry it out.
+    pub(super) fn unavailable_correction(&self, decision: &Decision) -> Option<Decision> {
         let RecoveryStep::Correct { correction, charge } = &decision.step else {
-            return decision;
+            return None;
         };
-        let situation = situation(*correction, charge);
-        let terms = &self.detail.terms;
-        match terms.corrections.terms() {
-            None => {
-                let why = format!("{situation} A correction would {}.", correction.title());
-                let has_finish =
-                    terms.application.is_some() || terms.adopt != ResumeExecutor::Service;
-                let way_out = if has_finish {
-                    WITHHELD_ADVICE
-                } else {
-                    RECOVERER_ADVICE
-                };
-                Decision {
-                    withheld: Some(*correction),
-                    ..Decision::refuse(decision.row, why, way_out)
-                }
-            }
-            Some(terms) if let Some(gap) = terms.gaps.get(correction) => Decision::refuse(
-                decision.row,
-                format!("{situation} {}", gap.why),
-                &gap.way_out,
-            ),
-            Some(_) => decision,
+        let (mapping, situation) = (&self.detail.mapping, situation(*correction, charge));
+        if let Some(terms) = mapping.corrections.terms() {
+            let gap = terms.gaps.get(correction)?;
+            let refusal = StepRefusal::new(format!("{situation} {}", gap.why), &gap.way_out);
+            return Some(decision.row.refuse(refusal));
         }
+        let has_finish = mapping.application.is_some() || mapping.adopt != ResumeExecutor::Service;
+        let refusal = StepRefusal::new(
+            format!("{situation} A correction would {}.", correction.title()),
+            if has_finish {
+                WITHHELD_ADVICE
+            } else {
+                RECOVERER_ADVICE
+            },
+        );
+        Some(Decision {
+            withheld: Some(*correction),
+            ..decision.row.refuse(refusal)
+        })
     }
 }
 

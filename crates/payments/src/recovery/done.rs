@@ -1,207 +1,205 @@
-//! Rows 2 and 3: the record is done.
+//! Rows 2 and 3: the record is done, so only a contradiction needs attention.
 
-use super::hits::OperationBalance;
-use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
-use super::{Decision, MANUAL_RECONCILIATION_ADVICE, RecoveryInputs, RecoveryStep, TableRow};
+use super::facts::Facts;
+use super::not_found::NoChargeVerdict;
+use super::own_purchase::OwnPurchase;
+use super::{Decision, RecoveryStep, TableRow, compare_by_hand};
 use crate::balance::{Discrepancy, OpenEnd, Owner};
-use crate::evidence::{Evidence, LookupOutcome, ObservedCharge};
+use crate::evidence::{Evidence, LookupOutcome};
 use crate::finding::FindingKind;
 use crate::payment::PaymentStatus;
+use crate::record::RecordStatus;
+use crate::refusal::StepRefusal;
 use crate::terms::BookedIn;
-use crate::time;
 
-impl RecoveryInputs<'_> {
-    pub(super) fn decide_when_done(&self) -> Decision {
-        let known = self.all_that_was_seen();
-        let by_balance = known.and_then(|known| {
-            self.decide_by_balance(&known)
-                .or_else(|| self.refuse_record_without_link(&known))
+pub(super) struct DoneRecord<'a> {
+    facts: &'a Facts<'a>,
+    /// It is `None` if the provider has never answered about the record.
+    seen: Option<Seen<'a>>,
+}
+
+struct Seen<'a> {
+    /// The newest lookup that was answered, with every charge that only earlier ones have found. Its age does not matter,
+    /// because it leads to no change.
+    lookup: Evidence,
+    purchase: OwnPurchase<'a>,
+}
+
+impl<'a> Seen<'a> {
+    fn new(facts: &Facts<'a>) -> Option<Self> {
+        let answered = facts.lookups.iter().filter(|lookup| {
+            lookup.disputed.is_none()
+                && !matches!(lookup.outcome, LookupOutcome::Unreachable { .. })
         });
-        by_balance
-            .or_else(|| self.refuse_open_payment())
-            .or_else(|| self.refuse_paid_row_without_charge())
-            .unwrap_or(Decision::new(TableRow::Done, RecoveryStep::NothingToDo))
-    }
-
-    /// Returns the newest lookup that was answered, with every charge that only earlier ones have found.
-    fn all_that_was_seen(&self) -> Option<Evidence> {
-        let is_usable = |one: &&Evidence| {
-            one.disputed.is_none() && !matches!(one.outcome, LookupOutcome::Unreachable { .. })
-        };
-        let usable = self.evidence.iter().filter(is_usable);
-        let mut newest = usable
-            .max_by_key(|lookup| (lookup.started_at, lookup.id))?
-            .clone();
-        for (charge, _) in self.observed_charges_newest_first(false) {
-            let is_same = |known: &ObservedCharge| known.is_same_charge(charge);
-            if !newest.charges().iter().any(is_same) {
-                newest.add_charge(charge.clone());
+        let mut lookup = Evidence::newest(answered)?.clone();
+        for earlier in facts.sightings() {
+            let is_known = lookup
+                .charges()
+                .iter()
+                .any(|charge| charge.is_same_charge(earlier.charge));
+            if !is_known && earlier.lookup.disputed.is_none() {
+                lookup.add_charge(earlier.charge.clone());
             }
         }
-        Some(newest)
+        let purchase = OwnPurchase::new(facts.detail, &lookup, facts.now);
+        Some(Self { lookup, purchase })
+    }
+}
+
+impl<'a> DoneRecord<'a> {
+    pub fn new(facts: &'a Facts<'a>) -> Option<Self> {
+        if facts.detail.record.status != RecordStatus::Done {
+            return None;
+        }
+        let seen = Seen::new(facts);
+        Some(Self { facts, seen })
     }
 
-    fn decide_by_balance(&self, known: &Evidence) -> Option<Decision> {
-        let purchase = OperationBalance::new(self.detail, known, self.now);
-        let record = &self.detail.record;
+    fn most_urgent(&self) -> Option<&Discrepancy> {
+        let seen = self.seen.as_ref()?;
         // A charge that had no money when it was seen may since have ended as our database says.
-        let is_current = |one: &&Discrepancy| {
-            !matches!(one.kind, FindingKind::NotCharged | FindingKind::UnknownId)
-                || known.started_at > record.changed_at
-        };
-        let Some(first) = purchase.discrepancies().find(is_current) else {
-            return self.decide_without_discrepancy(&purchase, known);
-        };
-        Some(match (first.kind, &record.payment_status) {
-            (FindingKind::ChargedTwice, _) => Decision::new(
-                TableRow::DoneButNotClear,
-                RecoveryStep::Refuse(purchase.refuse_double_charge()),
-            ),
-            (FindingKind::NotRecorded, Some(PaymentStatus::Failed))
-            | (FindingKind::NoOrder, Some(PaymentStatus::Succeeded)) => {
-                self.correct_or_refuse(&purchase, first)
-            }
-            _ => refuse(&purchase, first),
+        let is_outdated = seen.lookup.started_at <= self.facts.detail.record.changed_at;
+        seen.purchase.discrepancies().find(|discrepancy| {
+            !is_outdated
+                || !matches!(
+                    discrepancy.kind,
+                    FindingKind::NotCharged | FindingKind::UnknownId
+                )
         })
     }
 
-    /// Plans the correction of a final payment, which needs all that marking an open one as paid needs.
-    fn correct_or_refuse(
-        &self,
-        purchase: &OperationBalance<'_>,
-        discrepancy: &Discrepancy,
-    ) -> Decision {
-        let decision = self.decide_by_latest_lookup();
-        let is_on = !self.detail.terms.corrections.is_off();
-        match decision.step {
-            RecoveryStep::Correct { .. } | RecoveryStep::Refuse(_) => Decision {
-                row: TableRow::DoneButNotClear,
-                ..decision
-            },
-            RecoveryStep::LookUpFirst { .. } | RecoveryStep::Wait { .. } if is_on => decision,
-            RecoveryStep::LookUpFirst { .. }
-            | RecoveryStep::Wait { .. }
-            | RecoveryStep::NothingToDo
-            | RecoveryStep::Adopt { .. }
-            | RecoveryStep::FinishAsFailed { .. }
-            | RecoveryStep::FinishAsReversed { .. }
-            | RecoveryStep::LetRetry
-            | RecoveryStep::FinishAsNotCharged => refuse(purchase, discrepancy),
+    /// Whether the payment has failed although it was charged, or is paid although its order is not.
+    pub fn may_be_corrected(&self) -> bool {
+        let Some(discrepancy) = self.most_urgent() else {
+            return false;
+        };
+        matches!(
+            (discrepancy.kind, &self.facts.detail.record.payment_status),
+            (FindingKind::NotRecorded, Some(PaymentStatus::Failed))
+                | (FindingKind::NoOrder, Some(PaymentStatus::Succeeded))
+        )
+    }
+
+    /// Keeps what the rows for open payments have decided only if it leads to a correction, or says why there is none.
+    pub fn allow_only_correction(&self, decision: Decision) -> Decision {
+        if decision.row.needs_no_lookup() {
+            return decision;
+        }
+        if matches!(
+            decision.step,
+            RecoveryStep::Correct { .. } | RecoveryStep::Refuse(_)
+        ) {
+            return TableRow::DoneButNotClear.take(decision.step);
+        }
+        let lacks_evidence = matches!(
+            decision.step,
+            RecoveryStep::LookUpFirst { .. } | RecoveryStep::Wait { .. }
+        );
+        if lacks_evidence && !self.facts.detail.mapping.corrections.is_off() {
+            return decision;
+        }
+        match self.discrepancy() {
+            Some(refusal) => TableRow::DoneButNotClear.refuse(refusal),
+            None => TableRow::Done.take(RecoveryStep::NothingToDo),
         }
     }
 
-    fn decide_without_discrepancy(
-        &self,
-        purchase: &OperationBalance<'_>,
-        known: &Evidence,
-    ) -> Option<Decision> {
-        let balance = &purchase.balance;
-        let mut own = balance
-            .entries
-            .iter()
-            .enumerate()
-            .filter(|(_, entry)| entry.row == Some(0));
-        own.find_map(|(index, entry)| {
-            let name = &entry.charge.provider_ref;
-            if let (Owner::Contested { theirs, .. }, Some(_)) = (&entry.owner, entry.booked_by) {
+    pub fn discrepancy(&self) -> Option<StepRefusal> {
+        let (discrepancy, purchase) = (self.most_urgent()?, &self.seen.as_ref()?.purchase);
+        if discrepancy.kind == FindingKind::ChargedTwice {
+            return Some(purchase.refuse_double_charge());
+        }
+        let entry = discrepancy
+            .entry
+            .and_then(|index| purchase.balance.entries.get(index));
+        let charge = entry
+            .map(|entry| format!(" ({}, {})", entry.charge.provider_ref, entry.charge.money()));
+        Some(compare_by_hand(format!(
+            "The record is done, but {}{}.",
+            discrepancy.detail,
+            charge.unwrap_or_default()
+        )))
+    }
+
+    pub fn contested_or_refunding_charge(&self) -> Option<RecoveryStep> {
+        let seen = self.seen.as_ref()?;
+        let balance = &seen.purchase.balance;
+        for own in balance.entries.iter().filter(|entry| entry.row == Some(0)) {
+            let name = &own.charge.provider_ref;
+            if let Owner::Contested { theirs, .. } = &own.owner
+                && own.booked_by.is_some()
+            {
                 let why =
                     format!("The record is done with charge {name}, which belongs to {theirs}.");
-                return Some(Decision::refuse(
-                    TableRow::DoneButNotClear,
-                    why,
-                    MANUAL_RECONCILIATION_ADVICE,
-                ));
+                return Some(RecoveryStep::Refuse(compare_by_hand(why)));
             }
-            balance
-                .open_ends
-                .contains(&OpenEnd::Refund(index))
-                .then(|| {
-                    let why = format!(
+            if balance.open_ends.contains(&OpenEnd::Refund(own.index)) {
+                return Some(RecoveryStep::Wait {
+                    why: format!(
                         "The record is done, and {name} is being refunded. Do not refund it again."
-                    );
-                    Decision::wait(
-                        TableRow::DoneButNotClear,
-                        why,
-                        self.policy.not_found_gap_max.after(known.started_at),
-                    )
-                })
-        })
+                    ),
+                    look_again: self
+                        .facts
+                        .policy
+                        .not_found_gap_max
+                        .after(seen.lookup.started_at),
+                });
+            }
+        }
+        None
     }
 
     /// Refuses a record whose payment and charge could both not be found. A further lookup would not change that.
-    fn refuse_record_without_link(&self, known: &Evidence) -> Option<Decision> {
-        if self.detail.terms.booked_in != BookedIn::UnlinkedRow || !known.charges().is_empty() {
+    pub fn unknown_payment(&self) -> Option<StepRefusal> {
+        let has_charge = !self.seen.as_ref()?.lookup.charges().is_empty();
+        if has_charge || self.facts.detail.mapping.booked_in != BookedIn::UnlinkedRow {
             return None;
         }
-        Some(Decision::refuse(
-            TableRow::DoneButNotClear,
+        Some(StepRefusal::new(
             "The record is done, but it is not known which payment it made.",
             "Search by the order, or map `record` on the payments.",
         ))
     }
 
     /// Refuses a record that is done although a payment with its key is still open. No step can finish such a row.
-    fn refuse_open_payment(&self) -> Option<Decision> {
-        let record = &self.detail.record;
-        let others = self.detail.terms.rows.key_payments.iter();
-        let own = record.payment.as_ref().zip(record.payment_status.as_ref());
-        let mut payments = own
-            .into_iter()
-            .chain(others.map(|other| (&other.payment, &other.status)));
-        let (payment, status) = payments.find(|(_, status)| {
+    pub fn open_payment(&self) -> Option<StepRefusal> {
+        let detail = self.facts.detail;
+        let own = detail
+            .record
+            .payment
+            .as_ref()
+            .zip(detail.record.payment_status.as_ref());
+        let others = detail
+            .rows
+            .key_payments
+            .iter()
+            .map(|other| (&other.payment, &other.status));
+        let (payment, status) = own.into_iter().chain(others).find(|(_, status)| {
             matches!(
                 status,
                 PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown
             )
         })?;
-        Some(Decision::refuse(
-            TableRow::DoneButNotClear,
+        Some(StepRefusal::new(
             format!("The record is done, but its payment {payment} is still {status}."),
             "Escalate the record: someone has to close that payment in your application.",
         ))
     }
 
     /// Refuses a paid payment for which two lookups prove that there is no charge.
-    fn refuse_paid_row_without_charge(&self) -> Option<Decision> {
-        let record = &self.detail.record;
+    pub fn paid_without_charge(&self) -> Option<StepRefusal> {
+        let record = &self.facts.detail.record;
         if record.payment_status != Some(PaymentStatus::Succeeded) {
             return None;
         }
-        let last_attempt = self
-            .detail
-            .latest_possible_charge_request_time(self.policy)?
-            .max(record.changed_at);
-        let NoChargeVerdict::Proven { latest, .. } = evaluate_no_charge_proof(
-            self.evidence,
-            last_attempt,
-            self.policy,
-            self.guarantees,
-            self.now,
-        ) else {
+        let last_attempt = self.facts.last_possible_attempt()?.max(record.changed_at);
+        let NoChargeVerdict::Proven { latest, .. } = self.facts.no_charge_since(last_attempt)
+        else {
             return None;
         };
-        let at = time::format_time_dated_unless_today(latest.started_at, self.now);
-        let why = format!(
+        let at = self.facts.format_time(latest.started_at);
+        Some(compare_by_hand(format!(
             "Our database says SUCCEEDED, but two lookups, the last at {at}, found no charge."
-        );
-        Some(Decision::refuse(
-            TableRow::DoneButNotClear,
-            why,
-            MANUAL_RECONCILIATION_ADVICE,
-        ))
+        )))
     }
-}
-
-fn refuse(purchase: &OperationBalance<'_>, discrepancy: &Discrepancy) -> Decision {
-    let entry = discrepancy
-        .entry
-        .and_then(|index| purchase.balance.entries.get(index));
-    let charge =
-        entry.map(|entry| format!(" ({}, {})", entry.charge.provider_ref, entry.charge.money()));
-    let why = format!(
-        "The record is done, but {}{}.",
-        discrepancy.detail,
-        charge.unwrap_or_default()
-    );
-    Decision::refuse(TableRow::DoneButNotClear, why, MANUAL_RECONCILIATION_ADVICE)
 }

@@ -1,546 +1,361 @@
-//! Rows 7 to 13: the provider reports charges.
+//! The charges of the latest lookup as one operation sees them: whose each is, and which of them count.
 
-use super::hits::{Hit, OperationBalance};
-use super::{
-    Decision, ESCALATION_ADVICE, MANUAL_RECONCILIATION_ADVICE, PROVIDER_RETRY_DELAY_SECONDS,
-    RecoveryInputs, RecoveryStep, TableRow, is_dead_beside_paid_order,
-    refuse_if_calibration_failed,
-};
-use crate::balance::{HOLD_EXPIRY_WARNING, Role};
-use crate::command_line::CommandLine;
-use crate::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, ObservedCharge};
+use super::facts::{Facts, PROVIDER_RETRY_DELAY};
+use super::other_attempts::is_dead_beside_paid_order;
+use super::own_purchase::OwnPurchase;
+use super::{Wait, compare_by_hand, escalate};
+use crate::balance::{ChargeOwner, Entry, OpenEnd, Owner, Role};
+use crate::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge, RefundState};
 use crate::finding::FindingKind;
 use crate::payment::PaymentStatus;
 use crate::record::MAX_SIBLING_PAYMENTS;
 use crate::refusal::StepRefusal;
-use crate::terms::{
-    OrderPaymentModel, PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor,
-    RowWritesOnResume,
-};
-use crate::time::{self, Instant, Seconds};
+use crate::terms::OrderPaymentModel;
+use crate::time::{Instant, Seconds};
 
-/// A provider lookup that found charges.
-pub(super) struct LookupWithCharges<'a> {
-    pub case: &'a RecoveryInputs<'a>,
-    pub purchase: &'a OperationBalance<'a>,
-    pub hits: &'a [Hit<'a>],
-    /// A description of the lookup's provider requests that failed, if any did.
-    pub unanswered: Option<&'a str>,
-    /// Whether the provider lookup could have missed another charge.
-    pub others: AbsenceCertainty,
-    pub latest: &'a Evidence,
+/// No condition of this type holds for a lookup that found nothing.
+pub(super) struct Found<'a> {
+    pub facts: &'a Facts<'a>,
+    pub lookup: &'a Evidence,
+    pub purchase: &'a OwnPurchase<'a>,
+    pub charges: Vec<FoundCharge<'a>>,
 }
 
-impl<'a> LookupWithCharges<'a> {
-    pub(super) fn decide_recovery_step(&self) -> Decision {
-        if let Some(decision) = self.decide_beside_paid_payment() {
-            return decision;
+pub(super) struct FoundCharge<'a> {
+    pub charge: &'a ObservedCharge,
+    pub owner: ChargeOwner,
+    /// The charge's place in the balance.
+    pub entry: &'a Entry,
+}
+
+/// The charges that bear on the step.
+pub(super) struct Counted<'f> {
+    own: Vec<&'f FoundCharge<'f>>,
+    /// Those of the order's other payments, and those that name only the order. None of them has failed.
+    of_order: Vec<&'f FoundCharge<'f>>,
+}
+
+impl<'a> Found<'a> {
+    pub fn new(facts: &'a Facts<'a>, lookup: &'a Evidence, purchase: &'a OwnPurchase<'a>) -> Self {
+        let relevant = lookup.charges_for_recovery_decision();
+        let charges = purchase
+            .balance
+            .entries
+            .iter()
+            .filter(|entry| relevant.contains(&&entry.charge))
+            .map(|entry| FoundCharge {
+                charge: &entry.charge,
+                owner: entry.charge.determine_charge_owner(facts.detail),
+                entry,
+            })
+            .collect();
+        Self {
+            facts,
+            lookup,
+            purchase,
+            charges,
         }
-        let mut hits = self.hits.iter();
-        if let Some(refusal) = hits.find_map(|hit| self.case.refuse_if_foreign(hit)) {
-            return Decision::new(TableRow::ChargeDiffers, RecoveryStep::Refuse(refusal));
-        }
-        match self.purchase.discrepancies().next().map(|found| found.kind) {
-            Some(FindingKind::ChargedTwice) => Decision::new(
-                TableRow::OtherCharge,
-                RecoveryStep::Refuse(self.purchase.refuse_double_charge()),
-            ),
-            Some(FindingKind::RefundedStillOpen)
-                if let Some(refunded) = self.only_refunded_charges() =>
-            {
-                self.correct_refunded_row(refunded)
-            }
-            // Marking the row as failed would end the alarm, and leave the order placed without its money.
-            Some(FindingKind::HoldLapsed) => Decision::refuse(
-                TableRow::ChargeDiffers,
+    }
+
+    pub fn own(&self) -> impl Iterator<Item = &FoundCharge<'a>> {
+        self.charges.iter().filter(|found| found.is_own())
+    }
+
+    pub fn has_most_urgent(&self, kind: FindingKind) -> bool {
+        self.purchase
+            .discrepancies()
+            .next()
+            .is_some_and(|first| first.kind == kind)
+    }
+
+    pub fn foreign_charge(&self) -> Option<StepRefusal> {
+        self.charges
+            .iter()
+            .find_map(|found| self.facts.foreign(found))
+    }
+
+    pub fn double_charge(&self) -> Option<StepRefusal> {
+        self.has_most_urgent(FindingKind::ChargedTwice)
+            .then(|| self.purchase.refuse_double_charge())
+    }
+
+    pub fn lapsed_hold(&self) -> Option<StepRefusal> {
+        self.has_most_urgent(FindingKind::HoldLapsed).then(|| {
+            StepRefusal::new(
                 "The order was placed on a hold that has ended without a capture.",
                 "Escalate the record: someone has to collect the money or cancel the order.",
-            ),
-            Some(_) | None => self.decide_by_status(),
-        }
+            )
+        })
     }
 
-    /// Returns the hits that count from row 7 on. Beside a charge that this payment could be marked as paid with, a
-    /// refunded one and another payment's declined attempt are no second charge.
-    fn counted_hits(&self) -> Vec<&'a Hit<'a>> {
-        let detail = self.case.detail;
-        let has_money = self.hits.iter().any(|hit| {
-            hit.entry.role == Role::Pays && (hit.is_own() || hit.names_only_order(detail))
+    pub fn counted(&self) -> Counted<'_> {
+        let has_money = self.charges.iter().any(|found| {
+            found.entry.role == Role::Pays && (found.is_own() || self.names_only_order(found))
         });
-        let is_over = |hit: &Hit<'_>| {
-            (hit.is_refunded() && !hit.has_pending_refund())
-                || (hit.is_of_order() && hit.charge.is_declined())
+        let mut counted = Counted {
+            own: Vec::new(),
+            of_order: Vec::new(),
         };
-        let hits = self
-            .hits
-            .iter()
-            .filter(|hit| hit.is_own() || hit.is_of_order());
-        hits.filter(|hit| !(has_money && is_over(hit))).collect()
-    }
-
-    /// Decides rows 7 to 13 for a purchase that was not charged twice.
-    fn decide_by_status(&self) -> Decision {
-        let (mut own, mut of_order): (Vec<&Hit<'_>>, Vec<_>) = self
-            .counted_hits()
-            .into_iter()
-            .partition(|hit| hit.is_own());
-        of_order.retain(|hit| !hit.is(ChargeStatusClass::Failed));
-        if let Some(refusal) = own
-            .iter()
-            .find_map(|hit| self.case.refuse_if_money_mismatch(hit.charge))
-        {
-            return Decision::new(TableRow::ChargeDiffers, RecoveryStep::Refuse(refusal));
-        }
-        let extra = of_order.iter().filter(|hit| hit.entry.role == Role::Extra);
-        if let Some(hit) = own
-            .iter()
-            .chain(extra)
-            .find(|hit| hit.is(ChargeStatusClass::Refunding))
-        {
-            let why = format!(
-                "A refund of {} ({}) is in progress. Do not refund it again.",
-                hit.charge.provider_ref,
-                hit.charge.money()
-            );
-            return Decision::wait(TableRow::ChargeDiffers, why, self.next_refund_lookup_time());
-        }
-        if self.may_stand_in(&of_order, &own) {
-            if let Some(refusal) = of_order.iter().find_map(|hit| self.refuse_as_stand_in(hit)) {
-                return Decision::new(TableRow::ChargeDiffers, RecoveryStep::Refuse(refusal));
+        for found in &self.charges {
+            // Beside a charge that could pay this payment, one that is over is no second charge.
+            if has_money && found.is_over() {
+                continue;
             }
-            // From here on the stand-ins count as the payment's own charges, and none of them is a rival.
-            own.append(&mut of_order);
-        }
-        let mut paid = own
-            .iter()
-            .filter(|hit| hit.is(ChargeStatusClass::Succeeded));
-        let first_paid = paid.next();
-        let mut rivals = of_order
-            .iter()
-            .filter(|hit| !self.pays_another_purchase(hit) && !self.pays_another_part(hit));
-        if let Some(other) = rivals.next().or(paid.next()) {
-            if is_dead_beside_paid_order(
-                self.case.detail,
-                self.latest,
-                self.case.policy,
-                self.case.guarantees,
-            ) {
-                let why = format!(
-                    "Another payment has paid the order with {}, and this record shows no charge.",
-                    other.charge.provider_ref
-                );
-                return Decision::refuse(
-                    TableRow::OtherCharge,
-                    why,
-                    "End it with unstuck resume --all --step not_charged --act.",
-                );
+            if found.is_own() {
+                counted.own.push(found);
+            } else if found.is_of_order() && !found.is(ChargeStatusClass::Failed) {
+                counted.of_order.push(found);
             }
-            return refuse_other_charge(other);
         }
-        match first_paid {
-            Some(paid) => self.decide_with_paid_charge(paid.charge, &own),
-            None => self.decide_without_paid_charge(&own),
-        }
+        counted
     }
 
-    fn refuse_as_stand_in(&self, hit: &Hit<'_>) -> Option<StepRefusal> {
-        let wrong_mode = self.case.refuse_if_wrong_live_or_test_mode(hit.charge);
-        if wrong_mode.is_some() || hit.is(ChargeStatusClass::Open) {
-            return wrong_mode;
-        }
-        self.case.refuse_if_money_mismatch(hit.charge)
-    }
-
-    /// Decides rows 9 and 10. `paid` is the only successful charge among the payment's `own`.
-    fn decide_with_paid_charge(&self, paid: &ObservedCharge, own: &[&Hit<'_>]) -> Decision {
-        if let Some(other) = first_unfinished(own) {
-            let why = format!(
-                "{} succeeded, but {} is still {}.",
-                paid.provider_ref, other.charge.provider_ref, other.charge.raw
-            );
-            return Decision::wait(TableRow::PaidWithDoubt, why, self.next_lookup_time());
-        }
-        self.wait_or_refuse_if_inconclusive(paid)
-            .or_else(|| self.refuse_if_not_due(paid))
-            .unwrap_or_else(|| self.mark_paid_unless_stored_elsewhere(paid))
-    }
-
-    /// Decides rows 11 to 13.
-    fn decide_without_paid_charge(&self, own: &[&Hit<'_>]) -> Decision {
-        let hold = own.iter().find(|hit| hit.is(ChargeStatusClass::Authorised));
-        if let Some(unfinished) = first_unfinished(own) {
-            if unfinished.is_abandoned && hold.is_none() && self.has_last_attempt_settled() {
-                return refuse_abandoned_checkout(unfinished.charge);
-            }
-            return self.wait_until_final(unfinished.charge);
-        }
-        if let Some(hold) = hold {
-            return self
-                .decide_for_expiring_authorisation(hold.charge)
-                .unwrap_or_else(|| self.wait_until_final(hold.charge));
-        }
-        self.decide_when_all_declined(own.first().map(|hit| hit.charge))
-    }
-
-    fn wait_until_final(&self, charge: &ObservedCharge) -> Decision {
-        let why = format!(
-            "{} is {} ({}), which is not final.",
-            charge.provider_ref, charge.class, charge.raw
-        );
-        Decision::wait(TableRow::NotFinal, why, self.next_lookup_time())
+    pub fn refund_in_progress(&self, charges: &Counted<'_>) -> Option<Wait> {
+        let extra = charges
+            .of_order
+            .iter()
+            .filter(|found| found.entry.role == Role::Extra);
+        let mut concerned = charges.own.iter().chain(extra);
+        let charge = concerned
+            .find(|found| found.is(ChargeStatusClass::Refunding))?
+            .charge;
+        Some(self.wait_for_refund(format!(
+            "A refund of {} ({}) is in progress. Do not refund it again.",
+            charge.provider_ref,
+            charge.money()
+        )))
     }
 
     /// Whether the order's charges may be treated as this payment's own.
-    ///
-    /// That holds for the order's only charge, where no other payment can claim it, and for charges that the customer never finished.
-    fn may_stand_in(&self, of_order: &[&Hit<'_>], own: &[&Hit<'_>]) -> bool {
-        let detail = self.case.detail;
-        let is_only_claim = detail.terms.orders == OrderPaymentModel::PaidOnce
-            && self.case.policy.unique_orders != Some(false)
+    pub fn may_stand_in(&self, charges: &Counted<'_>) -> bool {
+        if !charges
+            .of_order
+            .iter()
+            .all(|found| self.names_only_order(found))
+        {
+            return false;
+        }
+        // It does not matter whose an attempt is if the customer never finished any.
+        if charges
+            .own()
+            .chain(charges.of_order())
+            .all(ObservedCharge::is_unpaid)
+        {
+            return true;
+        }
+        let is_only_charge = matches!(charges.of_order[..], [only] if !only.is(ChargeStatusClass::Refunding))
+            && charges
+                .own
+                .iter()
+                .all(|own| own.is(ChargeStatusClass::Failed));
+        is_only_charge && self.is_only_claimant()
+    }
+
+    /// Whether no other payment, in this database or another, can have made a charge that names the order.
+    fn is_only_claimant(&self) -> bool {
+        let detail = self.facts.detail;
+        detail.mapping.orders == OrderPaymentModel::PaidOnce
+            && self.facts.policy.unique_orders != Some(false)
             && detail.record.provider_ref.is_none()
             && detail.siblings.len() < MAX_SIBLING_PAYMENTS
             && detail
                 .siblings
                 .iter()
                 .all(|sibling| sibling.status == PaymentStatus::Failed)
-            && own.iter().all(|hit| hit.is(ChargeStatusClass::Failed))
-            && matches!(of_order, [only] if !only.is(ChargeStatusClass::Refunding));
-        of_order.iter().all(|hit| hit.names_only_order(detail))
-            && (is_only_claim || of_order.iter().chain(own).all(|hit| hit.charge.is_unpaid()))
+    }
+
+    fn names_only_order(&self, found: &FoundCharge<'_>) -> bool {
+        found.entry.owner == Owner::Order
+            && found.charge.is_linked_only_by_order_id(self.facts.detail)
+    }
+
+    /// Refuses beside a charge that is not known to be over, although the balance does not call it a double charge.
+    pub fn rival_charge(&self, charges: &Counted<'_>) -> Option<StepRefusal> {
+        let of_order = charges
+            .of_order
+            .iter()
+            .find(|found| !self.pays_another_purchase(found) && !self.pays_another_part(found));
+        let second_paid = charges
+            .own
+            .iter()
+            .filter(|own| own.is(ChargeStatusClass::Succeeded))
+            .nth(1);
+        let rival = of_order.or(second_paid)?;
+        let (facts, name) = (self.facts, &rival.charge.provider_ref);
+        if is_dead_beside_paid_order(facts.detail, self.lookup, facts.policy, &facts.guarantees) {
+            return Some(StepRefusal::new(
+                format!(
+                    "Another payment has paid the order with {name}, and this record shows no charge."
+                ),
+                "End it with unstuck resume --all --step not_charged --act.",
+            ));
+        }
+        let relation = if rival.is_own() {
+            "is another charge of this payment"
+        } else {
+            "is for the same order, but was not made with this record's key"
+        };
+        let (class, money) = (rival.charge.class, rival.charge.money());
+        Some(compare_by_hand(format!(
+            "{name} ({class}, {money}) {relation}."
+        )))
     }
 
     /// Whether a paid row stores the charge as its part of the total, which this payment completes.
-    fn pays_another_part(&self, hit: &Hit<'_>) -> bool {
-        hit.entry.is_stored()
-            && hit.entry.booked_by.is_some()
-            && hit.is(ChargeStatusClass::Succeeded)
+    fn pays_another_part(&self, found: &FoundCharge<'_>) -> bool {
+        found.entry.is_stored()
+            && found.entry.booked_by.is_some()
+            && found.is(ChargeStatusClass::Succeeded)
             && self.completes_total()
     }
 
     /// Whether another payment stores the charge, of an order whose payments are purchases of their own.
-    pub(super) fn pays_another_purchase(&self, hit: &Hit<'_>) -> bool {
-        self.case.detail.terms.orders == OrderPaymentModel::PaidSeveralTimes
-            && hit.is_of_order()
-            && hit.entry.is_stored()
+    pub fn pays_another_purchase(&self, found: &FoundCharge<'_>) -> bool {
+        self.facts.detail.mapping.pays_order_several_times()
+            && found.is_of_order()
+            && found.entry.is_stored()
     }
 
-    /// Decides the recovery step for an uncaptured authorisation hold with a known expiry (row 11 of the recovery
-    /// table). It refuses if the hold is about to expire, and otherwise waits and names the expiry time.
-    fn decide_for_expiring_authorisation(&self, hold: &ObservedCharge) -> Option<Decision> {
-        let expires_at = hold.details.hold_expires_at?;
-        let why = format!(
-            "{} is an authorisation hold of {} that is not captured. The hold expires on {}.",
-            hold.provider_ref,
-            hold.money(),
-            expires_at.format("%Y-%m-%d at %H:%M UTC")
-        );
-        Some(if expires_at <= HOLD_EXPIRY_WARNING.after(self.case.now) {
-            Decision::refuse(
-                TableRow::NeedsAction,
-                why,
-                "Escalate the record, so that the hold is captured or cancelled before then.",
-            )
-        } else {
-            Decision::wait(TableRow::NotFinal, why, self.next_lookup_time())
-        })
-    }
-
-    /// Whether the lookup would show the last possible charge attempt, as far as its time is known.
-    fn has_last_attempt_settled(&self) -> bool {
-        let sent = self
-            .case
-            .detail
-            .latest_request_after_decline(self.case.policy);
-        let settled = sent.and_then(|_| self.last_attempt_visible_at());
-        settled.is_none_or(|settled| self.latest.started_at > settled)
-    }
-
-    pub(super) fn next_refund_lookup_time(&self) -> Instant {
-        let pause = self.case.policy.not_found_gap_max;
-        pause.after(self.latest.started_at)
-    }
-
-    fn next_lookup_time(&self) -> Instant {
-        self.case
-            .policy
-            .not_found_gap
-            .min(Seconds(60))
-            .after(self.latest.started_at)
-    }
-
-    /// Returns the time from which a provider lookup shows the result of the last possible charge attempt, if that is
-    /// known.
-    fn last_attempt_visible_at(&self) -> Option<Instant> {
-        let (detail, record) = (self.case.detail, &self.case.detail.record);
-        let mut last_attempt = detail
-            .latest_request_after_decline(self.case.policy)
-            .or_else(|| self.latest_request_for_ended_charge())?;
-        if detail.is_lease_held_by_operator() {
-            // An operator sends no charges, and the previous lease had expired when the hold began.
-            last_attempt = last_attempt.min(
-                detail
-                    .latest_time_worker_may_overwrite()
-                    .unwrap_or(record.changed_at),
-            );
-        }
-        Some(
-            self.case
-                .policy
-                .skew
-                .after(self.case.guarantees.settle.after(last_attempt)),
-        )
-    }
-
-    /// Returns the end of `last_send_after` if the charge that the row stores has failed for good. A late call about
-    /// that charge takes no money, so no provider key is needed to make it harmless.
-    fn latest_request_for_ended_charge(&self) -> Option<Instant> {
-        let detail = self.case.detail;
-        let stored = detail.record.provider_ref.as_ref()?;
-        let has_ended = self.hits.iter().any(|hit| {
-            hit.charge.class == ChargeStatusClass::Failed && hit.charge.is_known_by_id(stored)
-        });
-        let sent_by = self
-            .case
-            .policy
-            .last_send_after?
-            .after(detail.record.created_at);
-        has_ended.then(|| sent_by.max(detail.last_attempt_at.unwrap_or(sent_by)))
-    }
-
-    /// Returns a decision to wait or to refuse if no conclusion is safe, because a provider request failed or a charge
-    /// that was found earlier is missing.
-    pub(super) fn wait_or_refuse_if_inconclusive(&self, hit: &ObservedCharge) -> Option<Decision> {
-        let (name, class) = (&hit.provider_ref, hit.class);
-        if let Some(why) = self.unanswered {
-            let why = format!(
-                "{name} is {class}, but there may be other charges, because part of the \
-                 lookup failed ({why})."
-            );
-            return Some(Decision::wait(
-                TableRow::ProviderUnreachable,
-                why,
-                Seconds(PROVIDER_RETRY_DELAY_SECONDS).after(self.latest.started_at),
-            ));
-        }
-        let shown: Vec<&ObservedCharge> = self.hits.iter().map(|hit| hit.charge).collect();
-        let adopts = hit.class == ChargeStatusClass::Succeeded;
-        if let Some(gone) = self.case.describe_charge_no_longer_found(&shown, adopts) {
-            return Some(Decision::refuse(
-                TableRow::OtherCharge,
-                gone,
-                MANUAL_RECONCILIATION_ADVICE,
-            ));
-        }
-        let stored = self.case.detail.record.provider_ref.as_ref()?;
-        if shown.iter().any(|charge| charge.is_known_by_id(stored)) {
+    pub fn only_charges_of_others(&self) -> Option<StepRefusal> {
+        if !matches!(self.lookup.outcome, LookupOutcome::Found { .. }) {
             return None;
         }
-        Some(Decision::refuse(
-            TableRow::KnownChargeMissing,
-            format!("Our database stores charge {stored}, but the provider shows only {name}."),
-            ESCALATION_ADVICE,
-        ))
-    }
-
-    /// Returns the decision to mark the payment as paid with its only successful charge (row 10 of the recovery
-    /// decision table), unless another payment row already stores that charge.
-    fn mark_paid_unless_stored_elsewhere(&self, paid: &ObservedCharge) -> Decision {
-        let holds = |stored: &Option<_>| {
-            stored
-                .as_ref()
-                .is_some_and(|stored| paid.is_known_by_id(stored))
-        };
-        match self
-            .case
-            .detail
-            .siblings
+        let names: Vec<&str> = self
+            .charges
             .iter()
-            .find(|sibling| holds(&sibling.provider_ref))
-        {
-            Some(other) => refuse_charge_stored_elsewhere(
-                paid,
-                other.payment.as_str(),
-                TableRow::ChargeDiffers,
-            ),
-            None => self
-                .refuse_if_no_payment_row(
-                    paid,
-                    OrderPaymentModel::NotMapped != self.case.detail.terms.orders,
-                )
-                .unwrap_or_else(|| match self.correction_to_mark_paid() {
-                    Some(correction) => self.correct(TableRow::Paid, correction, paid),
-                    None => Decision::new(
-                        TableRow::Paid,
-                        RecoveryStep::Adopt {
-                            charge: paid.clone(),
-                        },
-                    ),
-                }),
-        }
+            .map(|found| found.charge.provider_ref.as_str())
+            .collect();
+        Some(escalate(format!(
+            "The provider shows only charges of other payments ({}), and none for this one.",
+            names.join(", ")
+        )))
     }
 
-    /// Refuses to resume an idempotency record that has no payment row, if the service writes that row before it calls
-    /// the provider, or if the order is needed but not known. This is row 9 of the recovery decision table.
-    pub(super) fn refuse_if_no_payment_row(
-        &self,
-        hit: &ObservedCharge,
-        needs_order: bool,
-    ) -> Option<Decision> {
-        let detail = self.case.detail;
-        let name = &hit.provider_ref;
-        if detail.record.payment.is_some() || detail.terms.rows.is_rowless_charge {
+    pub fn unanswered_request(&self, charge: &ObservedCharge) -> Option<Wait> {
+        let LookupOutcome::Found {
+            unanswered: Some(why),
+            ..
+        } = &self.lookup.outcome
+        else {
             return None;
-        }
-        if detail.terms.payment_row == PaymentRowInsertTiming::First {
-            let why = format!(
-                "{name} is this record's charge, but no payment row is linked to the record."
-            );
-            return Some(Decision::refuse(
-                TableRow::PaidWithDoubt,
-                why,
-                "If your service writes a payment row, map `record` on the payments. \
-                 Otherwise escalate the record.",
-            ));
-        }
-        (needs_order && detail.record.order.is_none()).then(|| {
-            let resume = CommandLine::resume(&detail.record.id).option("--order", "ORDER");
-            Decision::refuse(
-                TableRow::PaidWithDoubt,
-                format!("{name} is this record's charge, but neither the record nor the charge names the order."),
-                format!("Specify the order with {resume}, or let the client retry."),
-            )
+        };
+        let (name, class) = (&charge.provider_ref, charge.class);
+        Some(Wait {
+            why: format!(
+                "{name} is {class}, but there may be other charges, because part of the lookup failed ({why})."
+            ),
+            look_again: PROVIDER_RETRY_DELAY.after(self.lookup.started_at),
         })
     }
 
-    /// Decides the recovery step when every charge of this payment was declined (row 13 of the recovery table).
-    fn decide_when_all_declined(&self, first: Option<&ObservedCharge>) -> Decision {
-        let Some(declined) = first else {
-            let names: Vec<&str> = self
-                .hits
-                .iter()
-                .map(|hit| hit.charge.provider_ref.as_str())
-                .collect();
-            let why = format!(
-                "The provider shows only charges of other payments ({}), and none for this \
-                 one.",
-                names.join(", ")
-            );
-            return Decision::refuse(TableRow::OtherCharge, why, ESCALATION_ADVICE);
-        };
-        if let Some(decision) = self.wait_or_refuse_if_inconclusive(declined) {
-            return decision;
-        }
-        let name = &declined.provider_ref;
-        let Some(settled) = self.last_attempt_visible_at() else {
-            let why = format!(
-                "{name} was declined or has expired, but our database does not show the latest \
-                 time at which the payment may have been sent again."
-            );
-            let way_out = "Escalate the record, or set last_send_after in [policy] and look up again. If the row does not \
-                 store that charge's id, map `provider_key` too.";
-            return Decision::refuse(TableRow::Declined, why, way_out);
-        };
-        if self.latest.started_at <= settled {
-            let why = format!(
-                "{name} was declined. If a later attempt succeeded, the provider may not show \
-                 that charge until {}.",
-                time::format_time_dated_unless_today(settled, self.case.now)
-            );
-            return Decision::wait(
-                TableRow::Declined,
-                why,
-                settled.max(self.next_lookup_time()),
-            );
-        }
-        if let Some(refusal) = refuse_if_calibration_failed(
-            TableRow::Declined,
-            self.latest,
-            &format!("{name} was declined"),
-        ) {
-            return refusal;
-        }
-        if self.others == AbsenceCertainty::MayHaveMissed {
-            let why =
-                format!("{name} was declined, but this lookup may have missed another charge.");
-            return Decision::wait(
-                TableRow::Declined,
-                why,
-                self.case.policy.not_found_gap.after(self.latest.started_at),
-            );
-        }
-        let needs_order = matches!(
-            self.case.detail.terms.fail,
-            ResumeExecutor::Function(RowWritesOnResume {
-                payment: PaymentRowWriteOnResume::InsertWithOrder,
-                ..
-            })
-        );
-        if !self.case.detail.terms.fails_without_payment_row()
-            && let Some(refusal) = self.refuse_if_no_payment_row(declined, needs_order)
+    pub fn vanished_charge(&self, charge: &ObservedCharge) -> Option<StepRefusal> {
+        let shown: Vec<&ObservedCharge> = self.charges.iter().map(|found| found.charge).collect();
+        // A lookup that was disputed as wrong does not keep a charged payment from being marked as paid.
+        let ignores_disputed = charge.class == ChargeStatusClass::Succeeded;
+        self.facts
+            .sightings()
+            .filter(|sighting| !ignores_disputed || sighting.lookup.disputed.is_none())
+            .find_map(|sighting| self.facts.describe_vanished(&sighting, &shown))
+            .map(compare_by_hand)
+    }
+
+    pub fn stored_charge_not_shown(&self, charge: &ObservedCharge) -> Option<StepRefusal> {
+        let stored = self.facts.detail.record.provider_ref.as_ref()?;
+        if self
+            .charges
+            .iter()
+            .any(|found| found.charge.is_known_by_id(stored))
         {
-            return refusal;
+            return None;
         }
-        let reason = declined.raw.clone();
-        Decision::new(
-            TableRow::Declined,
-            RecoveryStep::FinishAsFailed {
-                charge: declined.clone(),
-                reason,
-            },
-        )
+        let name = &charge.provider_ref;
+        Some(escalate(format!(
+            "Our database stores charge {stored}, but the provider shows only {name}."
+        )))
+    }
+
+    pub fn is_abandoned(&self, found: &FoundCharge<'_>) -> bool {
+        let abandoned = OpenEnd::AbandonedCheckout(found.entry.index);
+        self.purchase.balance.open_ends.contains(&abandoned)
+    }
+
+    /// A refund takes days, so it gets the longest pause between two lookups.
+    pub fn wait_for_refund(&self, why: String) -> Wait {
+        let look_again = self
+            .facts
+            .policy
+            .not_found_gap_max
+            .after(self.lookup.started_at);
+        Wait { why, look_again }
+    }
+
+    pub fn next_lookup_time(&self) -> Instant {
+        let pause = self.facts.policy.not_found_gap.min(Seconds(60));
+        pause.after(self.lookup.started_at)
     }
 }
 
-/// Refuses to recover the payment, because another payment already stores the charge's id.
-pub(super) fn refuse_charge_stored_elsewhere(
-    hit: &ObservedCharge,
-    payment: &str,
-    row: TableRow,
-) -> Decision {
-    Decision::refuse(
-        row,
-        format!(
-            "Charge {} is already stored on payment {payment}.",
-            hit.provider_ref
-        ),
-        MANUAL_RECONCILIATION_ADVICE,
-    )
+impl<'f> Counted<'f> {
+    pub fn own(&self) -> impl Iterator<Item = &'f ObservedCharge> {
+        self.own.iter().map(|found| found.charge)
+    }
+
+    pub fn of_order(&self) -> impl Iterator<Item = &'f ObservedCharge> {
+        self.of_order.iter().map(|found| found.charge)
+    }
+
+    pub fn take_those_of_order(&mut self) {
+        self.own.append(&mut self.of_order);
+    }
+
+    pub fn paid(&self) -> Option<&'f ObservedCharge> {
+        self.own()
+            .find(|charge| charge.class == ChargeStatusClass::Succeeded)
+    }
+
+    pub fn hold(&self) -> Option<&'f ObservedCharge> {
+        self.own()
+            .find(|charge| charge.class == ChargeStatusClass::Authorised)
+    }
+
+    /// Returns a charge that the provider is still processing, or else one that waits for the customer.
+    pub fn unfinished(&self) -> Option<&'f FoundCharge<'f>> {
+        let processing = self.own.iter().find(|own| {
+            own.is(ChargeStatusClass::Pending) || own.is(ChargeStatusClass::Unrecognised)
+        });
+        let open = self.own.iter().find(|own| own.is(ChargeStatusClass::Open));
+        processing.or(open).copied()
+    }
 }
 
-/// Returns a charge that the provider is still processing, or else one that waits for the customer.
-fn first_unfinished<'h>(hits: &[&'h Hit<'h>]) -> Option<&'h Hit<'h>> {
-    let processing = hits
-        .iter()
-        .find(|hit| hit.is(ChargeStatusClass::Pending) || hit.is(ChargeStatusClass::Unrecognised));
-    let open = hits.iter().find(|hit| hit.is(ChargeStatusClass::Open));
-    processing.or(open).copied()
-}
+impl FoundCharge<'_> {
+    pub fn is_own(&self) -> bool {
+        self.owner == ChargeOwner::ThisPayment
+    }
 
-fn refuse_abandoned_checkout(charge: &ObservedCharge) -> Decision {
-    let name = &charge.provider_ref;
-    Decision::refuse(
-        TableRow::NeedsAction,
-        format!(
-            "{name} ({}) is waiting for the customer, who may still pay it.",
-            charge.raw
-        ),
-        format!("Have the payment service cancel {name} at the provider, then look up again."),
-    )
-}
+    /// Whether the charge is tied to the order, or to another of its payments.
+    pub fn is_of_order(&self) -> bool {
+        self.owner == ChargeOwner::ThisOrder
+    }
 
-/// Refuses to recover the payment beside a charge that is not known to be over, although it is no double charge.
-fn refuse_other_charge(hit: &Hit<'_>) -> Decision {
-    let charge = hit.charge;
-    let relation = if hit.is_own() {
-        "is another charge of this payment"
-    } else {
-        "is for the same order, but was not made with this record's key"
-    };
-    let why = format!(
-        "{} ({}, {}) {relation}.",
-        charge.provider_ref,
-        charge.class,
-        charge.money()
-    );
-    Decision::refuse(TableRow::OtherCharge, why, MANUAL_RECONCILIATION_ADVICE)
+    pub fn is(&self, class: ChargeStatusClass) -> bool {
+        self.charge.class == class
+    }
+
+    /// Whether the provider calls the charge reversed, and all of its money is back with the customer.
+    pub fn is_refunded(&self) -> bool {
+        self.is(ChargeStatusClass::Reversed) && self.charge.is_fully_refunded()
+    }
+
+    pub fn has_pending_refund(&self) -> bool {
+        let mut refunds = self.charge.details.refunds.iter();
+        self.is(ChargeStatusClass::Refunding)
+            || refunds.any(|refund| refund.state == RefundState::Pending)
+    }
+
+    /// Whether the charge was refunded for good, or is the declined attempt of another payment.
+    fn is_over(&self) -> bool {
+        (self.is_refunded() && !self.has_pending_refund())
+            || (self.is_of_order() && self.charge.is_declined())
+    }
 }

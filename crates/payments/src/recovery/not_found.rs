@@ -34,10 +34,10 @@ pub enum NoChargeVerdict<'e> {
 /// charge, even a declined one. Failed lookups are ignored. The caller decides how recent the
 /// proof must be: an old proof stays valid while nothing new is sent.
 pub fn evaluate_no_charge_proof<'e>(
-    look_ups: &'e [Evidence],
+    lookups: &'e [Evidence],
     last_attempt: Instant,
     policy: &Policy,
-    terms: &ProviderGuarantees,
+    guarantees: &ProviderGuarantees,
     now: Instant,
 ) -> NoChargeVerdict<'e> {
     let not_yet = |why: String, look_again: Instant| NoChargeVerdict::NotYet {
@@ -45,15 +45,12 @@ pub fn evaluate_no_charge_proof<'e>(
         look_again: look_again.max(now),
     };
     let gap = policy.not_found_gap;
-    let settled = policy.skew.after(terms.settle.after(last_attempt));
-    let answered = look_ups
+    let settled = policy.skew.after(guarantees.settle.after(last_attempt));
+    let answered = lookups
         .iter()
         .filter(|lookup| !matches!(lookup.outcome, LookupOutcome::Unreachable { .. }));
     let known = answered.filter(|lookup| lookup.started_at <= policy.skew.after(now));
-    let Some(latest) = known
-        .clone()
-        .max_by_key(|lookup| (lookup.started_at, lookup.id))
-    else {
+    let Some(latest) = Evidence::newest(known.clone()) else {
         return not_yet(
             "The provider did not respond to any lookup.".to_owned(),
             now,
@@ -71,7 +68,7 @@ pub fn evaluate_no_charge_proof<'e>(
         );
         return not_yet(format!("The lookup at {at} found {name} ({class})."), next);
     }
-    if let Some(why) = look_ups
+    if let Some(why) = lookups
         .iter()
         .find_map(Evidence::describe_operator_objection)
     {

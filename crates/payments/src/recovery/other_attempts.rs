@@ -5,10 +5,12 @@
 
 use std::borrow::Cow;
 
+use super::not_found::is_strongly_consistent_not_found;
 use crate::balance::ChargeOwner;
 use crate::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};
 use crate::payment::PaymentStatus;
-use crate::record::{RecordDetail, RecordStatus, SiblingPayment};
+use crate::policy::{Policy, ProviderGuarantees};
+use crate::record::{RecordDetail, RecordStatus, RecoveryPoint, SiblingPayment};
 use crate::resume::UnchargedStep;
 use crate::terms::OrderPaymentModel;
 
@@ -24,13 +26,12 @@ impl OrderCover {
         let mut paid = other_payments(detail)
             .filter(|sibling| sibling.status == PaymentStatus::Succeeded)
             .peekable();
-        if detail.terms.orders != OrderPaymentModel::PaidOnce || paid.peek().is_none() {
+        if detail.mapping.orders != OrderPaymentModel::PaidOnce || paid.peek().is_none() {
             return Self::Lacking;
         }
-        let latest = lookups
-            .iter()
-            .max_by_key(|lookup| (lookup.started_at, lookup.id));
-        let charges = latest.map(Evidence::charges).unwrap_or_default();
+        let charges = Evidence::newest(lookups)
+            .map(Evidence::charges)
+            .unwrap_or_default();
         let own = detail.record.money.as_ref();
         let mut sum = 0_i64;
         for sibling in paid {
@@ -47,11 +48,7 @@ impl OrderCover {
                 sum = sum.saturating_add(money.minor);
             }
         }
-        let due = detail
-            .terms
-            .rows
-            .order_total
-            .or(own.map(|money| money.minor));
+        let due = detail.rows.order_total.or(own.map(|money| money.minor));
         if due.is_some_and(|due| sum < due) {
             return Self::Lacking;
         }
@@ -59,14 +56,38 @@ impl OrderCover {
     }
 }
 
+/// Whether other payments have paid the order, and a lookup after this record's last possible attempt shows no charge
+/// of its own.
+pub fn is_dead_beside_paid_order(
+    detail: &RecordDetail,
+    lookup: &Evidence,
+    policy: &Policy,
+    guarantees: &ProviderGuarantees,
+) -> bool {
+    let lookups = std::slice::from_ref(lookup);
+    let Some(last_attempt) = detail.latest_possible_charge_request_time(policy) else {
+        return false;
+    };
+    OrderCover::of(detail, lookups) == OrderCover::Full
+        && detail.record.provider_ref.is_none()
+        && lookup.disputed.is_none()
+        && detail.record.recovery_point != Some(RecoveryPoint::Charged)
+        && lookup.started_at > policy.skew.after(guarantees.settle.after(last_attempt))
+        && set_aside(detail, lookups, UnchargedStep::NotCharged)
+            .iter()
+            .all(is_strongly_consistent_not_found)
+}
+
 /// Returns the lookups as they count for the requested step. One that shows nothing but attempts that cannot be this
 /// record's has found nothing.
-pub(super) fn set_aside<'e>(detail: &RecordDetail, lookups: &'e [Evidence]) -> Cow<'e, [Evidence]> {
-    let (Some(step), RecordStatus::Processing) =
-        (detail.terms.uncharged.requested, &detail.record.status)
-    else {
+pub(super) fn set_aside<'e>(
+    detail: &RecordDetail,
+    lookups: &'e [Evidence],
+    step: UnchargedStep,
+) -> Cow<'e, [Evidence]> {
+    if detail.record.status != RecordStatus::Processing {
         return Cow::Borrowed(lookups);
-    };
+    }
     let cover = OrderCover::of(detail, lookups);
     let mut counted = lookups.to_vec();
     for lookup in &mut counted {
@@ -120,18 +141,11 @@ fn other_payments(detail: &RecordDetail) -> impl Iterator<Item = &SiblingPayment
 }
 
 fn belongs_to(charge: &ObservedCharge, sibling: &SiblingPayment) -> bool {
-    is_stored_by(charge, sibling) || charge.reference.as_ref() == Some(&sibling.payment)
+    sibling.stores(charge) || charge.reference.as_ref() == Some(&sibling.payment)
 }
 
 fn is_earlier_decline(charge: &ObservedCharge, sibling: &SiblingPayment) -> bool {
-    charge.is_declined() && !is_stored_by(charge, sibling)
-}
-
-fn is_stored_by(charge: &ObservedCharge, sibling: &SiblingPayment) -> bool {
-    sibling
-        .provider_ref
-        .as_ref()
-        .is_some_and(|id| charge.is_known_by_id(id))
+    charge.is_declined() && !sibling.stores(charge)
 }
 
 fn is_kept_whole(charge: &ObservedCharge) -> bool {

@@ -1,9 +1,11 @@
 //! Limits how long a payment may wait, for a provider whose terms have `escalate_after`.
 
-use super::{Decision, RecoveryInputs, RecoveryStep, TableRow};
+use super::facts::Facts;
+use super::{Decision, RecoveryStep, TableRow, Wait};
 use crate::balance::ChargeOwner;
 use crate::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome};
 use crate::policy::{Policy, ProviderGuarantees};
+use crate::refusal::StepRefusal;
 use crate::time::Instant;
 
 const CHECK_DASHBOARD_ADVICE: &str =
@@ -59,68 +61,79 @@ fn format_date_and_time(at: Instant) -> String {
     at.format("%Y-%m-%d at %H:%M UTC").to_string()
 }
 
-impl RecoveryInputs<'_> {
-    /// Replaces a recovery decision to wait with a refusal once waiting longer cannot help. Before that point, it adds
-    /// the time at which waiting ends to the decision's text.
-    pub(super) fn refuse_if_wait_is_overdue(
-        &self,
-        decision: Decision,
-        latest: &Evidence,
-    ) -> Decision {
-        let (Some(limit), RecoveryStep::Wait { why, look_again }) =
-            (self.guarantees.escalate_after, &decision.step)
+fn check_dashboard(why: String) -> StepRefusal {
+    StepRefusal::new(why, CHECK_DASHBOARD_ADVICE)
+}
+
+impl Facts<'_> {
+    /// Refuses once waiting longer cannot help. Before that, it adds to a wait when it will end.
+    pub(super) fn end_overdue_wait(&self, decision: Decision) -> Decision {
+        let (row, RecoveryStep::Wait { why, look_again }) = (decision.row, &decision.step) else {
+            return decision;
+        };
+        let (Some(limit), Ok(latest)) = (self.guarantees.escalate_after, self.usable_lookup())
         else {
             return decision;
         };
-        let last_attempt = self.detail.latest_possible_charge_request_time(self.policy);
-        let since = last_attempt.unwrap_or(self.detail.record.changed_at);
+        if row.needs_no_lookup() {
+            return decision;
+        }
+        let wait_and_say = |ending: &str| {
+            let (why, look_again) = (format!("{why} {ending}"), *look_again);
+            row.wait(Wait { why, look_again })
+        };
+        let since = self
+            .last_possible_attempt()
+            .unwrap_or(self.detail.record.changed_at);
+        let settled = self.visible_at(since);
+
         if let Some(why) =
-            explain_unprovable_charge_absence(latest, since, self.policy, self.guarantees)
+            explain_unprovable_charge_absence(latest, since, self.policy, &self.guarantees)
         {
-            return Decision::refuse(decision.row, why, CHECK_DASHBOARD_ADVICE);
+            return row.refuse(check_dashboard(why));
         }
-        let settled = self.policy.skew.after(self.guarantees.settle.after(since));
         if inconclusive_lookup_details(latest).is_some() {
-            let why = format!(
-                "{why} If nothing is found by {}, escalate it.",
-                format_date_and_time(settled)
-            );
-            return Decision::wait(decision.row, why, *look_again);
+            let date = format_date_and_time(settled);
+            return wait_and_say(&format!("If nothing is found by {date}, escalate it."));
         }
-        if let Some(limit) = escalation_advice_without_deadline(decision.row) {
-            return Decision::wait(decision.row, format!("{why} {limit}"), *look_again);
+        if let Some(advice) = escalation_advice_without_deadline(row) {
+            return wait_and_say(advice);
         }
+        // The other waits end by themselves, with a second lookup or when the key is forgotten.
         if !matches!(
-            decision.row,
+            row,
             TableRow::PaidWithDoubt | TableRow::NotFinal | TableRow::Declined
         ) {
             return decision;
         }
-        let unrecognised = latest
-            .charges_for_recovery_decision()
-            .into_iter()
-            .find(|hit| {
-                hit.class == ChargeStatusClass::Unrecognised
-                    && !matches!(
-                        hit.determine_charge_owner(self.detail),
-                        ChargeOwner::Another { .. }
-                    )
-            });
-        if let Some(hit) = unrecognised {
-            let why = format!(
-                "The outcome of {} is NOT KNOWN: {} reports \"{}\", which unstuck cannot judge.",
-                hit.provider_ref, latest.provider, hit.raw
-            );
-            return Decision::refuse(decision.row, why, CHECK_DASHBOARD_ADVICE);
+        if let Some(why) = self.unrecognised_charge(latest) {
+            return row.refuse(check_dashboard(why));
         }
         // A decline needs the settle time before it can end the payment.
         let deadline = limit.after(since).max(settled);
         let date = format_date_and_time(deadline);
         if latest.started_at > deadline {
-            let why = format!("{why} It should have been final by {date}.");
-            return Decision::refuse(decision.row, why, CHECK_DASHBOARD_ADVICE);
+            return row.refuse(check_dashboard(format!(
+                "{why} It should have been final by {date}."
+            )));
         }
-        let why = format!("{why} If that has not changed by {date}, escalate it.");
-        Decision::wait(decision.row, why, *look_again)
+        wait_and_say(&format!("If that has not changed by {date}, escalate it."))
+    }
+
+    fn unrecognised_charge(&self, latest: &Evidence) -> Option<String> {
+        let charge = latest
+            .charges_for_recovery_decision()
+            .into_iter()
+            .find(|charge| {
+                charge.class == ChargeStatusClass::Unrecognised
+                    && !matches!(
+                        charge.determine_charge_owner(self.detail),
+                        ChargeOwner::Another { .. }
+                    )
+            })?;
+        Some(format!(
+            "The outcome of {} is NOT KNOWN: {} reports \"{}\", which unstuck cannot judge.",
+            charge.provider_ref, latest.provider, charge.raw
+        ))
     }
 }

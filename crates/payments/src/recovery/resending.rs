@@ -3,16 +3,16 @@
 //! A handler trusts its event, so nothing is sent that it could apply twice, unless a person has declared it idempotent
 //! or has asked for that by name.
 
-use super::{Decision, PROVIDER_RETRY_DELAY_SECONDS, RecoveryInputs, RecoveryStep};
+use super::RecoveryStep;
+use super::facts::{Facts, PROVIDER_RETRY_DELAY};
 use crate::application::ResendCommand;
 use crate::command_line::CommandLine;
 use crate::evidence::{
     ChargeEvents, EndpointState, EventSearch, ObservedCharge, STRIPE_KEEPS_EVENTS_FOR,
 };
 use crate::refusal::StepRefusal;
-use crate::resume::Correction;
+use crate::resume::{Correction, NamedStep};
 use crate::terms::{OrderPaymentModel, SecondDelivery};
-use crate::time::Seconds;
 
 const BY_HAND: &str = "Record the payment in your application by hand, or refund the charge.";
 
@@ -23,73 +23,50 @@ fn refuse(why: impl Into<String>, way_out: impl Into<String>) -> RecoveryStep {
     RecoveryStep::Refuse(StepRefusal::new(why, way_out))
 }
 
-impl RecoveryInputs<'_> {
-    pub(super) fn check_resend(&self, decision: Decision) -> Decision {
-        let Some(endpoint) = self.detail.resends_to() else {
-            return decision;
-        };
-        let (RecoveryStep::Adopt { charge } | RecoveryStep::Correct { charge, .. }) =
-            &decision.step
-        else {
-            return decision;
-        };
-        let instead = if decision.step.marks_paid() {
-            self.step_instead_of_resend(endpoint, charge)
-        } else {
-            None
-        };
-        match instead {
-            Some(step) => Decision::new(decision.row, step),
-            None => decision,
+impl Facts<'_> {
+    /// Refuses every change for a charge without a row, except having the handler record it. There is no row to change.
+    pub(super) fn change_without_row(&self, step: &RecoveryStep) -> Option<StepRefusal> {
+        let detail = self.detail;
+        if !detail.rows.is_rowless_charge
+            || !(step.ends_payment() || *step == RecoveryStep::LetRetry)
+        {
+            return None;
         }
-    }
-
-    /// Refuses every change for a charge without a row but that of recording it, because there is no row to change.
-    pub(super) fn refuse_change_without_row(&self, decision: Decision) -> Decision {
-        if !self.detail.terms.rows.is_rowless_charge {
-            return decision;
-        }
-        let records_it = decision.step.marks_paid();
-        match decision.step {
-            _ if records_it && self.detail.terms.resend_endpoint().is_none() => Decision::refuse(
-                decision.row,
+        if step.marks_paid() && detail.mapping.resend_endpoint().is_none() {
+            return Some(StepRefusal::new(
                 "No row stores this charge, and [finish] has no `resend` with which your handler could insert one.",
                 BY_HAND,
-            ),
-            _ if records_it && self.detail.resends_to().is_none() => Decision::refuse(
-                decision.row,
+            ));
+        }
+        if step.marks_paid() && detail.resends_to().is_none() {
+            return Some(StepRefusal::new(
                 "No row stores this charge, and your application ignores the events of such a charge.",
                 BY_HAND,
-            ),
-            RecoveryStep::Adopt { .. }
-            | RecoveryStep::Correct {
-                correction: Correction::RefundedDouble,
-                ..
-            }
-            | RecoveryStep::Refuse(_)
-            | RecoveryStep::NothingToDo
-            | RecoveryStep::LookUpFirst { .. }
-            | RecoveryStep::Wait { .. } => decision,
-            RecoveryStep::FinishAsFailed { .. }
-            | RecoveryStep::FinishAsReversed { .. }
-            | RecoveryStep::FinishAsNotCharged
-            | RecoveryStep::LetRetry
-            | RecoveryStep::Correct { .. } => Decision::refuse(
-                decision.row,
-                "This charge holds no money that is still to be recorded.",
-                format!(
-                    "See {}.",
-                    CommandLine::triage(self.detail.record.id.key.as_str()).with_lookup()
-                ),
-            ),
+            ));
         }
+        if matches!(
+            step,
+            RecoveryStep::Adopt { .. }
+                | RecoveryStep::Correct {
+                    correction: Correction::RefundedDouble,
+                    ..
+                }
+        ) {
+            return None;
+        }
+        let ticket = CommandLine::triage(detail.record.id.key.as_str()).with_lookup();
+        Some(StepRefusal::new(
+            "This charge holds no money that is still to be recorded.",
+            format!("See {ticket}."),
+        ))
     }
 
-    fn step_instead_of_resend(
-        &self,
-        endpoint: &str,
-        charge: &ObservedCharge,
-    ) -> Option<RecoveryStep> {
+    /// Returns the refusal or the wait that replaces marking a payment as paid by a resend.
+    pub(super) fn obstacle_to_resend(&self, step: &RecoveryStep) -> Option<RecoveryStep> {
+        if !step.marks_paid() {
+            return None;
+        }
+        let (endpoint, charge) = (self.detail.resends_to()?, step.charge()?);
         let name = &charge.provider_ref;
         let Some(
             found @ ChargeEvents {
@@ -138,12 +115,16 @@ impl RecoveryInputs<'_> {
                 BY_HAND,
             ));
         }
-        self.refuse_rowless_charge(charge, found)
-            .or_else(|| self.prevent_second_delivery(found))
+        if self.detail.rows.is_rowless_charge
+            && let Some(refusal) = self.refuse_rowless_charge(charge, found)
+        {
+            return Some(refusal);
+        }
+        self.prevent_second_delivery(found)
     }
 
     fn wait_for_stripe(&self, why: String) -> RecoveryStep {
-        let look_again = Seconds(PROVIDER_RETRY_DELAY_SECONDS).after(self.now);
+        let look_again = PROVIDER_RETRY_DELAY.after(self.now);
         RecoveryStep::Wait { why, look_again }
     }
 
@@ -152,12 +133,8 @@ impl RecoveryInputs<'_> {
         charge: &ObservedCharge,
         found: &ChargeEvents,
     ) -> Option<RecoveryStep> {
-        let terms = &self.detail.terms;
-        if !terms.rows.is_rowless_charge {
-            return None;
-        }
         let name = &charge.provider_ref;
-        let is_paid_once = terms.orders == OrderPaymentModel::PaidOnce;
+        let is_paid_once = self.detail.mapping.orders == OrderPaymentModel::PaidOnce;
         let has_open_row = self
             .detail
             .siblings
@@ -172,7 +149,7 @@ impl RecoveryInputs<'_> {
                 ),
             ));
         }
-        if is_paid_once && terms.step_facts.is_order_paid == Some(true) {
+        if is_paid_once && self.detail.rows.step_facts.is_order_paid == Some(true) {
             return Some(refuse(
                 format!("The order of {name} is paid already."),
                 "Find out what paid it, and refund the charge if it is a second one.",
@@ -190,16 +167,12 @@ impl RecoveryInputs<'_> {
     }
 
     fn prevent_second_delivery(&self, found: &ChargeEvents) -> Option<RecoveryStep> {
-        let terms = &self.detail.terms;
-        if terms.second_delivery() == SecondDelivery::ChangesNothing {
+        let rows = &self.detail.rows;
+        if self.detail.mapping.second_delivery() == SecondDelivery::ChangesNothing {
             return None;
         }
         let events = found.ids_to_send().join(" and ");
-        if let Some(decision) = terms
-            .rows
-            .sent_by_decision
-            .or(terms.rows.fruitless_decision)
-        {
+        if let Some(decision) = rows.sent_by_decision.or(rows.fruitless_decision) {
             return Some(refuse(
                 format!(
                     "Decision {decision} may have sent {events} already, and the handler may have done part of its work."
@@ -207,7 +180,7 @@ impl RecoveryInputs<'_> {
                 CHECK_THE_HANDLER,
             ));
         }
-        if !found.is_undelivered() && terms.redelivery.is_refused() {
+        if !found.is_undelivered() && self.requested != Some(NamedStep::Resend) {
             return Some(refuse(
                 format!(
                     "Stripe shows no failed delivery of {events}, so the handler may have done part of its work."
@@ -215,6 +188,7 @@ impl RecoveryInputs<'_> {
                 format!("{CHECK_THE_HANDLER} If the handler did nothing, plan with --step resend."),
             ));
         }
+        // Stripe's own retry would arrive after the resend, as a second delivery.
         Some(RecoveryStep::Wait {
             why: format!(
                 "{} Repair the endpoint, and that retry finishes the payment. A resend would not stop it, so your handler \

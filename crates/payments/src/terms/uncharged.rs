@@ -2,22 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::record::OtherPurchases;
-use crate::resume::UnchargedStep;
 use crate::terms::FinishCommandTemplate;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
 pub struct UnchargedTerms {
     /// `[finish] retry_command`: the service's own way to go on with one key.
     pub retry_command: Option<FinishCommandTemplate>,
     pub send: SendFence,
-    /// The step that an operator has asked for by name. It belongs to a plan, and is never stored with a record.
-    #[serde(skip)]
-    pub requested: Option<UnchargedStep>,
-    /// This is searched for after a lookup has shown no charge, and is never stored with a record.
-    #[serde(skip)]
-    pub other_purchases: OtherPurchases,
 }
 
 /// `[finish] fenced_send`.
@@ -31,10 +22,4 @@ pub enum SendFence {
     Declared,
     /// It is declared, but which recovery points come before the call is still a guess of `init`.
     OnGuessedPoints,
-}
-
-impl UnchargedTerms {
-    pub fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
 }

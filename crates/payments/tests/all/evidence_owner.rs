@@ -182,7 +182,7 @@ fn a_record_that_was_never_sent_is_not_escalated_for_the_charge_of_another_recor
     };
     let mut detail = samples::stuck_record_detail();
     detail
-        .terms
+        .rows
         .key_owners
         .push(payments::record::ProviderIdempotencyKeyOwner {
             provider_key: ProviderKey::new("theirs"),

@@ -24,15 +24,17 @@ fn me() -> Holder {
 }
 
 fn decide(detail: &RecordDetail, evidence: &[Evidence]) -> Decision {
-    next_step(
+    Case {
         detail,
-        evidence,
-        &[],
-        &me(),
-        &Policy::default(),
-        &sample_provider_guarantees(),
-        sample_now(),
-    )
+        lookups: evidence,
+        reported: &[],
+        requested: None,
+        caller: &me(),
+        policy: &Policy::default(),
+        guarantees: sample_provider_guarantees(),
+        now: sample_now(),
+    }
+    .decide()
 }
 
 fn row(detail: &RecordDetail, evidence: &[Evidence]) -> u8 {
@@ -224,15 +226,17 @@ fn row_4_an_order_that_is_paid_is_not_paid_again() {
         ..back
     }]);
     assert_eq!(
-        next_step(
-            &detail,
-            &test,
-            &[],
-            &me(),
-            &live,
-            &sample_provider_guarantees(),
-            sample_now()
-        )
+        Case {
+            detail: &detail,
+            lookups: &test,
+            reported: &[],
+            requested: None,
+            caller: &me(),
+            policy: &live,
+            guarantees: sample_provider_guarantees(),
+            now: sample_now()
+        }
+        .decide()
         .row
         .number(),
         7
@@ -376,15 +380,17 @@ fn row_7_what_does_not_fit_is_refused() {
         ..charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded)
     }]);
     assert_eq!(
-        next_step(
-            &stuck_record_detail(),
-            &test,
-            &[],
-            &me(),
-            &live,
-            &sample_provider_guarantees(),
-            sample_now()
-        )
+        Case {
+            detail: &stuck_record_detail(),
+            lookups: &test,
+            reported: &[],
+            requested: None,
+            caller: &me(),
+            policy: &live,
+            guarantees: sample_provider_guarantees(),
+            now: sample_now()
+        }
+        .decide()
         .row
         .number(),
         7
@@ -814,15 +820,17 @@ fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
             last_send_after,
             ..Policy::default()
         };
-        next_step(
+        Case {
             detail,
-            &proof,
-            &[],
-            &me(),
-            &policy,
-            &sample_provider_guarantees(),
-            sample_now(),
-        )
+            lookups: &proof,
+            reported: &[],
+            requested: None,
+            caller: &me(),
+            policy: &policy,
+            guarantees: sample_provider_guarantees(),
+            now: sample_now(),
+        }
+        .decide()
     };
     assert!(matches!(
         by(&bare, None),
@@ -899,15 +907,17 @@ fn rows_17_and_18_the_key_decides() {
         escalate_after: None,
     };
     assert_eq!(
-        next_step(
-            &stuck_record_detail(),
-            &proof,
-            &[],
-            &me(),
-            &Policy::default(),
-            &no_keys,
-            sample_now()
-        )
+        Case {
+            detail: &stuck_record_detail(),
+            lookups: &proof,
+            reported: &[],
+            requested: None,
+            caller: &me(),
+            policy: &Policy::default(),
+            guarantees: no_keys,
+            now: sample_now()
+        }
+        .decide()
         .row
         .number(),
         17

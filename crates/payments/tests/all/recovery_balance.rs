@@ -8,7 +8,8 @@ use payments::record::{
     OrderRowState, OrderStatusCategory, PaymentRowState, PaymentWithSameIdempotencyKey,
     RecordDetail, RecordStatus, StoredRow,
 };
-use payments::recovery::{Decision, RecoveryStep, next_step};
+use payments::recovery::Case;
+use payments::recovery::{Decision, RecoveryStep};
 use payments::refusal::StepRefusal;
 use payments::samples::{
     charge_matching_order_only, charge_of_sample_payment, sample_lookup_with_charges, sample_now,
@@ -17,15 +18,17 @@ use payments::samples::{
 use payments::terms::{ColumnWriteOnResume, OrderPaymentModel, ResumeExecutor};
 
 pub fn decide(detail: &RecordDetail, charges: &[ObservedCharge]) -> Decision {
-    next_step(
+    Case {
         detail,
-        &[sample_lookup_with_charges(5, charges.to_vec())],
-        &[],
-        &Holder::new("operator:dana"),
-        &Policy::default(),
-        &sample_provider_guarantees(),
-        sample_now(),
-    )
+        lookups: &[sample_lookup_with_charges(5, charges.to_vec())],
+        reported: &[],
+        requested: None,
+        caller: &Holder::new("operator:dana"),
+        policy: &Policy::default(),
+        guarantees: sample_provider_guarantees(),
+        now: sample_now(),
+    }
+    .decide()
 }
 
 pub fn refusal(detail: &RecordDetail, charges: &[ObservedCharge]) -> StepRefusal {
@@ -41,11 +44,11 @@ pub fn paid(name: &str) -> ObservedCharge {
 }
 
 pub fn with_order(standing: OrderStatusCategory, mut detail: RecordDetail) -> RecordDetail {
-    detail.terms.orders = OrderPaymentModel::PaidOnce;
-    if let ResumeExecutor::Function(writes) = &mut detail.terms.adopt {
+    detail.mapping.orders = OrderPaymentModel::PaidOnce;
+    if let ResumeExecutor::Function(writes) = &mut detail.mapping.adopt {
         writes.order = ColumnWriteOnResume::Written;
     }
-    detail.terms.rows.order = Some(OrderRowState {
+    detail.rows.order = Some(OrderRowState {
         tenant: None,
         may_be_held: false,
         standing,
@@ -122,7 +125,7 @@ fn beside_another_customer(change: impl FnOnce(&mut StoredRow)) -> RecordDetail 
     let own = row_of(1, record.id.clone(), record.payment.clone());
     let mut other = row_of(2, RecordId::new("app", "k"), Some(PaymentId::new("pay_2")));
     change(&mut other);
-    detail.terms.rows.purchases.rows = vec![own, other];
+    detail.rows.purchases.rows = vec![own, other];
     detail
 }
 
@@ -169,7 +172,7 @@ fn a_done_record_with_an_open_payment_is_never_nothing_to_do() {
         );
     }
     let mut retried = done(PaymentStatus::Succeeded, Some("ch_1"));
-    retried.terms.rows.key_payments = vec![PaymentWithSameIdempotencyKey {
+    retried.rows.key_payments = vec![PaymentWithSameIdempotencyKey {
         payment: PaymentId::new("pay_0"),
         status: PaymentStatus::Pending,
         provider_ref: None,

@@ -14,13 +14,13 @@ use payments::terms::{CorrectionTerms, Corrections, OrderPaymentModel};
 use super::recovery_balance::{decide, done, paid, refusal, with_order};
 
 fn turned_on(mut detail: RecordDetail) -> RecordDetail {
-    detail.terms.corrections = Corrections::On(Box::default());
+    detail.mapping.corrections = Corrections::On(Box::default());
     detail
 }
 
 fn final_payment(status: PaymentStatus, stored: Option<&str>) -> RecordDetail {
     let mut detail = with_order(OrderStatusCategory::Unpaid, done(status, stored));
-    detail.terms.rows.final_payment = Some(FinalPaymentFacts::default());
+    detail.rows.final_payment = Some(FinalPaymentFacts::default());
     detail
 }
 
@@ -77,7 +77,7 @@ fn while_corrections_are_off_the_refusal_names_the_setting() {
 fn a_correction_that_finish_cannot_complete_is_refused() {
     for (correction, mut detail, charges) in situations() {
         let gap = StepRefusal::new("Something is left out.", "Add it.");
-        detail.terms.corrections = Corrections::On(Box::new(CorrectionTerms {
+        detail.mapping.corrections = Corrections::On(Box::new(CorrectionTerms {
             gaps: [(correction, gap)].into(),
             failure_events: Vec::new(),
         }));
@@ -112,18 +112,17 @@ fn no_correction_is_made_beside_a_charge_that_has_or_may_take_money() {
 #[test]
 fn a_failed_row_is_left_alone_if_its_state_may_be_meant() {
     let changes: [fn(&mut RecordDetail); 6] = [
-        |detail| detail.terms.rows.final_payment = None,
+        |detail| detail.rows.final_payment = None,
         |detail| {
-            detail.terms.rows.final_payment = Some(FinalPaymentFacts {
+            detail.rows.final_payment = Some(FinalPaymentFacts {
                 obstacle: Some("It failed for fraud.".to_owned()),
                 ..FinalPaymentFacts::default()
             });
         },
         |detail| {
-            detail.terms.rows.purchases.decisions.acknowledged =
-                vec![FindingAcknowledgementKey::new(
-                    "acme:not_recorded:ch_1:12840",
-                )];
+            detail.rows.purchases.decisions.acknowledged = vec![FindingAcknowledgementKey::new(
+                "acme:not_recorded:ch_1:12840",
+            )];
         },
         |detail| *detail = with_order(OrderStatusCategory::Cancelled, detail.clone()),
         |detail| *detail = with_order(OrderStatusCategory::Paid, detail.clone()),
@@ -165,7 +164,7 @@ fn a_failed_row_needs_its_exact_amount() {
 #[test]
 fn a_refunded_charge_of_its_own_needs_a_correction_on_an_order_that_is_paid_several_times() {
     let mut detail = stuck_record_detail();
-    detail.terms.orders = OrderPaymentModel::PaidSeveralTimes;
+    detail.mapping.orders = OrderPaymentModel::PaidSeveralTimes;
     for stored in ["ch_1", "ch_2"] {
         detail.record.provider_ref = Some(ProviderRef::new(stored));
         let step = decide(&detail, &[paid("ch_1"), refunded("ch_2")]).step;

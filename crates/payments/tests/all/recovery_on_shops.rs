@@ -7,7 +7,8 @@ use payments::ids::Holder;
 use payments::payment::PaymentStatus;
 use payments::policy::Policy;
 use payments::record::{Lease, RecordDetail, SiblingPayment};
-use payments::recovery::{Decision, RecoveryStep, next_step};
+use payments::recovery::Case;
+use payments::recovery::{Decision, RecoveryStep};
 use payments::samples::{
     charge_of_sample_payment, empty_lookup, paid_sibling_payment, sample_lookup_with_charges,
     sample_now, sample_provider_guarantees, stuck_record_detail,
@@ -18,15 +19,17 @@ use payments::time::Seconds;
 fn decide(detail: &RecordDetail, evidence: Evidence) -> Decision {
     let caller = Holder::new("operator:dana");
     let policy = Policy::default();
-    next_step(
+    Case {
         detail,
-        &[evidence],
-        &[],
-        &caller,
-        &policy,
-        &sample_provider_guarantees(),
-        sample_now(),
-    )
+        lookups: &[evidence],
+        reported: &[],
+        requested: None,
+        caller: &caller,
+        policy: &policy,
+        guarantees: sample_provider_guarantees(),
+        now: sample_now(),
+    }
+    .decide()
 }
 
 fn row(detail: &RecordDetail, hits: &[ObservedCharge]) -> u8 {
@@ -67,7 +70,7 @@ fn the_orders_only_charge_is_adopted_where_no_other_payment_can_claim_it() {
         assert_eq!(row(&detail, &only), expected);
     }
     let mut renewals = stuck_record_detail();
-    renewals.terms.orders = OrderPaymentModel::PaidSeveralTimes;
+    renewals.mapping.orders = OrderPaymentModel::PaidSeveralTimes;
     assert_eq!(row(&renewals, &only), 8);
     let mut smaller = only.clone();
     smaller[0].money.amount = 100;

@@ -3,7 +3,8 @@
 use payments::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome};
 use payments::ids::Holder;
 use payments::policy::{Policy, ProviderGuarantees};
-use payments::recovery::{RecoveryStep, next_step};
+use payments::recovery::Case;
+use payments::recovery::RecoveryStep;
 use payments::samples::{
     charge_of_sample_payment, empty_lookup, sample_lookup_with_charges, sample_lookup_with_outcome,
     sample_now, sample_provider_guarantees, stuck_record_detail,
@@ -18,15 +19,17 @@ fn step(evidence: Evidence, settle: u64, escalate_after: Option<u64>) -> String 
         ..sample_provider_guarantees()
     };
     let me = Holder::new("operator:dana");
-    let decision = next_step(
-        &stuck_record_detail(),
-        &[evidence],
-        &[],
-        &me,
-        &Policy::default(),
-        &terms,
-        sample_now(),
-    );
+    let decision = Case {
+        detail: &stuck_record_detail(),
+        lookups: &[evidence],
+        reported: &[],
+        requested: None,
+        caller: &me,
+        policy: &Policy::default(),
+        guarantees: terms,
+        now: sample_now(),
+    }
+    .decide();
     let row = decision.row.number();
     if let RecoveryStep::Wait { why, .. } = &decision.step {
         format!("{row} wait: {why}")

@@ -8,9 +8,8 @@ use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{OrderRowState, OrderStatusCategory, RecordDetail, RecoveryPoint};
-use payments::recovery::{
-    RecoveryStep, is_dead_beside_paid_order, lookups_proving_no_charge, next_step, step_once_proven,
-};
+use payments::recovery::{RecoveryStep, is_dead_beside_paid_order};
+use payments::resume::NamedStep;
 use payments::resume::UnchargedStep;
 use payments::samples::{
     charge_matching_order_only, charge_of_sample_payment, empty_lookup, paid_sibling_payment,
@@ -28,6 +27,7 @@ type Obstacle = (&'static str, fn(&mut Case));
 #[derive(Clone)]
 struct Case {
     detail: RecordDetail,
+    requested: Option<UnchargedStep>,
     lookups: [Evidence; 2],
     guarantees: ProviderGuarantees,
 }
@@ -35,10 +35,10 @@ struct Case {
 impl Case {
     fn proven(step: UnchargedStep) -> Self {
         let mut detail = stuck_record_detail();
-        detail.terms.uncharged.requested = Some(step);
-        detail.terms.plan_facts = Some(Box::default());
+        detail.rows.plan_facts = Some(Box::default());
         Self {
             detail,
+            requested: Some(step),
             lookups: [400, 1].map(empty_lookup),
             guarantees: sample_provider_guarantees(),
         }
@@ -48,7 +48,7 @@ impl Case {
         let mut case = Self::proven(UnchargedStep::NotCharged);
         case.detail.record.recovery_point = Some(RecoveryPoint::Created);
         case.detail.record.payment_status = Some(PaymentStatus::Created);
-        case.detail.terms.uncharged.send = SendFence::Declared;
+        case.detail.mapping.uncharged.send = SendFence::Declared;
         case
     }
 
@@ -62,7 +62,7 @@ impl Case {
     fn retried() -> Self {
         let mut case = Self::proven(UnchargedStep::LetRetry);
         case.set_command(Placeholder::Key);
-        case.detail.terms.rows.order = Some(OrderRowState {
+        case.detail.rows.order = Some(OrderRowState {
             standing: OrderStatusCategory::Unpaid,
             status: Some("new".to_owned()),
             tenant: None,
@@ -75,7 +75,7 @@ impl Case {
     }
 
     fn set_command(&mut self, argument: Placeholder) {
-        self.detail.terms.uncharged.retry_command = Some(FinishCommandTemplate {
+        self.detail.mapping.uncharged.retry_command = Some(FinishCommandTemplate {
             program: "bin/resume".to_owned(),
             arguments: vec![Template(vec![TemplatePart::Value(argument)])],
             timeout: Seconds(30),
@@ -93,20 +93,22 @@ impl Case {
     }
 
     fn order(&mut self) -> &mut OrderRowState {
-        self.detail.terms.rows.order.as_mut().unwrap()
+        self.detail.rows.order.as_mut().unwrap()
     }
 
     fn step(&self) -> RecoveryStep {
         let (caller, policy) = (Holder::new("operator:dana"), Policy::default());
-        next_step(
-            &self.detail,
-            &self.lookups,
-            &[],
-            &caller,
-            &policy,
-            &self.guarantees,
-            sample_now(),
-        )
+        payments::recovery::Case {
+            detail: &self.detail,
+            lookups: &self.lookups,
+            reported: &[],
+            requested: self.requested.map(NamedStep::Uncharged),
+            caller: &caller,
+            policy: &policy,
+            guarantees: self.guarantees,
+            now: sample_now(),
+        }
+        .decide()
         .step
     }
 
@@ -121,7 +123,7 @@ impl Case {
 
     /// Asserts that the case gets the step that it asks for, and that each obstacle alone prevents that step.
     fn assert_stopped_by(&self, obstacles: &[Obstacle]) {
-        let wanted = match self.detail.terms.uncharged.requested.unwrap() {
+        let wanted = match self.requested.unwrap() {
             UnchargedStep::NotCharged => RecoveryStep::FinishAsNotCharged,
             UnchargedStep::LetRetry => RecoveryStep::LetRetry,
         };
@@ -156,7 +158,7 @@ fn no_way_weakens_the_proof() {
                 case.detail.record.lease.until = Some(Seconds(1).after(sample_now()));
             }),
             ("a late worker", |case| {
-                case.detail.terms.worker_life = Some(Seconds(1_200));
+                case.detail.mapping.worker_life = Some(Seconds(1_200));
             }),
             ("a dispute", |case| {
                 case.lookups[0].disputed = Some("wrong account".to_owned());
@@ -176,13 +178,13 @@ fn no_way_weakens_the_proof() {
 fn an_unsent_record_ends_early_only_behind_a_fence() {
     Case::unsent().assert_stopped_by(&[
         ("no request", |case| {
-            case.detail.terms.uncharged.requested = None;
+            case.requested = None;
         }),
         ("no declaration", |case| {
-            case.detail.terms.uncharged.send = SendFence::Undeclared;
+            case.detail.mapping.uncharged.send = SendFence::Undeclared;
         }),
         ("guessed points", |case| {
-            case.detail.terms.uncharged.send = SendFence::OnGuessedPoints;
+            case.detail.mapping.uncharged.send = SendFence::OnGuessedPoints;
         }),
         ("a later point", |case| {
             case.detail.record.recovery_point = Some(RecoveryPoint::ProviderCalled);
@@ -195,7 +197,7 @@ fn an_unsent_record_ends_early_only_behind_a_fence() {
             case.detail.record.first_key_use = Some(seconds_before_sample_now(5_000));
         }),
         ("a disproved fence", |case| {
-            let facts = case.detail.terms.plan_facts.as_mut().unwrap();
+            let facts = case.detail.rows.plan_facts.as_mut().unwrap();
             facts.fence_disproved_by = Some(EvidenceId(7));
         }),
     ]);
@@ -205,13 +207,13 @@ fn an_unsent_record_ends_early_only_behind_a_fence() {
 fn a_dead_key_ends_early_only_if_other_payments_cover_its_order() {
     Case::covered().assert_stopped_by(&[
         ("no request", |case| {
-            case.detail.terms.uncharged.requested = None;
+            case.requested = None;
         }),
         ("several payments", |case| {
-            case.detail.terms.orders = OrderPaymentModel::PaidSeveralTimes;
+            case.detail.mapping.orders = OrderPaymentModel::PaidSeveralTimes;
         }),
         ("a larger total", |case| {
-            case.detail.terms.rows.order_total = Some(12_841);
+            case.detail.rows.order_total = Some(12_841);
         }),
         ("another currency", |case| {
             case.detail.siblings[0].money = Some(Money::new(12_840, "USD"));
@@ -294,7 +296,7 @@ fn the_command_needs_a_remembered_key_and_an_order_that_waits_for_it_alone() {
         ("a held order", |case| case.order().may_be_held = true),
         ("an unknown order", |case| {
             case.detail.record.order = None;
-            case.detail.terms.rows.order = None;
+            case.detail.rows.order = None;
         }),
         ("a paid payment", |case| {
             case.add_sibling(PaymentStatus::Succeeded);
@@ -329,19 +331,56 @@ fn one_lookup_predicts_the_step_and_two_prove_it() {
             detail,
             lookups,
             guarantees,
+            ..
         } = &case;
         let single = &lookups[1..];
-        let predicted = step_once_proven(detail, single, &caller, &policy, guarantees, now);
+        let predicted = payments::recovery::Case {
+            detail,
+            lookups: single,
+            reported: &[],
+            requested: case.requested.map(NamedStep::Uncharged),
+            caller: &caller,
+            policy: &policy,
+            guarantees: *guarantees,
+            now,
+        }
+        .decide_once_proven();
         assert_eq!(predicted.step, case.step());
-        assert!(lookups_proving_no_charge(detail, single, &policy, guarantees, now).is_none());
-        assert!(lookups_proving_no_charge(detail, lookups, &policy, guarantees, now).is_some());
+        assert!(
+            payments::recovery::Case {
+                detail,
+                lookups: single,
+                reported: &[],
+                requested: case.requested.map(NamedStep::Uncharged),
+                caller: &Holder::new("operator:dana"),
+                policy: &policy,
+                guarantees: *guarantees,
+                now
+            }
+            .proof_of_no_charge()
+            .is_none()
+        );
+        assert!(
+            payments::recovery::Case {
+                detail,
+                lookups,
+                reported: &[],
+                requested: case.requested.map(NamedStep::Uncharged),
+                caller: &Holder::new("operator:dana"),
+                policy: &policy,
+                guarantees: *guarantees,
+                now
+            }
+            .proof_of_no_charge()
+            .is_some()
+        );
     }
 }
 
 #[test]
 fn a_key_is_dead_only_after_its_last_attempt_has_settled() {
     let mut case = Case::covered();
-    case.detail.terms.uncharged.requested = None;
+    case.requested = None;
     assert!(case.is_dead());
     case.detail.last_attempt_at = Some(seconds_before_sample_now(100));
     assert!(!case.is_dead());

@@ -10,7 +10,7 @@ use payments::record::{
     FinalPaymentFacts, OrderRowState, OrderStatusCategory, RecordDetail, RecordStatus,
     SiblingPayment,
 };
-use payments::recovery::{Decision, RecoveryStep, next_step};
+use payments::recovery::{Decision, RecoveryStep};
 use payments::resume::Correction;
 use payments::samples::{
     charge_matching_order_only, charge_of_sample_payment, paid_sibling_payment,
@@ -191,13 +191,13 @@ impl World {
                 PaymentStatus::Failed
             });
             detail.record.provider_ref = is_paid.then(|| ProviderRef::new("ch_1"));
-            detail.terms.rows.final_payment = Some(FinalPaymentFacts::default());
+            detail.rows.final_payment = Some(FinalPaymentFacts::default());
         }
-        if let ResumeExecutor::Function(writes) = &mut detail.terms.adopt {
+        if let ResumeExecutor::Function(writes) = &mut detail.mapping.adopt {
             writes.order = ColumnWriteOnResume::Written;
         }
-        detail.terms.corrections = corrections;
-        detail.terms.rows.order = Some(OrderRowState {
+        detail.mapping.corrections = corrections;
+        detail.rows.order = Some(OrderRowState {
             tenant: None,
             may_be_held: false,
             standing: match self.order {
@@ -225,15 +225,17 @@ impl World {
 
     fn decide(self, corrections: Corrections) -> Decision {
         let context = sample_operator_context();
-        next_step(
-            &self.detail(corrections),
-            &[sample_lookup_with_charges(1, self.charges())],
-            &[],
-            &context.operator_as_lease_holder(),
-            &context.policy,
-            &sample_provider_guarantees(),
-            sample_now(),
-        )
+        Case {
+            detail: &self.detail(corrections),
+            lookups: &[sample_lookup_with_charges(1, self.charges())],
+            reported: &[],
+            requested: None,
+            caller: &context.operator_as_lease_holder(),
+            policy: &context.policy,
+            guarantees: sample_provider_guarantees(),
+            now: sample_now(),
+        }
+        .decide()
     }
 
     fn correction(self) -> Option<Correction> {

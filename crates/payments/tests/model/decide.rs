@@ -10,8 +10,8 @@ use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{self, RecordDetail, RecordStatus, RecoveryPoint};
-use payments::recovery::{RecoveryStep, next_step};
-use payments::terms::{OperatorHoldKind, PaymentMappingDetails, ResumeExecutor};
+use payments::recovery::RecoveryStep;
+use payments::terms::{MappingTerms, OperatorHoldKind, ResumeExecutor};
 use payments::time::{Instant, Seconds};
 
 use super::fence::Fence;
@@ -118,8 +118,10 @@ impl Table {
                                         others,
                                     };
                                     assert_eq!(index(situation), answers.len());
-                                    answers
-                                        .push(ask(&detail(fence, situation), &stored(situation)));
+                                    answers.push(
+                                        ask(&detail(fence, situation), &stored(situation)),
+                                        None,
+                                    );
                                 }
                             }
                         }
@@ -159,7 +161,11 @@ fn ago(seconds: u64) -> Instant {
     Seconds(seconds).before(now())
 }
 
-pub fn ask(detail: &RecordDetail, lookups: &[evidence::Evidence]) -> Next {
+pub fn ask(
+    detail: &RecordDetail,
+    lookups: &[evidence::Evidence],
+    requested: Option<NamedStep>,
+) -> Next {
     let policy = Policy {
         evidence_freshness: Seconds(50),
         not_found_gap: Seconds(80),
@@ -174,7 +180,17 @@ pub fn ask(detail: &RecordDetail, lookups: &[evidence::Evidence]) -> Next {
         escalate_after: None,
     };
     let me = Holder::new("operator:dana");
-    let decision = next_step(detail, lookups, &[], &me, &policy, &terms, now());
+    let decision = Case {
+        detail,
+        lookups,
+        reported: &[],
+        requested,
+        caller: &me,
+        policy: &policy,
+        guarantees: terms,
+        now: now(),
+    }
+    .decide();
     match decision.step {
         RecoveryStep::Adopt { charge } => Next::Adopt {
             own: OWN.contains(&charge.provider_ref.as_str()),
@@ -271,8 +287,8 @@ pub fn detail(fence: Fence, s: Situation) -> RecordDetail {
 }
 
 /// Returns what the mapping of a schema with this fence says about the operation.
-fn operation_terms(fence: Fence, lease_until: Instant) -> PaymentMappingDetails {
-    let mut terms = PaymentMappingDetails::default();
+fn operation_terms(fence: Fence, lease_until: Instant) -> MappingTerms {
+    let mut terms = MappingTerms::default();
     if fence == Fence::Attempt {
         return terms;
     }

@@ -7,7 +7,7 @@ use payments::evidence::ChargeStatusClass;
 use payments::ids::Version;
 use payments::payment::PaymentStatus;
 use payments::record::{OrderRowState, OrderStatusCategory, ResumeEffectOnOrder, SiblingPayment};
-use payments::recovery::{RecoveryStep, next_step};
+use payments::recovery::RecoveryStep;
 use payments::samples::{
     charge_of_sample_payment, paid_sibling_payment, sample_lookup_with_charges, sample_now,
     sample_operator_context, sample_provider_guarantees, seconds_before_sample_now,
@@ -99,19 +99,19 @@ fn plan(state: State) -> Option<Plan> {
         }
     };
     let mut detail = stuck_record_detail();
-    let ResumeExecutor::Function(mut writes) = detail.terms.adopt else {
+    let ResumeExecutor::Function(mut writes) = detail.mapping.adopt else {
         unreachable!("the sample is finished by the function");
     };
     writes.order = write(state.finish.writes_order);
     writes.expiry = write(state.finish.renews_expiry);
-    detail.terms.adopt = ResumeExecutor::Function(writes);
-    detail.terms.fail = ResumeExecutor::Function(writes);
-    detail.terms.rows.expires_at = Some(if state.is_expired {
+    detail.mapping.adopt = ResumeExecutor::Function(writes);
+    detail.mapping.fail = ResumeExecutor::Function(writes);
+    detail.rows.expires_at = Some(if state.is_expired {
         seconds_before_sample_now(1)
     } else {
         Seconds(60).after(sample_now())
     });
-    detail.terms.rows.order = Some(OrderRowState {
+    detail.rows.order = Some(OrderRowState {
         tenant: None,
         may_be_held: false,
         standing: match state.order {
@@ -142,21 +142,23 @@ fn plan(state: State) -> Option<Plan> {
             vec![charge_of_sample_payment("ch_1", state.charge)],
         )],
     );
-    let step = next_step(
-        &detail,
-        &evidence,
-        &[],
-        &context.operator_as_lease_holder(),
-        &context.policy,
-        &sample_provider_guarantees(),
-        sample_now(),
-    )
+    let step = Case {
+        detail: &detail,
+        lookups: &evidence,
+        reported: &[],
+        requested: None,
+        caller: &context.operator_as_lease_holder(),
+        policy: &context.policy,
+        guarantees: sample_provider_guarantees(),
+        now: sample_now(),
+    }
+    .decide()
     .step;
     let adopts = matches!(step, RecoveryStep::Adopt { .. });
     let effect = if adopts {
-        ResumeEffectOnOrder::for_marking_paid(&detail.terms, writes)
+        ResumeEffectOnOrder::for_marking_paid(&detail.mapping, &detail.rows, writes)
     } else {
-        ResumeEffectOnOrder::when_payment_is_marked_failed(&detail.terms, writes)
+        ResumeEffectOnOrder::for_marking_failed(&detail.rows, writes)
     };
     (adopts || matches!(step, RecoveryStep::FinishAsFailed { .. })).then(|| Plan {
         adopts,

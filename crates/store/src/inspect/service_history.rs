@@ -347,10 +347,7 @@ impl PgStore {
                     ("key".to_owned(), json!(record.id.key)),
                     ("payment_id".to_owned(), json!(record.payment)),
                     ("order_id".to_owned(), json!(record.order)),
-                    (
-                        "tenant".to_owned(),
-                        json!(operation.detail.terms.rows.tenant),
-                    ),
+                    ("tenant".to_owned(), json!(operation.detail.rows.tenant)),
                     ("created_at".to_owned(), json!(record.created_at)),
                 ])
             })

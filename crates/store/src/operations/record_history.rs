@@ -23,11 +23,10 @@ use payments::environment::Environment;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
-use payments::record::{ApplicationInstructionValues, RecordDetail, RowDataForResumeChecks};
+use payments::record::{ApplicationInstructionValues, RecordDetail, RowFacts};
 use payments::terms::{
-    BookedIn, ColumnWriteOnResume, IdempotencyRecordWriteOnResume, OperatorHoldKind,
-    PaymentMappingDetails, PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor,
-    RowWritesOnResume,
+    BookedIn, ColumnWriteOnResume, IdempotencyRecordWriteOnResume, MappingTerms, OperatorHoldKind,
+    PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor, RowWritesOnResume,
 };
 
 pub use related::RecordUse;
@@ -56,8 +55,6 @@ struct IdempotencyRecordRow {
     detail: RecordDetail,
     worker_lease: Option<payments::time::Instant>,
     has_open_record: bool,
-    step_facts: ApplicationInstructionValues,
-    rows: RowDataForResumeChecks,
 }
 
 impl Field for IdempotencyRecordRow {
@@ -70,17 +67,17 @@ impl Field for IdempotencyRecordRow {
             last_attempt_at: reader.get("last_attempt_at")?,
             siblings: reader.get("siblings")?,
             ref_owner: reader.get("ref_owner")?,
-            terms: PaymentMappingDetails::default(),
+            mapping: MappingTerms::default(),
+            rows: RowFacts {
+                expires_at: reader.get("expires_at")?,
+                step_facts: read_application_instruction_values(reader)?,
+                ..reader.read_json_column("row_facts")?
+            },
         };
         Ok(Self {
             detail,
             worker_lease: reader.get("worker_lease")?,
             has_open_record: reader.get("has_open_record")?,
-            step_facts: read_application_instruction_values(reader)?,
-            rows: RowDataForResumeChecks {
-                expires_at: reader.get("expires_at")?,
-                ..reader.read_json_column("row_facts")?
-            },
         })
     }
 }
@@ -106,7 +103,7 @@ impl IdempotencyRecordRow {
         if self.detail.record.payment_status != Some(PaymentStatus::Failed) {
             return writes;
         }
-        let final_payment = self.rows.final_payment.as_ref();
+        let final_payment = self.detail.rows.final_payment.as_ref();
         let has_record = final_payment.is_some_and(|final_payment| final_payment.has_record);
         let is_written = |relation: Relation| relation == Relation::Payments || has_record;
         RowWritesOnResume {
@@ -152,7 +149,7 @@ impl IdempotencyRecordRow {
         };
         let [on_payment, on_record] = effects.charge_on;
         let stores_charge = on_payment.is_some()
-            || (on_record.is_some() && (self.has_open_record || self.rows.is_record_done));
+            || (on_record.is_some() && (self.has_open_record || self.detail.rows.is_record_done));
         RowWritesOnResume {
             raises_attempt: effects.attempt_on.is_some_and(is_written),
             payment,
@@ -191,7 +188,7 @@ impl IdempotencyRecordRow {
         let fail = terms
             .fail
             .map(|effects| self.rows_written_by_recovery_step(effects));
-        let terms = PaymentMappingDetails {
+        let mapping = MappingTerms {
             adopt: adopt.map_or(ResumeExecutor::Service, ResumeExecutor::Function),
             fail: fail.map_or(ResumeExecutor::Service, ResumeExecutor::Function),
             direct_writes: profile.direct_writes.clone(),
@@ -203,7 +200,7 @@ impl IdempotencyRecordRow {
                 }
             },
             orders: terms.orders,
-            payment_row: if self.rows.is_rowless_charge {
+            payment_row: if self.detail.rows.is_rowless_charge {
                 PaymentRowInsertTiming::LastOrNever
             } else {
                 terms.payment_row
@@ -214,16 +211,11 @@ impl IdempotencyRecordRow {
             staging_charges: terms.staging_charges,
             corrections: profile.corrections.clone(),
             uncharged: profile.uncharged.clone(),
-            redelivery: Redelivery::Refused,
-            plan_facts: None,
-            key_owners: Vec::new(),
             application: profile.application.clone().map(Box::new),
-            step_facts: self.step_facts,
-            rows: self.rows,
-            mapping: profile.version.clone(),
+            version: profile.version.clone(),
         };
         RecordDetail {
-            terms,
+            mapping,
             ..self.detail
         }
     }
@@ -274,7 +266,7 @@ impl PgStore {
             }
             for record in records.iter_mut().flatten() {
                 self.add_own_choices(
-                    &mut record.detail.terms.rows.purchases,
+                    &mut record.detail.rows.purchases,
                     record.detail.record.order.iter(),
                 );
                 self.rewind_to_simulated_crash(record);
@@ -334,7 +326,7 @@ impl PgStore {
                     .read_record_with_history(asking, environment.clone())
                     .await?;
                 if let Some(record) = &mut record {
-                    record.detail.terms.plan_facts = Some(Box::new(facts));
+                    record.detail.rows.plan_facts = Some(Box::new(facts));
                 }
                 all.push(record);
             }
@@ -506,7 +498,7 @@ async fn read_record_detail(
             .iter()
             .map(|key| key.as_str().to_owned())
             .collect();
-        detail.terms.key_owners = asking
+        detail.rows.key_owners = asking
             .run_optional_query(
                 NamedQuery::KeyOwners,
                 &[

@@ -61,11 +61,11 @@ impl SupportCase {
     }
 
     pub(crate) fn add_operation(&mut self, detail: &RecordDetail) {
-        if detail.terms.rows.is_rowless_charge {
+        if detail.rows.is_rowless_charge {
             self.decisions
-                .merge(detail.terms.rows.purchases.decisions.clone());
+                .merge(detail.rows.purchases.decisions.clone());
             let code = detail
-                .terms
+                .rows
                 .step_facts
                 .order_code
                 .as_deref()
@@ -74,7 +74,7 @@ impl SupportCase {
                 .order_codes
                 .extend(detail.record.order.clone().zip(code));
         }
-        self.add_other_scope_rows(&detail.terms.rows.purchases.rows);
+        self.add_other_scope_rows(&detail.rows.purchases.rows);
         for record in self.records.iter_mut().flatten() {
             if record.order.is_none() && record.belongs_to_record(&detail.record.id) {
                 record.order.clone_from(&detail.record.order);
@@ -82,7 +82,7 @@ impl SupportCase {
         }
         let operations = &mut self.operations;
         operations.rows.push(ReadRow::of_operation(detail));
-        (operations.key_owners).extend_from_slice(&detail.terms.key_owners);
+        (operations.key_owners).extend_from_slice(&detail.rows.key_owners);
     }
 
     /// A row that the case already has is kept as it was read.

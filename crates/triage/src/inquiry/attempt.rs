@@ -5,12 +5,12 @@
 
 use super::{IdempotencyKeyEvidence, latest_lookup_with_response};
 use crate::case::{RecommendedRecoveryStep, SupportCase};
-use crate::verdict::SupportNextStep;
 use payments::balance::{CHECKOUT_ABANDONED_AFTER, ChargeOwner, UnpaidAttemptState};
 use payments::evidence::{
     AbsenceCertainty, ChargeStatusClass, Evidence, LookUpCalibrationResult, LookupOutcome,
     ObservedCharge,
 };
+use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
@@ -111,8 +111,8 @@ impl<'a> UnpaidAttempt<'a> {
             step.attempt = open.map(|_| UnpaidAttemptState::Payable);
             let is_abandoned =
                 |open: &&ObservedCharge| self.latest.started_at > self.checkout_abandoned_at(open);
-            if step.next == Some(SupportNextStep::Wait) && open.is_some_and(is_abandoned) {
-                set_recommended_action(step, Some(SupportNextStep::Escalate), None, None);
+            if step.next == Some(NextStep::Wait) && open.is_some_and(is_abandoned) {
+                set_recommended_action(step, Some(NextStep::Escalate), None, None);
             }
         } else if let Some(open) = open {
             self.recommend_step_for_unfinished_checkout(open, step);
@@ -135,15 +135,10 @@ impl<'a> UnpaidAttempt<'a> {
         let abandoned_at = self.checkout_abandoned_at(open);
         step.attempt = Some(UnpaidAttemptState::Payable);
         if self.latest.started_at > abandoned_at || self.is_payment_failed() {
-            set_recommended_action(step, Some(SupportNextStep::Escalate), None, None);
+            set_recommended_action(step, Some(NextStep::Escalate), None, None);
         } else {
             let why = "The customer may still be in the checkout.";
-            set_recommended_action(
-                step,
-                Some(SupportNextStep::Wait),
-                Some(why),
-                Some(abandoned_at),
-            );
+            set_recommended_action(step, Some(NextStep::Wait), Some(why), Some(abandoned_at));
         }
     }
 
@@ -164,19 +159,14 @@ impl<'a> UnpaidAttempt<'a> {
         if self.latest.started_at <= settles_at {
             if !self.is_payment_failed() {
                 let why = "The provider shows no payment so far, but the checkout is recent.";
-                set_recommended_action(
-                    step,
-                    Some(SupportNextStep::Wait),
-                    Some(why),
-                    Some(settles_at),
-                );
+                set_recommended_action(step, Some(NextStep::Wait), Some(why), Some(settles_at));
             }
         } else if knows_the_account {
             mark_attempt_not_charged(step);
         } else if step.not_charged != Some(true) {
             let why = "The provider found no charge, but there is no paid payment with which to test \
              the API key and account. Look for the charge in the provider's dashboard.";
-            set_recommended_action(step, Some(SupportNextStep::Escalate), Some(why), None);
+            set_recommended_action(step, Some(NextStep::Escalate), Some(why), None);
         }
     }
 
@@ -257,7 +247,7 @@ fn mark_attempt_not_charged(step: &mut RecommendedRecoveryStep) {
 
 fn set_recommended_action(
     step: &mut RecommendedRecoveryStep,
-    next: Option<SupportNextStep>,
+    next: Option<NextStep>,
     why: Option<&str>,
     at: Option<Instant>,
 ) {

@@ -41,7 +41,7 @@ pub(super) fn judge_other_purchases(
         alone.not_asked = alone.idempotency_keys().into_iter().collect();
         alone.found.clone_from(&alone.not_asked);
         for detail in its_keys.iter().filter_map(|key| key.detail) {
-            let decisions = &detail.terms.rows.purchases.decisions;
+            let decisions = &detail.rows.purchases.decisions;
             alone.decisions.merge(decisions.clone());
         }
         let (_, triage) = answer_support_question(&alone, &its_keys, context, now);
@@ -55,7 +55,7 @@ pub(super) fn judge_other_purchases(
 /// Returns the payment with the row that was read together with one of its order's operations.
 fn read_payment(named: &NearbyPayment, keys: &[IdempotencyKeyEvidence<'_>]) -> Option<Payment> {
     let details = keys.iter().filter_map(|key| key.detail);
-    let mut rows = details.flat_map(|detail| &detail.terms.rows.purchases.rows);
+    let mut rows = details.flat_map(|detail| &detail.rows.purchases.rows);
     let stored = rows.find(|row| row.payment == named.id && row.order == named.order)?;
     Some(Payment {
         scope: named.scope.clone(),

@@ -10,8 +10,11 @@ use super::charges::{ChargeRow, charge_rows};
 use crate::case::SupportCase;
 use crate::verdict::{
     ChargeToRefund, ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd,
-    OrderVerdict, SupportCaseVerdict, SupportNextStep,
+    OrderVerdict, SupportCaseVerdict,
 };
+use payments::next_step::Advice;
+use payments::next_step::NextStep;
+use payments::next_step::Reason;
 
 /// How much attention something on the page needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,21 +63,35 @@ impl SupportCaseVerdict {
     }
 
     /// Returns the next step of the whole purchase. A refund that names no charge needs a person.
-    pub fn purchase_step(&self) -> SupportNextStep {
-        if self.next == SupportNextStep::RefundOne && self.named_refunds().is_empty() {
-            return SupportNextStep::Escalate;
+    pub fn purchase_step(&self) -> NextStep {
+        if self.next == NextStep::Refund && self.named_refunds().is_empty() {
+            return NextStep::Escalate;
         }
         self.next
     }
 
-    /// Whether the page explains the next step in the recovery table's words about the payment that was opened. They
-    /// say more than those about the whole purchase, unless a refund is due or the table has nothing to add.
-    pub fn is_better_explained_by(&self, own: &RecoveryStep) -> bool {
-        if self.next == SupportNextStep::RefundOne || *own == RecoveryStep::NothingToDo {
-            return false;
+    /// Returns the advice on the page of a purchase, given that for the payment which was opened. The recovery table
+    /// says more about that payment than the verdict does, unless a refund is due or the table has nothing to add.
+    pub fn advice(&self, own: Option<Advice>) -> Advice {
+        match own {
+            Some(own) if !self.overrules(&own.reason) => own,
+            Some(_) | None => Advice {
+                step: self.purchase_step(),
+                reason: Reason::Purchase,
+            },
         }
-        let only_lacks_look_up = matches!(own, RecoveryStep::LookUpFirst { .. });
-        !(only_lacks_look_up && self.next == SupportNextStep::TellCustomer)
+    }
+
+    fn overrules(&self, own: &Reason) -> bool {
+        match own {
+            Reason::RepeatedPurchase(_) => false,
+            Reason::Purchase | Reason::Table(RecoveryStep::NothingToDo) => true,
+            // A purchase that needs nothing needs no further lookup either.
+            Reason::EarlierLookup(_) | Reason::Table(RecoveryStep::LookUpFirst { .. }) => {
+                matches!(self.next, NextStep::Refund | NextStep::Nothing)
+            }
+            Reason::OpenRequest | Reason::Table(_) => self.next == NextStep::Refund,
+        }
     }
 }
 
@@ -82,7 +99,7 @@ impl PurchaseSummary {
     pub fn new(case: &SupportCase, verdict: &SupportCaseVerdict) -> Self {
         let (tone, state, meaning) = headline(verdict);
         let cause = (verdict.cause).filter(|cause| *cause != DoubleChargeCause::Unknown);
-        let needs_person = verdict.purchase_step() == SupportNextStep::Escalate;
+        let needs_person = verdict.purchase_step() == NextStep::Escalate;
         let reason = verdict.because.first().filter(|_| needs_person);
         Self {
             tone,

@@ -10,7 +10,6 @@ use super::remarks::{declined, nearby, payer, unattributed};
 use super::to_refund::charges_to_refund;
 use super::{
     Confidence, DoubleChargeVerdict, LooseEnd, OrderBalance, OrderVerdict, SupportCaseVerdict,
-    SupportNextStep,
 };
 use crate::case::LoggedApiRequest;
 use payments::evidence::LookUpCalibrationResult;
@@ -172,7 +171,7 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
         taken: purchase.balance.kept.clone(),
         refunded: refunded.collect(),
         next,
-        to_refund: if next == SupportNextStep::RefundOne {
+        to_refund: if next == NextStep::Refund {
             charges_to_refund(purchase)
         } else {
             Vec::new()

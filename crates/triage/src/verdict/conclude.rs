@@ -8,9 +8,7 @@ use super::remarks::remark::{Place, Remark, sentence};
 use super::remarks::{
     caveats, exits, findings, labels, note, order, other_method, proof, unattributed,
 };
-use super::{
-    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd, SupportNextStep,
-};
+use super::{ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd};
 use payments::balance::{Balance, Charged, DoubtKind, OpenEnd, Role};
 use payments::evidence::ChargeStatusClass;
 use payments::finding::FindingKind;
@@ -56,13 +54,13 @@ impl PurchaseVerdict {
         limits.max().unwrap_or(Confidence::High)
     }
 
-    pub(super) fn next(&self) -> SupportNextStep {
+    pub(super) fn next(&self) -> NextStep {
         let others: Vec<NextStep> = self
             .remarks
             .iter()
             .filter_map(|remark| remark.need)
             .collect();
-        NextStep::of_purchases(&self.set_by_money, &others).into()
+        NextStep::of_purchases(&self.set_by_money, &others)
     }
 
     /// Returns the loose end that every need and every limit on the confidence is about, if there is one.

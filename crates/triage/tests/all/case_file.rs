@@ -1,6 +1,7 @@
 //! The tables of the document are those of the case, and what is wrong is named.
 
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
+use payments::next_step::NextStep;
 use payments::time::Instant;
 use serde_json::{Value, json};
 use triage::bundle::*;
@@ -9,7 +10,6 @@ use triage::case::{
     IdempotencyKeyRecord, LoggedApiRequest, PaymentStatusChange, PaymentsAllowedPerOrder,
     RecommendedRecoveryStep, SettlementLine, SupportCase, Webhook,
 };
-use triage::verdict::SupportNextStep;
 
 #[test]
 fn a_case_comes_back_whole_from_its_document() {
@@ -41,7 +41,7 @@ fn a_case_comes_back_whole_from_its_document() {
             ..SettlementLine::default()
         }]),
         steps: vec![RecommendedRecoveryStep {
-            next: Some(SupportNextStep::Wait),
+            next: Some(NextStep::Wait),
             ..RecommendedRecoveryStep::default()
         }],
         order_paid: Some(PaymentsAllowedPerOrder::Once),

@@ -2,21 +2,17 @@
 
 use payments::evidence::{ChargeStatusClass, RefundVisibility};
 use payments::ids::ProviderRef;
+use payments::next_step::NextStep;
 use payments::samples::{charge_of_sample_payment, sample_lookup_with_charges};
 use triage::bundle::parse_evidence_bundle;
 use triage::case::SupportCase;
-use triage::verdict::{
-    Confidence, DoubleChargeVerdict, SupportNextStep, decide_support_case_verdict,
-};
+use triage::verdict::{Confidence, DoubleChargeVerdict, decide_support_case_verdict};
 
 #[test]
 fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
     let text = include_str!("../../../../tests/fixtures/triage/shared/01-new-key-per-attempt.toml");
     let mut case = parse_evidence_bundle(text).expect("a case").case;
-    assert_eq!(
-        decide_support_case_verdict(&case).next,
-        SupportNextStep::RefundOne
-    );
+    assert_eq!(decide_support_case_verdict(&case).next, NextStep::Refund);
     let caveat = "The provider cannot show a refund.";
     for charge in case.charges.iter_mut().flatten() {
         charge.observed.details.refund_visibility = RefundVisibility::Hidden;
@@ -27,7 +23,7 @@ fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
         (is.verdict, is.next, is.confidence),
         (
             DoubleChargeVerdict::ChargedTwice,
-            SupportNextStep::Escalate,
+            NextStep::Escalate,
             Confidence::Medium
         )
     );

@@ -8,19 +8,21 @@ use payments::evidence::{
 use payments::finding::FindingKind;
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Tenant};
 use payments::money::Money;
+use payments::next_step::NextStep;
 use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::{
     Books, PaymentRowState, RecordDetail, RecordStatus, StoredPurchases, StoredRow,
 };
+use payments::resume::ResumeKind;
 use payments::samples::{self, seconds_before_sample_now};
 use payments::terms::BookedIn;
 use triage::bundle::{case_to_masked_json, parse_support_case_document};
 use triage::case::{Charge, IdempotencyKeyRecord, Payment, PaymentsAllowedPerOrder, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::{
-    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep,
+    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict,
     decide_support_case_verdict,
 };
 
@@ -76,8 +78,8 @@ impl Ticket {
         detail.record.status = RecordStatus::Done;
         detail.record.payment_status = Some(PaymentStatus::Succeeded);
         detail.record.provider_ref = own.provider_ref.clone();
-        detail.terms.rows.purchases = stored.clone();
-        detail.terms.booked_in = BookedIn::PaymentRow;
+        detail.rows.purchases = stored.clone();
+        detail.mapping.booked_in = BookedIn::PaymentRow;
         let mut case = SupportCase {
             order_paid: Some(PaymentsAllowedPerOrder::Once),
             found: vec![id],
@@ -100,7 +102,7 @@ impl Ticket {
     fn without_payment(mut self) -> Self {
         self.detail.record.payment = None;
         self.detail.record.payment_status = None;
-        self.detail.terms.rows.purchases = StoredPurchases::default();
+        self.detail.rows.purchases = StoredPurchases::default();
         let id = self.detail.record.id.clone();
         self.case = SupportCase {
             payments: Some(Vec::new()),
@@ -233,21 +235,21 @@ fn a_refusal_is_escalated_although_a_decision_waits() {
     });
     ticket.underway = Underway::Request;
     let (case, verdict) = ticket.answer();
-    assert_eq!(case.steps[0].next, Some(SupportNextStep::Escalate));
-    assert_eq!(verdict.next, SupportNextStep::Escalate);
+    assert_eq!(case.steps[0].next, Some(NextStep::Escalate));
+    assert_eq!(verdict.next, NextStep::Escalate);
 }
 
 #[test]
 fn a_ticket_advises_no_resume_while_a_decision_waits_for_the_service() {
     let mut ticket = ticket_about_stuck_payment(|_| {});
     let (_, before) = ticket.answer();
-    assert_eq!(before.next, SupportNextStep::Resume);
+    assert_eq!(before.next, NextStep::Resume(ResumeKind::Adopt));
     assert_eq!(before.confidence, Confidence::High);
 
     ticket.underway = Underway::Request;
     let (_, verdict) = ticket.answer();
     assert_eq!(verdict.verdict, DoubleChargeVerdict::PaidNotRecorded);
-    assert_eq!(verdict.next, SupportNextStep::Wait);
+    assert_eq!(verdict.next, NextStep::Wait);
     assert_eq!(verdict.confidence, Confidence::High);
 }
 
@@ -259,11 +261,16 @@ fn a_ticket_is_not_sure_while_a_retry_waits() {
         samples::empty_lookup(ago).with_calibration_result(LookUpCalibrationResult::Confirmed)
     });
     let (_, before) = ticket.answer_after(&no_charge);
-    assert_eq!(before.next, SupportNextStep::Resume, "{:?}", before.because);
+    assert_eq!(
+        before.next,
+        NextStep::Resume(ResumeKind::Adopt),
+        "{:?}",
+        before.because
+    );
 
     ticket.underway = Underway::Request;
     let (_, verdict) = ticket.answer_after(&no_charge);
-    assert_eq!(verdict.next, SupportNextStep::Wait);
+    assert_eq!(verdict.next, NextStep::Wait);
     assert_eq!(verdict.confidence, Confidence::Medium);
 }
 
@@ -360,7 +367,7 @@ fn a_finished_record_without_its_payment_has_not_recorded_its_charge() {
 
     // In a shop without payment rows, the record is the only place that can say so.
     ticket.case.payments = None;
-    ticket.detail.terms.booked_in = BookedIn::Record;
+    ticket.detail.mapping.booked_in = BookedIn::Record;
     assert_eq!(ticket.answer().1.verdict, DoubleChargeVerdict::ChargedOnce);
     assert_eq!(ticket.balance_of_plan().discrepancies, []);
 }
@@ -411,9 +418,9 @@ fn a_partial_capture_is_reported_as_in_a_plan_where_only_the_record_has_the_amou
     charge.money.captured = Some(4_000);
     let mut ticket = Ticket::new(vec![row], vec![charge]).without_payment();
     ticket.case.payments = None;
-    ticket.detail.terms.booked_in = BookedIn::Record;
+    ticket.detail.mapping.booked_in = BookedIn::Record;
     assert!(ticket.balance_of_plan().has(FindingKind::OtherAmount));
-    assert_eq!(ticket.answer().1.next, SupportNextStep::Escalate);
+    assert_eq!(ticket.answer().1.next, NextStep::Escalate);
 }
 
 #[test]
@@ -464,7 +471,7 @@ fn no_resume_is_advised_for_a_charge_in_the_wrong_mode_for_the_environment() {
     ticket.context.policy.mode = None;
 
     ticket.context.environment.kind = EnvironmentKind::Production;
-    assert_eq!(ticket.answer().1.next, SupportNextStep::Resume);
+    assert_eq!(ticket.answer().1.next, NextStep::Resume(ResumeKind::Adopt));
     ticket.context.environment.kind = EnvironmentKind::Staging;
-    assert_eq!(ticket.answer().1.next, SupportNextStep::Escalate);
+    assert_eq!(ticket.answer().1.next, NextStep::Escalate);
 }

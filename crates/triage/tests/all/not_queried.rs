@@ -1,6 +1,7 @@
 //! What was not read weakens the verdict.
 
 use payments::ids::RecordId;
+use payments::next_step::NextStep;
 use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
@@ -8,9 +9,7 @@ use payments::samples;
 use triage::bundle::parse_evidence_bundle;
 use triage::case::{Origin, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
-use triage::verdict::{
-    Confidence, DoubleChargeVerdict, SupportNextStep, decide_support_case_verdict,
-};
+use triage::verdict::{Confidence, DoubleChargeVerdict, decide_support_case_verdict};
 
 fn once() -> SupportCase {
     let text = include_str!("../../../../tests/fixtures/triage/own/one-charge-listed-twice.toml");
@@ -31,7 +30,7 @@ fn a_key_nobody_asked_about_may_be_a_second_charge() {
         (is.verdict, is.next, is.confidence),
         (
             DoubleChargeVerdict::NotKnown,
-            SupportNextStep::Lookup,
+            NextStep::LookUp,
             Confidence::Medium
         )
     );
@@ -54,7 +53,7 @@ fn what_was_not_read_whole_is_escalated() {
         (is.verdict, is.next, is.confidence),
         (
             DoubleChargeVerdict::NotKnown,
-            SupportNextStep::Escalate,
+            NextStep::Escalate,
             Confidence::Low
         )
     );
@@ -88,7 +87,7 @@ fn an_empty_lookup_from_before_the_payment_does_not_contradict_it() {
 
     let (case, verdict) = answer_after_lookup(60);
     assert!(case.charges.is_none(), "{:?}", case.charges);
-    assert_eq!(verdict.next, SupportNextStep::Lookup);
+    assert_eq!(verdict.next, NextStep::LookUp);
 
     let (case, _) = answer_after_lookup(10);
     assert_eq!(case.charges.map(|charges| charges.len()), Some(0));

@@ -2,14 +2,16 @@
 
 use payments::evidence::ChargeStatusClass;
 use payments::ids::{OrderId, PaymentId, ProviderRef};
+use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
+use payments::resume::ResumeKind;
 use payments::time::Instant;
 use triage::bundle::{Bundle, ChargeRow, PaymentRow};
 use triage::case::{Charge, SettlementLine, SupportCase};
 use triage::reply::*;
 use triage::verdict::{
     ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd,
-    SupportCaseVerdict, SupportNextStep,
+    SupportCaseVerdict,
 };
 
 const VERDICTS: [DoubleChargeVerdict; 8] = [
@@ -30,13 +32,13 @@ const NOTES: [Option<ChargedOnceNote>; 6] = [
     Some(ChargedOnceNote::Refunded),
     Some(ChargedOnceNote::EventAppliedTwice),
 ];
-const NEXTS: [SupportNextStep; 6] = [
-    SupportNextStep::TellCustomer,
-    SupportNextStep::RefundOne,
-    SupportNextStep::Lookup,
-    SupportNextStep::Resume,
-    SupportNextStep::Wait,
-    SupportNextStep::Escalate,
+const NEXTS: [NextStep; 6] = [
+    NextStep::Nothing,
+    NextStep::Refund,
+    NextStep::LookUp,
+    NextStep::Resume(ResumeKind::Adopt),
+    NextStep::Wait,
+    NextStep::Escalate,
 ];
 
 fn case() -> SupportCase {
@@ -146,7 +148,7 @@ fn amounts_are_written_as_the_language_writes_them() {
     let once = SupportCaseVerdict {
         verdict: DoubleChargeVerdict::ChargedOnce,
         note: None,
-        next: SupportNextStep::TellCustomer,
+        next: NextStep::Nothing,
         confidence: Confidence::High,
         charges: vec![ProviderRef::new("ch_77ab")],
         ..triage

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use payments::ids::ProviderRef;
+use payments::next_step::NextStep;
 use serde::Deserialize;
 use triage::bundle::{Bundle, ChargeRow, PaymentRow};
 use triage::verdict::*;
@@ -18,7 +19,7 @@ struct Expect {
     cause: Option<DoubleChargeCause>,
     note: Option<ChargedOnceNote>,
     charges: Option<Vec<ProviderRef>>,
-    next: Option<SupportNextStep>,
+    next: Option<NextStep>,
     confidence: Option<Confidence>,
 }
 
@@ -193,7 +194,7 @@ fn what_is_not_certain_is_escalated() {
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
         let is = judge(&reported.case);
         assert!(
-            is.confidence != Confidence::Low || is.next == SupportNextStep::Escalate,
+            is.confidence != Confidence::Low || is.next == NextStep::Escalate,
             "{}: {is:?}",
             file.display()
         );
@@ -551,7 +552,7 @@ mod any {
         #[test]
         fn any_evidence_is_judged_with_care(case in case()) {
             let is = judge(&case);
-            prop_assert!(is.confidence != Confidence::Low || is.next == SupportNextStep::Escalate);
+            prop_assert!(is.confidence != Confidence::Low || is.next == NextStep::Escalate);
             prop_assert!(is.verdict != DoubleChargeVerdict::ChargedTwice || is.charges.len() >= 2);
             prop_assert!(is.verdict != DoubleChargeVerdict::ChargedOnce || !is.charges.is_empty(), "{:?}", is);
             prop_assert!(is.verdict != DoubleChargeVerdict::ChargedOnce || is.charges.len() == 1 || is.confidence > Confidence::High);

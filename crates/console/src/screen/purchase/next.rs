@@ -3,12 +3,14 @@
 use super::PurchasePage;
 use crate::data::ConsoleData;
 use crate::data::team::ConsoleUserRole;
-use crate::screen::record::next_recovery_step_lines;
+use crate::screen::record::advice_lines;
 use crate::ui::{Line, StyleRole};
 use payments::ids::RecordId;
+use payments::next_step::NextStep;
+use payments::next_step::Reason;
 use payments::recovery::RecoveryStep;
 use payments::time::Now;
-use triage::verdict::{ChargeToRefund, SupportCaseVerdict, SupportNextStep};
+use triage::verdict::{ChargeToRefund, SupportCaseVerdict};
 
 /// Returns the lines of the next step. Support can only reply and escalate, so it gets its own words.
 pub(super) fn next_step_lines(
@@ -27,40 +29,30 @@ pub(super) fn next_step_lines(
     if data.setup.team.seat == ConsoleUserRole::Support {
         return vec![line(for_support(verdict.purchase_step()))];
     }
-    if !data.is_escalated_or_awaiting_action(id)
-        && let Some(record) = data.newest_known_record(id)
-        && let Some(repeat) = data.state_and_step(record).and_then(|known| known.repeat)
-    {
-        let advice = "escalate it (press a, then h), so that somebody asks the customer.";
-        return vec![line(&[advice]), Line::plain(format!("         {repeat}"))];
-    }
-    if let Some(own) = data.next_recovery_step(id, now)
-        && verdict.is_better_explained_by(&own)
-    {
+    let advice = verdict.advice(data.advice(id, now));
+    match advice.reason {
+        Reason::Purchase if advice.step == NextStep::Refund => {
+            vec![refund(&verdict.named_refunds())]
+        }
+        Reason::Purchase if advice.step == NextStep::Escalate && data.is_escalated(id) => {
+            vec![line(&["nothing here, because it is escalated."])]
+        }
+        Reason::Purchase => vec![line(for_on_call(advice.step))],
         // The page's own lookup is not stored, and a proof that there is no charge needs stored ones.
-        if matches!(own, RecoveryStep::LookUpFirst { .. })
-            && page.look_up.result().is_some()
-            && data
-                .newest_known_record(id)
-                .is_none_or(|record| !data.is_bulk_resumable(record))
-            && !data.is_left_to_service(id)
+        Reason::EarlierLookup(_) | Reason::Table(RecoveryStep::LookUpFirst { .. })
+            if page.look_up.result().is_some() && !advice.step.fits_bulk_plan() =>
         {
-            return vec![line(&[
+            vec![line(&[
                 "ask the provider again (press ",
                 "l",
                 "), so that its answer is stored.",
-            ])];
+            ])]
         }
-        return next_recovery_step_lines(data, id, now);
+        Reason::Table(_)
+        | Reason::OpenRequest
+        | Reason::EarlierLookup(_)
+        | Reason::RepeatedPurchase(_) => advice_lines(data, id, advice, now),
     }
-    let next = verdict.purchase_step();
-    if next == SupportNextStep::RefundOne {
-        return vec![refund(&verdict.named_refunds())];
-    }
-    if next == SupportNextStep::Escalate && data.is_escalated(id) {
-        return vec![line(&["nothing here, because it is escalated."])];
-    }
-    vec![line(for_on_call(next))]
 }
 
 /// Builds the line from pieces that alternate between text and the name of a key.
@@ -80,38 +72,40 @@ fn refund(charges: &[&ChargeToRefund]) -> Line {
     line(&[&what, "E", " opens the refund list."])
 }
 
-fn for_on_call(next: SupportNextStep) -> &'static [&'static str] {
+fn for_on_call(next: NextStep) -> &'static [&'static str] {
     match next {
-        SupportNextStep::TellCustomer => &["send the reply. ", "y", " copies it."],
-        SupportNextStep::Lookup => &["ask the provider again (press ", "l", ")."],
-        SupportNextStep::Resume => &["resume the order's open payment (press ", "F", ")."],
-        SupportNextStep::Wait => &["wait, and then ask the provider again (press ", "l", ")."],
-        SupportNextStep::RefundOne | SupportNextStep::Escalate => {
+        NextStep::Nothing => &["send the reply. ", "y", " copies it."],
+        NextStep::LookUp => &["ask the provider again (press ", "l", ")."],
+        NextStep::Resume(_) | NextStep::Correct(_) => {
+            &["resume the order's open payment (press ", "F", ")."]
+        }
+        NextStep::Wait => &["wait, and then ask the provider again (press ", "l", ")."],
+        NextStep::Refund | NextStep::Escalate => {
             &["escalate it (press ", "a", ", then ", "h", ")."]
         }
     }
 }
 
-fn for_support(next: SupportNextStep) -> &'static [&'static str] {
+fn for_support(next: NextStep) -> &'static [&'static str] {
     match next {
-        SupportNextStep::TellCustomer => &["send the reply. ", "y", " copies it."],
-        SupportNextStep::Wait => &[
+        NextStep::Nothing => &["send the reply. ", "y", " copies it."],
+        NextStep::Wait => &[
             "send the reply, and check again later. ",
             "y",
             " copies it.",
         ],
-        SupportNextStep::Lookup => &["ask the provider again (press ", "l", ")."],
-        SupportNextStep::RefundOne => &[
+        NextStep::LookUp => &["ask the provider again (press ", "l", ")."],
+        NextStep::Refund => &[
             "ask payments on-call for the refund (",
             "Y",
             " copies the message), and send the reply.",
         ],
-        SupportNextStep::Resume => &[
+        NextStep::Resume(_) | NextStep::Correct(_) => &[
             "ask payments on-call to finish the payment (",
             "Y",
             " copies the message), and send the reply.",
         ],
-        SupportNextStep::Escalate => &[
+        NextStep::Escalate => &[
             "escalate it to payments on-call (",
             "Y",
             " copies the message), and send the reply.",

@@ -8,7 +8,9 @@ use document::record::describe_lease;
 use guard::approval::{ApprovalState, ResumeRequestState, newest_own_approval_request};
 use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
+use payments::next_step::Advice;
 use payments::next_step::NextStep;
+use payments::next_step::Reason;
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::recovery::RecoveryStep;
@@ -211,7 +213,7 @@ fn describe_operator_hold(data: &ConsoleData, record: &Record) -> Option<(String
     let kind = data
         .records
         .get(&record.id)
-        .map(|history| history.detail.terms.hold);
+        .map(|history| history.detail.mapping.hold);
     match kind {
         Some(OperatorHoldKind::Lease) => None,
         Some(OperatorHoldKind::Advisory { .. }) => Some((
@@ -314,93 +316,82 @@ pub fn record_heading_lines(data: &ConsoleData, record: &Record, now: Now) -> Ve
     lines
 }
 
-/// Returns the advice for the operator while a retry request or a stored resume decision is open.
-fn advice_while_retry_is_open(data: &ConsoleData, id: &RecordId, now: Now) -> Option<&'static str> {
-    let seen = data.retry_requests.newest_for_record(id)?;
-    let leased = data
-        .newest_known_record(id)
-        .is_some_and(|record| record.lease.is_live(data.database_time_for_ages(now)));
-    match seen.request.state {
-        ResumeRequestState::Waiting if !seen.request.is_retry() => {
-            Some("wait for your service, or withdraw the decision (press a, then w).")
-        }
-        ResumeRequestState::Taken if !seen.request.is_retry() => Some("wait for your service."),
-        ResumeRequestState::Waiting => {
-            Some("wait for the recoverer, or withdraw the request (press a, then w).")
-        }
-        ResumeRequestState::Unanswered => Some(
-            "call the recoverer's owner, then wait. Or press a, then w to withdraw or h to escalate.",
-        ),
-        ResumeRequestState::Taken if leased => Some("wait for the recoverer."),
-        // The recoverer's lease expired without a result, so the provider's data decides.
-        ResumeRequestState::Taken
-        | ResumeRequestState::Finished
-        | ResumeRequestState::Refused
-        | ResumeRequestState::Withdrawn
-        | ResumeRequestState::Expired => None,
-    }
-}
-
 /// Returns the lines that give the record's next recovery step, or the reason why there is none.
 pub(crate) fn next_recovery_step_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(step) = data.next_recovery_step(id, now) else {
-        let next = Line::new(StyleRole::Heading, "   Next  ");
-        return vec![match data.record_read_error(id) {
-            Some(_) => next.append_styled(
-                StyleRole::Unknown,
-                "NOT KNOWN: the record's details could not be read.",
-            ),
-            None => next.append_styled(StyleRole::Dim, "loading the record…"),
-        }];
-    };
-    let lead = |text: String| Line::new(StyleRole::Heading, "   Next  ").append_plain(text);
-    let (step, advice) = match data.objection_to_open_request(id, now) {
-        Some(objection) => (RecoveryStep::Refuse(objection), None),
-        None => (step, advice_while_retry_is_open(data, id, now)),
-    };
-    let mut lines = match advice {
-        Some(line) => vec![lead(line.to_owned())],
-        None if step == RecoveryStep::NothingToDo
-            && data
-                .newest_known_record(id)
-                .is_some_and(|record| completed_record_warning(data, record).is_some()) =>
-        {
-            vec![lead("nothing to resume.".to_owned())]
-        }
-        None if let Some(next) = unconfirmed_recovery_step_text(data, id, &step) => {
-            vec![lead(next)]
-        }
-        None if let RecoveryStep::Refuse(refusal) = &step
-            && data.is_escalated(id) =>
-        {
-            let why = &refusal.why;
-            vec![lead(format!(
-                "nothing here, because it is escalated. {why}"
+    if let Some(advice) = data.advice(id, now) {
+        return advice_lines(data, id, advice, now);
+    }
+    vec![match data.record_read_error(id) {
+        Some(_) => next_line("").append_styled(
+            StyleRole::Unknown,
+            "NOT KNOWN: the record's details could not be read.",
+        ),
+        None => next_line("").append_styled(StyleRole::Dim, "loading the record…"),
+    }]
+}
+
+pub(crate) fn advice_lines(
+    data: &ConsoleData,
+    id: &RecordId,
+    Advice { step, reason }: Advice,
+    now: Now,
+) -> Vec<Line> {
+    let at = data.database_time_for_ages(now);
+    let has_warning = data
+        .newest_known_record(id)
+        .is_some_and(|record| completed_record_warning(data, record).is_some());
+    let mut lines = match reason {
+        Reason::OpenRequest => vec![next_line(open_request_text(data, id))],
+        Reason::RepeatedPurchase(why) => vec![
+            next_line("escalate it (press a, then h), so that somebody asks the customer."),
+            Line::plain(format!("         {why}")),
+        ],
+        Reason::EarlierLookup(_) if step.fits_bulk_plan() => {
+            vec![next_line(format!(
+                "resume (press a, then r) to {}. No new charge.",
+                step.label()
             ))]
         }
-        None => {
-            let at = data.database_time_for_ages(now);
-            recovery_step_instruction_lines(step, data.next_step(id, now), at, lead)
+        // Any other step of one payment begins with a stored lookup.
+        Reason::EarlierLookup(why) => table_step_lines(RecoveryStep::LookUpFirst { why }, step, at),
+        Reason::Table(RecoveryStep::NothingToDo) if has_warning => {
+            vec![next_line("nothing to resume.")]
         }
+        Reason::Table(RecoveryStep::Refuse(refusal)) if data.is_escalated(id) => {
+            vec![next_line(format!(
+                "nothing here, because it is escalated. {}",
+                refusal.why
+            ))]
+        }
+        Reason::Table(result) => table_step_lines(result, step, at),
+        Reason::Purchase => vec![next_line(format!("{}.", step.label()))],
     };
     lines.extend(decision::application_instruction_lines(data, id, now));
     lines.extend(own_approval_request_line(data, id, now));
     lines
 }
 
-/// Describes the step that an earlier lookup has shown. A plan reads the charge again by itself.
-fn unconfirmed_recovery_step_text(
-    data: &ConsoleData,
-    id: &RecordId,
-    step: &RecoveryStep,
-) -> Option<String> {
-    let known = data.state_and_step(data.newest_known_record(id)?)?;
-    (known.next.fits_bulk_plan() && matches!(step, RecoveryStep::LookUpFirst { .. })).then(|| {
-        format!(
-            "resume (press a, then r) to {}. No new charge.",
-            known.next.label()
-        )
-    })
+fn next_line(text: impl Into<String>) -> Line {
+    Line::new(StyleRole::Heading, "   Next  ").append_plain(text.into())
+}
+
+fn open_request_text(data: &ConsoleData, id: &RecordId) -> &'static str {
+    let Some(request) = data
+        .retry_requests
+        .newest_for_record(id)
+        .map(|seen| &seen.request)
+    else {
+        return "wait for your service.";
+    };
+    if request.state == ResumeRequestState::Unanswered {
+        return "call the recoverer's owner, then wait. Or press a, then w to withdraw or h to escalate.";
+    }
+    match (request.is_retry(), request.state.is_unclaimed()) {
+        (true, true) => "wait for the recoverer, or withdraw the request (press a, then w).",
+        (true, false) => "wait for the recoverer.",
+        (false, true) => "wait for your service, or withdraw the decision (press a, then w).",
+        (false, false) => "wait for your service.",
+    }
 }
 
 /// Returns the operator's own approval request for this record, while it is still relevant.
@@ -427,71 +418,64 @@ fn own_approval_request_line(data: &ConsoleData, id: &RecordId, now: Now) -> Opt
     })
 }
 
-fn recovery_step_instruction_lines(
-    step: RecoveryStep,
-    next: Option<NextStep>,
-    at: Instant,
-    lead: impl Fn(String) -> Line,
-) -> Vec<Line> {
+fn table_step_lines(step: RecoveryStep, next: NextStep, at: Instant) -> Vec<Line> {
     match step {
         RecoveryStep::LookUpFirst { why } => {
-            vec![lead(
+            vec![next_line(
                 "look up at the provider first (press l). It charges nothing. ".to_owned() + &why,
             )]
         }
         RecoveryStep::Wait { why, look_again } if look_again <= at => {
-            vec![lead(format!("look up again now (press l). {why}"))]
+            vec![next_line(format!("look up again now (press l). {why}"))]
         }
         RecoveryStep::Wait { why, look_again } => vec![
-            lead(format!(
+            next_line(format!(
                 "wait, and look up again after {} (press l).",
                 format_time_of_day(look_again)
             )),
             Line::plain(format!("         {why}")),
         ],
         RecoveryStep::Adopt { charge } => {
-            vec![lead(format!(
+            vec![next_line(format!(
                 "resume (press a, then r) to mark as paid with {}. No new charge.",
                 charge.provider_ref
             ))]
         }
         RecoveryStep::FinishAsFailed { charge, reason } => {
-            vec![lead(format!(
+            vec![next_line(format!(
                 "resume (press a, then r) to mark as failed. {} reports: {reason}.",
                 charge.provider_ref
             ))]
         }
-        RecoveryStep::FinishAsReversed { charge } => vec![lead(format!(
+        RecoveryStep::FinishAsReversed { charge } => vec![next_line(format!(
             "{} was reversed. Resume (press a, then r) to mark it as reversed. This needs \
              approval.",
             charge.provider_ref
         ))],
-        RecoveryStep::Correct { correction, charge } => vec![lead(format!(
+        RecoveryStep::Correct { correction, charge } => vec![next_line(format!(
             "resume (press a, then r) to {} ({}). This correction needs approval.",
             correction.title(),
             charge.provider_ref
         ))],
         RecoveryStep::FinishAsNotCharged => {
-            vec![lead(
+            vec![next_line(
                 "nothing was charged. Resume (press a, then r) to mark it as not charged. This \
-             needs approval."
-                    .into(),
+             needs approval.",
             )]
         }
-        RecoveryStep::LetRetry => vec![lead(
+        RecoveryStep::LetRetry => vec![next_line(
             "resume (press a, then r) to let the service retry, which may charge with the \
-             same key. This needs approval."
-                .into(),
+             same key. This needs approval.",
         )],
-        RecoveryStep::NothingToDo => vec![lead("nothing to do.".into())],
+        RecoveryStep::NothingToDo => vec![next_line("nothing to do.")],
         RecoveryStep::Refuse(refusal) => {
-            let keys = if matches!(next, Some(NextStep::Escalate | NextStep::Refund)) {
+            let keys = if matches!(next, NextStep::Escalate | NextStep::Refund) {
                 " Press a, then h, to escalate."
             } else {
                 ""
             };
             vec![
-                lead(format!("{}{keys}", refusal.way_out)),
+                next_line(format!("{}{keys}", refusal.way_out)),
                 Line::plain(format!("         {}", refusal.why)),
             ]
         }

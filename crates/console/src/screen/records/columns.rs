@@ -191,7 +191,7 @@ pub fn records_export_sheet(
 ) -> ExportSheet {
     let row = |record: &Record| {
         let one = record.clone();
-        let step = listed_next_step(data, record, now);
+        let step = data.listed_step(record, now);
         let next = match retry_text::open_retry_status_label(data, &record.id, step, now) {
             Some(status) => status.text,
             None => step.list_name().to_owned(),
@@ -223,7 +223,7 @@ pub fn records_export_sheet(
 }
 
 fn next_step_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
-    let step = listed_next_step(data, record, now);
+    let step = data.listed_step(record, now);
     if let Some(status) = retry_text::open_retry_status_label(data, &record.id, step, now) {
         return status;
     }
@@ -241,22 +241,4 @@ fn next_step_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
             step.label()
         };
     unstyled_text_cell(&text)
-}
-
-fn listed_next_step(data: &ConsoleData, record: &Record, now: Now) -> NextStep {
-    if let Some(findings) = data.findings_of_unlisted(&record.id) {
-        return data.line_of_findings(findings).step;
-    }
-    let has_look_up = data
-        .records
-        .get(&record.id)
-        .is_some_and(|history| !history.evidence.is_empty());
-    if !has_look_up && let Some(surveyed) = data.state_and_step(record) {
-        return surveyed.next;
-    }
-    match data.next_step(&record.id, now) {
-        Some(step) => step,
-        None if record.lease.is_live(data.database_time_for_ages(now)) => NextStep::Wait,
-        None => NextStep::LookUp,
-    }
 }

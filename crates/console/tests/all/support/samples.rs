@@ -711,7 +711,8 @@ pub fn record_facts(record: &Record, at: Instant) -> RecordWithHistory {
     };
     RecordWithHistory {
         detail: RecordDetail {
-            terms: payments::terms::PaymentMappingDetails::default(),
+            mapping: payments::terms::MappingTerms::default(),
+            rows: payments::record::RowFacts::default(),
             provider_key: Some(ProviderKey::new(format!(
                 "pay:{}:{}",
                 record.id.scope, record.id.key

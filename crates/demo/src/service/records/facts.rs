@@ -133,7 +133,8 @@ fn record_detail_from_row(row: &PgRow) -> SqlResult<RecordDetail> {
         version: Version::new(row.try_get::<String, _>("version")?),
     };
     Ok(RecordDetail {
-        terms: payments::terms::PaymentMappingDetails::default(),
+        mapping: payments::terms::MappingTerms::default(),
+        rows: payments::record::RowFacts::default(),
         record,
         fingerprint: text("fingerprint")?,
         response_code: row.try_get("response_code")?,

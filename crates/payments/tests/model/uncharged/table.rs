@@ -44,10 +44,14 @@ fn ask(shop: Shop, state: State, step: UnchargedStep) -> Next {
         .zip(state.lookups)
         .filter_map(|(age, lookup)| Some(decide::asked(age, outcome(lookup?))))
         .collect();
-    decide::ask(&detail(shop, state, step), &lookups)
+    decide::ask(
+        &detail(shop, state),
+        &lookups,
+        Some(NamedStep::Uncharged(step)),
+    )
 }
 
-fn detail(shop: Shop, state: State, step: UnchargedStep) -> RecordDetail {
+fn detail(shop: Shop, state: State) -> RecordDetail {
     let situation = Situation {
         point: state.point,
         held: if state.lease == Lease::Over {
@@ -69,16 +73,14 @@ fn detail(shop: Shop, state: State, step: UnchargedStep) -> RecordDetail {
     if !shop.has(Fault::OtherPaymentsUnread) {
         detail.siblings.extend(payment_row(state.new_key));
     }
-    detail.terms.plan_facts = Some(Box::default());
-    detail.terms.uncharged = UnchargedTerms {
+    detail.rows.plan_facts = Some(Box::default());
+    detail.mapping.uncharged = UnchargedTerms {
         retry_command: Some(FinishCommandTemplate {
             program: "bin/resume".to_owned(),
             arguments: Vec::new(),
             timeout: Seconds(30),
         }),
         send: shop.send,
-        requested: Some(step),
-        ..UnchargedTerms::default()
     };
     detail
 }

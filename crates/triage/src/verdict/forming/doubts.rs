@@ -3,13 +3,13 @@
 use super::by_purchase::{EvidenceByPurchase, Purchase};
 use super::charge_state::ChargeStateSource;
 use crate::case::{ChargeWarning, RecommendedRecoveryStep, SupportCase};
-use crate::next::SupportNextStep;
 use crate::verdict::remarks::{contradictions, other_method};
 use payments::balance::{Basis, Coverage, Doubt, DoubtKind};
 use payments::evidence::{
     ChargeStatusClass, LookUpCalibrationResult, ObservedCharge, OrderChargeSearchCoverage,
 };
 use payments::ids::RecordId;
+use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, Seconds, age};
 
@@ -148,7 +148,7 @@ fn blind_spots(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<String> {
     let is_unrecognised = purchase.unrefunded_charges().next().is_none()
         && (purchase.charges.iter())
             .any(|one| one.seen.status() == ChargeStatusClass::Unrecognised)
-        && (purchase.recovery_steps(case)).any(|step| step.next == Some(SupportNextStep::Escalate));
+        && (purchase.recovery_steps(case)).any(|step| step.next == Some(NextStep::Escalate));
     all.extend(is_unrecognised.then(String::new));
     all
 }

@@ -7,7 +7,7 @@ use crate::verdict::conclude::Ticket;
 use crate::verdict::forming::charge_state::ChargeStateSource;
 use crate::verdict::forming::doubts;
 use crate::verdict::forming::doubts::MAX_FRESH_LOOKUP_AGE;
-use crate::verdict::{Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportNextStep};
+use crate::verdict::{Confidence, DoubleChargeCause, DoubleChargeVerdict};
 use payments::balance::{Charged, OpenEnd, RefundObstacle, Role, UnpaidAttemptState};
 use payments::evidence::ChargeStatusClass;
 use payments::next_step::NextStep;
@@ -89,7 +89,7 @@ impl<'t> Ticket<'t, '_> {
     pub(crate) fn person_unless_resumable(self) -> Option<NextStep> {
         let can_resume = self
             .steps()
-            .any(|step| step.next == Some(SupportNextStep::Resume) || step.being_finished);
+            .any(|step| step.next.is_some_and(NextStep::is_resume) || step.being_finished);
         (!can_resume).then_some(NextStep::Escalate)
     }
 
@@ -281,12 +281,14 @@ fn how_often(ticket: Ticket<'_, '_>) -> Vec<Remark> {
 
 fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Option<Remark> {
     let need = match step.next? {
-        SupportNextStep::Lookup => NextStep::LookUp,
-        SupportNextStep::Wait => NextStep::Wait,
-        // The released form does not say which resume it is, and neither does the answer.
-        SupportNextStep::Resume => NextStep::Resume(ResumeKind::Adopt),
-        SupportNextStep::Escalate | SupportNextStep::RefundOne => NextStep::Escalate,
-        SupportNextStep::TellCustomer => return None,
+        NextStep::Nothing => return None,
+        // Only the balance names a refund, whatever a bundle says.
+        NextStep::Refund => NextStep::Escalate,
+        step @ (NextStep::Resume(_)
+        | NextStep::Correct(_)
+        | NextStep::Escalate
+        | NextStep::LookUp
+        | NextStep::Wait) => step,
     };
     if step.being_finished {
         let begun = "An operator has already begun to finish this payment.";

@@ -43,7 +43,7 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         balance.basis.is_some()
             && ticket
                 .steps()
-                .all(|step| step.next != Some(crate::verdict::SupportNextStep::Lookup))
+                .all(|step| step.next != Some(NextStep::LookUp))
     });
     match state {
         _ if balance.has(FindingKind::NoOrder) => {
@@ -53,7 +53,7 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
                 });
             let steps = ticket
                 .steps()
-                .filter(|step| step.next != Some(crate::verdict::SupportNextStep::Resume));
+                .filter(|step| !step.next.is_some_and(NextStep::is_resume));
             let own = steps
                 .filter_map(|step| step.instruction.clone())
                 .filter(|_| advice.is_some());

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::remark::{Place, Remark};
 use crate::verdict::conclude::Ticket;
 use crate::verdict::forming::doubts;
-use crate::verdict::{Confidence, DoubleChargeVerdict, SupportNextStep};
+use crate::verdict::{Confidence, DoubleChargeVerdict};
 use payments::balance::{Basis, Doubt, DoubtKind};
 use payments::evidence::{LookUpCalibrationResult, OrderChargeSearchCoverage};
 use payments::ids::RecordId;
@@ -54,7 +54,7 @@ fn unasked_keys(ticket: Ticket<'_, '_>) -> Option<Remark> {
     let unasked = || doubts::unasked_keys(ticket.evidence, ticket.purchase);
     let can_resume = |id: &RecordId| {
         let mut steps = ticket.evidence.case.steps.iter();
-        steps.any(|step| step.belongs_to_record(id) && step.next == Some(SupportNextStep::Resume))
+        steps.any(|step| step.belongs_to_record(id) && step.next.is_some_and(NextStep::is_resume))
     };
     let is_needed = match ticket.found {
         DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders => true,

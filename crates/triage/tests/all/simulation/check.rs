@@ -6,12 +6,13 @@ use super::history::Tells;
 use super::truth::{Truth, moments};
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::OrderId;
+use payments::next_step::NextStep;
 use payments::record::RecordDetail;
 use payments::recovery::{self, Decision, RecoveryStep};
 use triage::case::PaymentsAllowedPerOrder;
 use triage::inquiry::reported_charge_changes;
 use triage::reply::{self, ReplyLanguages};
-use triage::verdict::{Confidence, DoubleChargeVerdict, SupportNextStep};
+use triage::verdict::{Confidence, DoubleChargeVerdict};
 
 /// What a customer may be told, and when it is true. Every text holds at least one of these.
 type Claim = (&'static str, fn(Truth<'_>) -> bool);
@@ -216,14 +217,12 @@ impl Judged {
     fn harmful_next(&self) -> Option<String> {
         let asked = self.asked();
         let harmless = match self.triage.next {
-            SupportNextStep::RefundOne => {
-                self.ever(&asked, |truth| truth.each().any(Truth::may_refund_one))
-            }
-            SupportNextStep::Resume => self.ever(&asked, |truth| {
+            NextStep::Refund => self.ever(&asked, |truth| truth.each().any(Truth::may_refund_one)),
+            NextStep::Resume(_) | NextStep::Correct(_) => self.ever(&asked, |truth| {
                 truth.each().any(|order| !order.is_elsewhere())
             }),
             // Nobody else looks at it any more.
-            SupportNextStep::TellCustomer => {
+            NextStep::Nothing => {
                 matches!(
                     self.triage.verdict,
                     DoubleChargeVerdict::ChargedOnce
@@ -231,7 +230,7 @@ impl Judged {
                         | DoubleChargeVerdict::TwoOrders
                 )
             }
-            SupportNextStep::Lookup | SupportNextStep::Wait | SupportNextStep::Escalate => true,
+            NextStep::LookUp | NextStep::Wait | NextStep::Escalate => true,
         };
         (!harmless).then(|| {
             format!(
@@ -276,15 +275,17 @@ impl Judged {
             let terms = self.context.provider_guarantees_for_record(&detail.record);
             (
                 detail,
-                recovery::next_step(
+                recovery::Case {
                     detail,
-                    evidence,
-                    &reported_charge_changes(&self.case),
-                    &self.context.operator_as_lease_holder(),
+                    lookups: evidence,
+                    reported: &reported_charge_changes(&self.case),
+                    requested: None,
+                    caller: &self.context.operator_as_lease_holder(),
                     policy,
-                    &terms,
+                    guarantees: terms,
                     now,
-                ),
+                }
+                .decide(),
             )
         })
     }

@@ -70,7 +70,8 @@ impl View<'_> {
             .filter(|other| other.key == payment.key)
             .map(|other| other.made);
         RecordDetail {
-            terms: payments::terms::PaymentMappingDetails::default(),
+            mapping: payments::terms::MappingTerms::default(),
+            rows: payments::record::RowFacts::default(),
             record: Record {
                 id: payment.id(),
                 order: Some(OrderId::new(order.name)),

@@ -14,10 +14,12 @@ use std::collections::BTreeSet;
 use super::random::Dice;
 use payments::evidence::LookUpCalibrationResult;
 use payments::ids::ProviderRef;
+use payments::next_step::NextStep;
+use payments::resume::ResumeKind;
 use shop::{Access, Fate, Shop};
 use triage::case::SupportCase;
 use triage::reply::{ReplyLanguages, customer_reply_text};
-use triage::verdict::{DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep};
+use triage::verdict::{DoubleChargeVerdict, SupportCaseVerdict};
 
 fn reply(case: &SupportCase, triage: &SupportCaseVerdict) -> String {
     customer_reply_text(
@@ -66,9 +68,7 @@ fn falsehood(shop: &Shop, case: &SupportCase, triage: &SupportCaseVerdict) -> Op
         && !triage.charges.iter().all(is_the_customers)
     {
         Some(format!("the charges are {:?}", triage.charges))
-    } else if (triage.next == SupportNextStep::RefundOne || refunds > 0)
-        && paid.len() <= refunds.max(1)
-    {
+    } else if (triage.next == NextStep::Refund || refunds > 0) && paid.len() <= refunds.max(1) {
         Some("it would refund what pays the order".to_owned())
     } else {
         None
@@ -84,39 +84,28 @@ fn is_decidable(shop: &Shop) -> bool {
 }
 
 fn is_right(shop: &Shop, triage: &SupportCaseVerdict) -> bool {
-    let (verdicts, next): (&[DoubleChargeVerdict], &[SupportNextStep]) = match shop.fate {
-        Fate::Paid | Fate::DeclinedThenPaid => (
-            &[DoubleChargeVerdict::ChargedOnce],
-            &[SupportNextStep::TellCustomer],
-        ),
+    let (verdicts, next): (&[DoubleChargeVerdict], &[NextStep]) = match shop.fate {
+        Fate::Paid | Fate::DeclinedThenPaid => {
+            (&[DoubleChargeVerdict::ChargedOnce], &[NextStep::Nothing])
+        }
         Fate::Stuck => (
             &[DoubleChargeVerdict::PaidNotRecorded],
-            &[SupportNextStep::Resume, SupportNextStep::Escalate],
+            &[NextStep::Resume(ResumeKind::Adopt), NextStep::Escalate],
         ),
-        Fate::PaidTwice => (
-            &[DoubleChargeVerdict::ChargedTwice],
-            &[SupportNextStep::RefundOne],
-        ),
-        Fate::NeverSent | Fate::Declined | Fate::Refunded => (
-            &[DoubleChargeVerdict::NotCharged],
-            &[SupportNextStep::TellCustomer],
-        ),
+        Fate::PaidTwice => (&[DoubleChargeVerdict::ChargedTwice], &[NextStep::Refund]),
+        Fate::NeverSent | Fate::Declined | Fate::Refunded => {
+            (&[DoubleChargeVerdict::NotCharged], &[NextStep::Nothing])
+        }
         // Without an id or a link, an abandoned intent cannot be told from none at all.
         Fate::Abandoned => (
             &[
                 DoubleChargeVerdict::InDoubt,
                 DoubleChargeVerdict::NotCharged,
             ],
-            &[SupportNextStep::Escalate, SupportNextStep::TellCustomer],
+            &[NextStep::Escalate, NextStep::Nothing],
         ),
-        Fate::Bounced => (
-            &[DoubleChargeVerdict::NotCharged],
-            &[SupportNextStep::Escalate],
-        ),
-        Fate::RefundFailed => (
-            &[DoubleChargeVerdict::ChargedOnce],
-            &[SupportNextStep::Escalate],
-        ),
+        Fate::Bounced => (&[DoubleChargeVerdict::NotCharged], &[NextStep::Escalate]),
+        Fate::RefundFailed => (&[DoubleChargeVerdict::ChargedOnce], &[NextStep::Escalate]),
     };
     verdicts.contains(&triage.verdict) && next.contains(&triage.next)
 }

@@ -79,7 +79,7 @@ impl Console {
         let evidence = self.records.contains_key(id).then(|| self.look_up(id))?;
         let (record, context) = (self.read(id)?, &self.model.data.setup.context);
         let proposal =
-            ProposedRecoveryStep::new(record.clone(), evidence.clone(), context, self.now);
+            ProposedRecoveryStep::new(record.clone(), evidence.clone(), None, context, self.now);
         let (id, result) = (id.clone(), Ok((record, evidence)));
         Some((proposal, PaymentLookUpResult { id, result }))
     }

@@ -7,15 +7,14 @@ use payments::evidence::{
     ChargeStatusClass, DisputeState, LookupOutcome, ObservedCharge, Refund, RefundState,
 };
 use payments::ids::{ProviderName, ProviderRef};
+use payments::next_step::NextStep;
 use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::samples::{self, seconds_before_sample_now};
 use payments::time::Seconds;
 use triage::case::{ProviderLookupResult, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, summarise_provider_lookups};
-use triage::verdict::{
-    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep,
-};
+use triage::verdict::{Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict};
 
 /// A calibrated shop with one order of this fate.
 fn shop(fate: Fate, vary: impl FnOnce(&mut Shop)) -> Shop {
@@ -40,7 +39,7 @@ fn with_charge(shop: &Shop, change: impl FnOnce(&mut ObservedCharge)) -> Support
 fn assert_says(
     triage: &SupportCaseVerdict,
     verdict: DoubleChargeVerdict,
-    next: SupportNextStep,
+    next: NextStep,
     words: &str,
 ) {
     assert_eq!(
@@ -63,7 +62,7 @@ fn an_unattributed_charge_is_listed_and_blocks_no_second_charge() {
     assert_says(
         &triage,
         DoubleChargeVerdict::NotKnown,
-        SupportNextStep::Escalate,
+        NextStep::Escalate,
         "Charge pi_0 of EUR 49.00",
     );
     assert_eq!(triage.charges, [ProviderRef::new("pi_1")]);
@@ -87,7 +86,7 @@ fn another_customers_unattributed_charge_is_listed_and_changes_nothing() {
     assert_says(
         &triage,
         DoubleChargeVerdict::ChargedOnce,
-        SupportNextStep::TellCustomer,
+        NextStep::Nothing,
         "Another customer or card",
     );
 }
@@ -99,7 +98,7 @@ fn a_failed_calibration_gives_its_reason() {
         assert_says(
             &triage,
             DoubleChargeVerdict::NotKnown,
-            SupportNextStep::Escalate,
+            NextStep::Escalate,
             "Set a live one",
         );
         assert_claims_nothing(&case, &triage);
@@ -121,7 +120,7 @@ fn without_paid_rows_no_reply_says_not_charged() {
     assert_says(
         &shop.answer().1,
         DoubleChargeVerdict::NotKnown,
-        SupportNextStep::Escalate,
+        NextStep::Escalate,
         "does not know pi_0",
     );
 }
@@ -132,7 +131,7 @@ fn an_abandoned_intent_is_to_be_cancelled_and_a_recent_one_is_waited_for() {
     assert_says(
         &triage,
         DoubleChargeVerdict::InDoubt,
-        SupportNextStep::Escalate,
+        NextStep::Escalate,
         "Cancel it at the provider",
     );
 
@@ -143,7 +142,7 @@ fn an_abandoned_intent_is_to_be_cancelled_and_a_recent_one_is_waited_for() {
         assert_says(
             &recent.answer().1,
             DoubleChargeVerdict::InDoubt,
-            SupportNextStep::Wait,
+            NextStep::Wait,
             "Check again at",
         );
     }
@@ -155,7 +154,7 @@ fn a_paid_row_without_money_is_stated_plainly() {
     assert_says(
         &bounced,
         DoubleChargeVerdict::NotCharged,
-        SupportNextStep::Escalate,
+        NextStep::Escalate,
         "is paid, but no money was received",
     );
     assert_eq!(bounced.confidence, Confidence::High);
@@ -171,19 +170,19 @@ fn a_paid_row_without_money_is_stated_plainly() {
     assert_says(
         &without_money(ChargeStatusClass::Failed),
         DoubleChargeVerdict::NotCharged,
-        SupportNextStep::Escalate,
+        NextStep::Escalate,
         "no money was received",
     );
     assert_says(
         &without_money(ChargeStatusClass::Authorised),
         DoubleChargeVerdict::InDoubt,
-        SupportNextStep::Escalate,
+        NextStep::Escalate,
         "expires at",
     );
     assert_says(
         &without_money(ChargeStatusClass::Pending),
         DoubleChargeVerdict::InDoubt,
-        SupportNextStep::Wait,
+        NextStep::Wait,
         "still processing",
     );
 }
@@ -197,7 +196,7 @@ fn a_won_dispute_a_failed_refund_and_a_repeated_refund_are_reported_as_such() {
     assert_says(
         &won,
         DoubleChargeVerdict::ChargedOnce,
-        SupportNextStep::TellCustomer,
+        NextStep::Nothing,
         "the dispute was won",
     );
 
@@ -205,7 +204,7 @@ fn a_won_dispute_a_failed_refund_and_a_repeated_refund_are_reported_as_such() {
     assert_says(
         &failed,
         DoubleChargeVerdict::ChargedOnce,
-        SupportNextStep::Escalate,
+        NextStep::Escalate,
         "did not get this money",
     );
 
@@ -222,7 +221,7 @@ fn a_won_dispute_a_failed_refund_and_a_repeated_refund_are_reported_as_such() {
     assert_says(
         &repeated,
         DoubleChargeVerdict::ChargedOnce,
-        SupportNextStep::Escalate,
+        NextStep::Escalate,
         "sent twice",
     );
     assert!(repeated.because.iter().any(|line| line.contains("re_b")));
@@ -246,14 +245,14 @@ fn the_customers_other_order_of_the_same_minutes_comes_up() {
     assert_says(
         &taken,
         DoubleChargeVerdict::ChargedOnce,
-        SupportNextStep::Escalate,
+        NextStep::Escalate,
         "order SO-1001",
     );
     assert_eq!(taken.charges, [ProviderRef::new("pi_0")]);
     assert_says(
         &answer(Fate::Declined).1,
         DoubleChargeVerdict::ChargedOnce,
-        SupportNextStep::TellCustomer,
+        NextStep::Nothing,
         "That order was not charged",
     );
 }
@@ -269,13 +268,13 @@ fn a_bank_transfer_is_named_and_a_cancelled_one_does_not_block_the_card() {
     assert_says(
         &answer(Fate::NeverSent),
         DoubleChargeVerdict::NotKnown,
-        SupportNextStep::Escalate,
+        NextStep::Escalate,
         "method banktransfer",
     );
     assert_says(
         &answer(Fate::DeclinedThenPaid),
         DoubleChargeVerdict::ChargedOnce,
-        SupportNextStep::TellCustomer,
+        NextStep::Nothing,
         "method banktransfer",
     );
 }

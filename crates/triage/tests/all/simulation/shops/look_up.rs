@@ -134,7 +134,7 @@ impl Shop {
             key: Key::new(payment_id(other).as_str()),
         });
         let mut sample = samples::stuck_record_detail();
-        sample.terms.rows.purchases.rows = (self.rows_of(row.order))
+        sample.rows.purchases.rows = (self.rows_of(row.order))
             .map(|(index, row)| self.stored_row(index, row))
             .collect();
         RecordDetail {

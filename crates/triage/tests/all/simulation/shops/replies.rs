@@ -5,14 +5,13 @@ use super::reply;
 use super::shop::{ASKED, Fate, Shop, VISIT};
 use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderRef;
+use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::record::RefundBooking;
 use triage::case::{PayerCharges, SupportCase};
 use triage::page::summary::PurchaseSummary;
 use triage::reply::{ReplyLanguages, customer_reply_text};
-use triage::verdict::{
-    DoubleChargeVerdict, SupportCaseVerdict, SupportNextStep, decide_support_case_verdict,
-};
+use triage::verdict::{DoubleChargeVerdict, SupportCaseVerdict, decide_support_case_verdict};
 
 const REPEATED_ORDER: &str = "EUR 49.00 each. They belong to separate orders";
 const REFUNDED: &str = "already refunded in full, so only one charge remains, EUR 49.00";
@@ -53,7 +52,7 @@ fn two_orders_of_one_amount_are_explained_and_still_go_to_a_person() {
     for fate in [Fate::Paid, Fate::Stuck] {
         let answer = with_second_order(fate, |_, _| {});
         assert_replies(&answer, REPEATED_ORDER);
-        assert_eq!(answer.1.next, SupportNextStep::Escalate);
+        assert_eq!(answer.1.next, NextStep::Escalate);
 
         let bundle = triage::bundle::case_to_masked_json(&answer.0).unwrap();
         let case = triage::bundle::parse_evidence_bundle(&bundle).unwrap().case;
@@ -78,7 +77,7 @@ fn a_second_order_that_is_not_certain_is_not_explained() {
 #[test]
 fn a_second_order_whose_rows_were_not_read_is_not_known() {
     let (case, _) = with_second_order(Fate::Paid, |_, operations| {
-        operations[1].detail.terms.rows.purchases.rows.clear();
+        operations[1].detail.rows.purchases.rows.clear();
     });
     assert_eq!(case.nearby[0].verdict, Some(DoubleChargeVerdict::NotKnown));
 }
@@ -117,7 +116,7 @@ fn with_extra_charge(
         .flatten()
         .map(|row| &mut row.stored);
     let details = operations.iter_mut().map(|operation| &mut operation.detail);
-    for row in shown.chain(details.flat_map(|detail| &mut detail.terms.rows.purchases.rows)) {
+    for row in shown.chain(details.flat_map(|detail| &mut detail.rows.purchases.rows)) {
         row.books.refund_booking = refund_booking;
     }
     judge(&read, &operations)
@@ -148,7 +147,7 @@ fn an_unbooked_refund_still_goes_to_a_person() {
         ChargeStatusClass::Reversed,
         RefundBooking::Any,
     );
-    assert_eq!(triage.next, SupportNextStep::Escalate);
+    assert_eq!(triage.next, NextStep::Escalate);
 }
 
 #[test]

@@ -1,0 +1,227 @@
+//! What a plan tells its operator besides its lines: what it relies on, what it will not do, and its warnings.
+
+use super::expect::{PlanAssumptions, RetriedPurchase};
+use super::{planned_external_command, planned_resend, planned_writes, redelivers};
+use crate::action::GuardedChange;
+use crate::plan_line::{PlanLine, retries_by_command};
+use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
+use payments::application::{Redelivery, ResumeCommand};
+use payments::evidence::ObservedCharge;
+use payments::record::OtherPurchases;
+use payments::terms::SecondDelivery;
+use payments::time;
+
+pub(super) fn describe_assumptions(
+    change: &GuardedChange,
+    promises: &[PlanLine],
+    history: &RecordWithHistory,
+) -> PlanAssumptions {
+    let record = &history.detail.record;
+    let mut relies_on = vec![format!(
+        "record at version {}",
+        record.version.short_version_hash()
+    )];
+    if let Some(evidence) = history.newest_provider_look_up() {
+        let name = match evidence.id {
+            Some(UNSTORED_LOOK_UP_ID) => "this plan's lookup".to_owned(),
+            Some(id) => id.to_string(),
+            None => "a lookup that is not stored".to_owned(),
+        };
+        let age = time::format_duration(time::age(evidence.started_at, history.at));
+        relies_on.push(format!("{name} ({}, {age} old)", evidence.outcome.as_str()));
+    }
+    let reported = if matches!(change, GuardedChange::Withdraw { .. })
+        && history.resume_request_awaiting_service().is_some()
+    {
+        [
+            "no charge, no refund, no change to the record or payment",
+            "deciding again needs a new lookup and a new plan",
+            "the decision is unchanged; check its state again",
+        ]
+    } else {
+        describe_guarantees(change, promises)
+    };
+    let [will_not, cannot_undo, if_it_fails] = reported.map(ToOwned::to_owned);
+    PlanAssumptions {
+        relies_on,
+        will_not,
+        cannot_undo,
+        if_it_fails,
+        writes: planned_writes(change, promises, record, &history.detail.rows),
+        retried: retries_by_command(promises).then(|| retried_purchase(history)),
+        unusual_values: unusual_values(change, promises, history),
+        warning: if retries_by_command(promises) {
+            Some(retry_warning(history))
+        } else {
+            let warnings = [
+                redelivers(promises).then(|| Redelivery::WARNING.to_owned()),
+                served_order_warning(change, history),
+                webhook_warning(change, history),
+            ];
+            warnings
+                .into_iter()
+                .flatten()
+                .reduce(|first, second| format!("{first} {second}"))
+        },
+    }
+}
+
+fn unusual_values(
+    change: &GuardedChange,
+    promises: &[PlanLine],
+    record: &RecordWithHistory,
+) -> Vec<String> {
+    let Some(ResumeCommand::Team(_)) = planned_external_command(promises) else {
+        return Vec::new();
+    };
+    record
+        .detail
+        .unusual_command_values(charge_of_change(change, record))
+}
+
+fn charge_of_change<'r>(
+    change: &GuardedChange,
+    record: &'r RecordWithHistory,
+) -> Option<&'r ObservedCharge> {
+    let id = change.charge_id()?;
+    let mut charges = record.newest_provider_look_up()?.charges().iter();
+    charges.find(|charge| charge.is_known_by_id(id))
+}
+
+fn retry_warning(record: &RecordWithHistory) -> String {
+    let charged = "The customer will be CHARGED, and only a refund undoes that.";
+    match record.describe_other_purchase() {
+        Some(other) => format!("{other} {charged}"),
+        None => charged.to_owned(),
+    }
+}
+
+fn retried_purchase(record: &RecordWithHistory) -> RetriedPurchase {
+    let detail = &record.detail;
+    let table = if detail.rows.order.is_some() {
+        "orders"
+    } else if detail.record.payment.is_some() {
+        "payments"
+    } else {
+        "idempotency_keys"
+    };
+    let lacks_payer = detail.rows.other_purchases == OtherPurchases::PayerNotKnown;
+    RetriedPurchase {
+        age: time::age(detail.record.created_at, record.at),
+        table_without_payer: lacks_payer.then(|| table.to_owned()),
+    }
+}
+
+fn served_order_warning(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
+    if !matches!(change, GuardedChange::Adopt { .. }) {
+        return None;
+    }
+    let status = record.order_served_without_event()?.status_label();
+    Some(format!(
+        "The order is {status} already. The event of this payment may serve it again, or set it back."
+    ))
+}
+
+fn webhook_warning(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
+    let charge = charge_of_change(change, record)?;
+    if let Some(stored) = record
+        .detail
+        .rows
+        .plan_facts
+        .as_ref()
+        .and_then(|facts| facts.webhook_warning(charge))
+    {
+        return Some(stored);
+    }
+    let retry = charge
+        .details
+        .event
+        .as_ref()?
+        .describe_late_retry(record.at)?;
+    let consequence = match record.detail.mapping.second_delivery() {
+        _ if !matches!(change, GuardedChange::Adopt { .. }) => {
+            "Your handler may then record the payment as paid after all."
+        }
+        SecondDelivery::MayRepeatWork => {
+            "Unless your handler skips a finished payment, that webhook will finish this one a second time."
+        }
+        SecondDelivery::ChangesNothing if record.detail.resends_to().is_some() => {
+            "A resend does not stop that, so this plan relies on idempotent_handler."
+        }
+        SecondDelivery::ChangesNothing => return None,
+    };
+    Some(format!("{retry} {consequence}"))
+}
+
+/// Returns what will not happen, what cannot be undone, and what holds if a step fails.
+///
+/// An approver's console compares a stored plan with these texts. Changing one for a step that can
+/// need approval makes the stored requests for that step fail the check.
+pub(crate) fn describe_guarantees(
+    change: &GuardedChange,
+    promises: &[PlanLine],
+) -> [&'static str; 3] {
+    if planned_resend(promises).is_some() {
+        return [
+            "unstuck itself writes none of your rows; Stripe's CLI asks for the resend with its own login",
+            "whatever your handler does with the event, including a refund",
+            "the log has Stripe's response; no event is sent again without a new plan",
+        ];
+    }
+    if retries_by_command(promises) {
+        return [
+            "no new key, no record removed; your own command charges, and unstuck itself does not",
+            "the charge, except by a refund",
+            "it counts as an attempt, and a further one needs a new proof and a new plan",
+        ];
+    }
+    if planned_external_command(promises).is_some() {
+        return [
+            "unstuck itself sends nothing to the provider and writes none of your rows; the command is your own code",
+            "whatever the command does, including a refund",
+            "the log has the command's exit status; it is not run again without a new plan",
+        ];
+    }
+    if promises.contains(&PlanLine::ApplicationMayRefund) {
+        return [
+            "unstuck itself sends nothing to the provider and writes none of your rows",
+            "whatever your application does with the step, including a refund",
+            "no decision is stored; safe to plan again",
+        ];
+    }
+    match change {
+        GuardedChange::LookUp => [
+            "no charge, no refund, no change to the record or payment",
+            "nothing to undo",
+            "nothing is concluded; look up again",
+        ],
+        GuardedChange::Adopt { .. }
+        | GuardedChange::Fail { .. }
+        | GuardedChange::Reverse { .. }
+        | GuardedChange::NotCharged { .. } => [
+            "no charge, no refund, no record removed, no amount changed",
+            "the final state: a wrong result is corrected by a refund or a new entry, never by erasing",
+            "nothing is written: one transaction, all or none; safe to plan again",
+        ],
+        GuardedChange::LetRetry { .. } => [
+            "no new key, no refund, no record removed; the console itself charges nothing",
+            "a charge the recoverer makes is only given back by a refund",
+            "the record stays as it is",
+        ],
+        GuardedChange::Withdraw { .. } => [
+            "no charge, no refund, no change to the record or payment",
+            "another retry request needs a new plan and approval",
+            "the retry request is unchanged; check its state again",
+        ],
+        GuardedChange::Hold { .. } | GuardedChange::Release => [
+            "no charge, no change to the payment, no record removed",
+            "nothing: a hold expires by itself and can be released",
+            "the lease is unchanged",
+        ],
+        GuardedChange::Note | GuardedChange::Escalate => [
+            "nothing is sent to the provider; the record and payment are unchanged",
+            "the text stays in the audit log permanently",
+            "nothing is written",
+        ],
+    }
+}
