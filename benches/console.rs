@@ -29,6 +29,7 @@ use demo::cluster::ClusterOptions;
 use demo::sql;
 use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use divan::Bencher;
+use engine::service_store::ServiceStore;
 use monitor::snapshot::Snapshot;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::Operator;
@@ -40,7 +41,6 @@ use ratatui::backend::TestBackend;
 use safetext::glyphs::Charset;
 use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use unstuck::demo::demo_policy;
 
 const POLLS: usize = 30;
@@ -106,7 +106,7 @@ async fn polls(world: &DemoEnvironment) -> Snapshot {
     let mut options = StoreOptions::new(world.operator_connect_options());
     options.policy = demo_policy();
     options.poll_within = Duration::from_mins(1);
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     let begun = now();
     store.connect().await.expect("a connection");
     println!(

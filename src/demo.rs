@@ -31,6 +31,7 @@ use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
 use engine::lookup::account;
 use engine::lookup::account::ProviderAccountContext;
+use engine::service_store::ServiceStore;
 use engine::watch::observer::Observer;
 use engine::watch::sources::ExternalDataSources;
 use monitor::alarm::{self, Level};
@@ -41,7 +42,6 @@ use payments::time::Seconds;
 use pgconnect::EnvVarReader;
 use provider::{HttpProvider, ProviderRequestLimits};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 mod approver;
 mod drill;
@@ -327,7 +327,7 @@ fn connect(
     mut store: StoreOptions,
     provider_url: String,
     keys: IdempotencySupport,
-) -> Result<(Arc<PgStore>, Arc<ProviderAccountContext>), Failure> {
+) -> Result<(Arc<ServiceStore>, Arc<ProviderAccountContext>), Failure> {
     let name = ProviderName::new(demo::service::DEMO_PROVIDER_NAME);
     let adapter = provider::built_in_adapter("lab").ok_or_else(|| {
         Failure::with_not_known_exit_code("The demo's provider adapter is missing from this build.")
@@ -345,7 +345,7 @@ fn connect(
         ..demo_policy()
     };
     store.environment = Some(environment());
-    let store = Arc::new(PgStore::new(store));
+    let store = Arc::new(ServiceStore::new(store));
     let in_memory = account::ProviderAccountSetup::in_memory(
         Arc::new(provider),
         world::DEMO_ENVIRONMENT_NAME,

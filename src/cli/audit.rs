@@ -15,6 +15,7 @@ use super::format_timestamp;
 use super::out::{CommandResult, Failure, Out};
 use crate::cli::connect;
 use config::settings::Settings;
+use engine::service_store::ServiceStore;
 use guard::chain::{
     AuditChainHeadHash, HashChainVerification, HashChainVerifier, LoggedActionWithoutOutcome,
 };
@@ -22,7 +23,6 @@ use guard::server::DatabaseServerInfo;
 use monitor::store_error::StoreError;
 use payments::time::{self, Instant};
 use store::audit::chain::AuditChainPage;
-use store::postgres::PgStore;
 
 pub async fn run(args: &AuditArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
     let store =
@@ -49,7 +49,7 @@ enum PagingControl {
 
 /// The audit log of one database.
 struct DatabaseAuditLog {
-    store: PgStore,
+    store: ServiceStore,
     facts: DatabaseServerInfo,
 }
 

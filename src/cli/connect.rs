@@ -14,6 +14,7 @@ use console::data::{ApproverConsoleAvailability, ConsoleSettings};
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use engine::lookup::account::ProviderAccountContext;
 use engine::readiness::ReadinessCheck;
+use engine::service_store::ServiceStore;
 use engine::watch::changes::DeployChangeFeed;
 use engine::watch::item_storage::LocalState;
 use engine::watch::observer::Observer;
@@ -27,11 +28,10 @@ use pgconnect::{ConnectionPoolingMode, EnvVarReader};
 use provider::{HttpProvider, ProviderRequestLimits, ProviderSetupError};
 use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 use store::options::{QueryCheck, StoreClientKind, StoreOptions};
-use store::postgres::PgStore;
 
 /// Returns a PostgreSQL store for these settings. The store has not connected yet.
-pub(crate) fn build_store(settings: &Settings) -> Result<PgStore, SettingsError> {
-    Ok(PgStore::new(store_options(settings)?))
+pub(crate) fn build_store(settings: &Settings) -> Result<ServiceStore, SettingsError> {
+    Ok(ServiceStore::new(store_options(settings)?))
 }
 
 pub(crate) fn pooling_mode(settings: &Settings) -> ConnectionPoolingMode {
@@ -56,19 +56,19 @@ fn store_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
 }
 
 /// Returns a PostgreSQL store for a one-off command, whose queries may take longer than the console's.
-pub(crate) fn build_store_for_command(settings: &Settings) -> Result<PgStore, SettingsError> {
+pub(crate) fn build_store_for_command(settings: &Settings) -> Result<ServiceStore, SettingsError> {
     build_command_store(settings, QueryCheck::OnUse)
 }
 
 /// Returns a command's store that also finds the faults of queries that the command does not run.
-pub(crate) fn build_store_for_doctor(settings: &Settings) -> Result<PgStore, SettingsError> {
+pub(crate) fn build_store_for_doctor(settings: &Settings) -> Result<ServiceStore, SettingsError> {
     build_command_store(settings, QueryCheck::OnConnecting)
 }
 
 fn build_command_store(
     settings: &Settings,
     query_check: QueryCheck,
-) -> Result<PgStore, SettingsError> {
+) -> Result<ServiceStore, SettingsError> {
     let mut patient = settings.clone();
     patient.poll = patient.poll.max(Seconds(5));
     let mut options = store_options(&patient)?;
@@ -76,7 +76,7 @@ fn build_command_store(
     options.rates_back = ResponseCountsPerMinute::RECENT_WINDOW;
     options.lifetime = StoreClientKind::Command;
     options.query_check = query_check;
-    Ok(PgStore::new(options))
+    Ok(ServiceStore::new(options))
 }
 
 /// Opens every configured provider, and returns each result with the provider's name.
@@ -102,7 +102,7 @@ fn open_provider(
 /// Returns the usable provider accounts of one database, and an error message for each of the others.
 pub(crate) fn open_provider_accounts(
     settings: &Settings,
-    store: &Arc<PgStore>,
+    store: &Arc<ServiceStore>,
     variable: EnvVarReader<'_>,
 ) -> (Vec<Arc<ProviderAccountContext>>, Vec<String>) {
     let (mut usable, mut unusable) = (Vec::new(), Vec::new());
@@ -126,7 +126,7 @@ pub(crate) fn open_provider_accounts(
 /// one shard does not know may belong to another.
 pub(crate) fn build_consoles(
     all: &[Settings],
-    store: fn(&Settings) -> Result<PgStore, SettingsError>,
+    store: fn(&Settings) -> Result<ServiceStore, SettingsError>,
     cadence: ReconciliationRunMode,
     variable: EnvVarReader<'_>,
 ) -> (
@@ -280,7 +280,7 @@ fn build_provider_account(
     settings: &Settings,
     provider: Arc<HttpProvider>,
     usable: &[Arc<HttpProvider>],
-    databases: Vec<(String, Arc<PgStore>)>,
+    databases: Vec<(String, Arc<ServiceStore>)>,
     variable: EnvVarReader<'_>,
 ) -> Arc<ProviderAccountContext> {
     let names = settings.providers.iter().map(|other| other.name.clone());
@@ -303,7 +303,7 @@ fn build_provider_account(
 
 pub(crate) fn readiness_check(
     settings: &Settings,
-    store: &Arc<PgStore>,
+    store: &Arc<ServiceStore>,
     variable: EnvVarReader<'_>,
 ) -> ReadinessCheck {
     ReadinessCheck::new(

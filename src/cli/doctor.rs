@@ -20,6 +20,7 @@ use config::settings::{OPERATOR_VARIABLE, Settings};
 use console::data::WriteMode;
 use document::Extent;
 use engine::clock;
+use engine::service_store::ServiceStore;
 use guard::server::{UNMAPPED_KEY_TABLE_ADVICE, UNMAPPED_KEY_TABLE_MESSAGE};
 use monitor::readiness::Readiness;
 use monitor::readiness::comparison::Occasion;
@@ -27,7 +28,6 @@ use monitor::remark::Remark;
 use pgconnect::EnvVarReader;
 use rehearsal::summary::LastRehearsalStatus;
 use store::inspect::record_checks::IdempotencyMappingProblems;
-use store::postgres::PgStore;
 
 /// The outcome of one check of `unstuck doctor`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -198,7 +198,7 @@ fn check_operator_name(settings: &Settings) -> DoctorFinding {
 }
 
 /// Connects and polls once, and returns the results of all database checks.
-async fn check_database(store: &PgStore, settings: &Settings) -> Vec<DoctorFinding> {
+async fn check_database(store: &ServiceStore, settings: &Settings) -> Vec<DoctorFinding> {
     let mut facts = match store.connect().await {
         Ok(facts) => facts,
         Err(error) => return vec![database::report_connection_failure(&error, settings)],

@@ -14,6 +14,7 @@ use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::rehearse::last_result::LastRehearsalResult;
 use config::ConfigSearchLocations;
 use config::settings::{CommandLineOverrides, Settings};
+use engine::service_store::ServiceStore;
 use mapping::built_in;
 use monitor::readiness::Readiness;
 use monitor::readiness::comparison::Occasion;
@@ -21,7 +22,6 @@ use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
 use store::options::{StoreClientKind, StoreOptions};
-use store::postgres::PgStore;
 use store::schema::install;
 use store::schema::install::{CitusWrites, SchemaInstallScript};
 
@@ -297,7 +297,7 @@ async fn check_readiness(
     options.mapping = settings.mapping.clone().map(Arc::new);
     options.policy = settings.policy.clone();
     options.lifetime = StoreClientKind::Installer;
-    let store = Arc::new(PgStore::new(options));
+    let store = Arc::new(ServiceStore::new(options));
     connect::readiness_check(settings, &store, variable)
         .advise(Occasion::Install)
         .await

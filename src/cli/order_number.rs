@@ -1,10 +1,10 @@
 //! Finds the payment that an order number stands for, in `show` and `resume`.
 
 use super::out::Failure;
+use engine::service_store::ServiceStore;
 use payments::command_line::CommandLine;
 use payments::ids::RecordId;
 use payments::record::RecordStatus;
-use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 
 /// What to do if an order has several payments, and not exactly one of them is open.
@@ -17,7 +17,7 @@ pub enum IfSeveral {
 
 /// Returns the order's only payment or its only open one. The number must be the order's own, and a row id never counts.
 pub async fn find_payment(
-    store: &PgStore,
+    store: &ServiceStore,
     number: &str,
     several: IfSeveral,
 ) -> Result<Option<RecordId>, Failure> {

@@ -13,7 +13,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use triage::next::SupportNextStep;
-use triage::reply::ReplyLanguages;
+use triage::reply::{ReplyLanguage, ReplyLanguages, customer_reply_text};
 
 use super::args::{self, TriageArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
@@ -24,17 +24,16 @@ use ::triage::candidates::{PaymentSearchMatch, customer_payment_table_rows};
 use ::triage::case::{Charge, SupportCase};
 use ::triage::lanes::CaseTimeline;
 use ::triage::page::svg::render_timeline_svg;
-use ::triage::reply::{ReplyLanguage, customer_reply_text};
 use ::triage::search_term::unused_terms_message;
-use ::triage::verdict::{
-    self, Confidence, DoubleChargeCause, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict,
-};
 use config::settings::Settings;
 use document::Document;
 use find::TriageSearchError;
 use gather::TriageSearchExtent;
+use payments::cause::DoubleChargeCause;
 use pgconnect::EnvVarReader;
 use safetext::mask::SensitiveDataMasker;
+use triage::verdict;
+use triage::verdict::{Confidence, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict};
 
 pub use find::MAX_ORDERS_PER_VERDICT;
 

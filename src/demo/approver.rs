@@ -7,15 +7,15 @@ use console::effect::ReviewSubject;
 use engine::act::session::OperatorSession;
 use engine::group::BulkApprovalJob;
 use engine::lookup::account::ProviderAccountContext;
+use engine::service_store::ServiceStore;
 use guard::plan::OperatorInput;
 use guard::saved_plan::{ApprovalReview, ApprovalVerdict, PlanStepStatus};
 use payments::policy::OperatorContext;
-use store::postgres::PgStore;
 
 pub const NAME: &str = "demo-approver";
 
 pub struct SimulatedApprover {
-    pub store: Arc<PgStore>,
+    pub store: Arc<ServiceStore>,
     pub account: Arc<ProviderAccountContext>,
     pub context: OperatorContext,
 }

@@ -1,8 +1,8 @@
 //! Logs a refund sheet or a report that has been written, so that every console shows it.
 
+use engine::service_store::ServiceStore;
 use monitor::document::Document;
 use payments::ids::Operator;
-use store::postgres::PgStore;
 use triage::refunds::RefundSheet;
 
 pub(crate) fn of_sheet(sheet: &RefundSheet) -> Document {
@@ -13,7 +13,11 @@ pub(crate) fn of_sheet(sheet: &RefundSheet) -> Document {
 }
 
 /// Logs a document. A failure is a sentence for its author, whose file is written all the same.
-pub async fn log(store: &PgStore, operator: &Operator, document: &Document) -> Result<(), String> {
+pub async fn log(
+    store: &ServiceStore,
+    operator: &Operator,
+    document: &Document,
+) -> Result<(), String> {
     Box::pin(store.log_document(operator, document))
         .await
         .map_err(|why| {

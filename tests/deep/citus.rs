@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use demo::cluster::Cluster;
 use demo::sql;
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use mapping::{Mapping, library};
@@ -16,7 +17,6 @@ use payments::ids::RecordId;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use store::schema::install;
 use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::SearchTerm;
@@ -123,14 +123,14 @@ impl Citus {
         self.coordinator.admin_options().username(role)
     }
 
-    fn store(&self) -> PgStore {
+    fn store(&self) -> ServiceStore {
         let mut options = StoreOptions::new(self.login("console"));
         options.policy = policy();
         options.environment = Some(demo());
         options.mapping.clone_from(&self.mapping);
         options.poll_within = Duration::from_mins(1);
         options.read_within = Duration::from_mins(1);
-        PgStore::new(options)
+        ServiceStore::new(options)
     }
 }
 
@@ -142,7 +142,7 @@ async fn value(connection: &mut PgConnection, query: &str) -> String {
         .unwrap_or_else(|error| panic!("{query}: {error}"))
 }
 
-async fn record_of(store: &PgStore, text: &str) -> RecordId {
+async fn record_of(store: &ServiceStore, text: &str) -> RecordId {
     let found = store
         .search_payments(&SearchTerm::Id(text.to_owned()))
         .await;
@@ -158,7 +158,7 @@ fn comparable(value: &impl Debug) -> String {
 }
 
 /// What the console shows of the demo's tables, by name.
-async fn shown(store: &PgStore) -> Vec<(String, String)> {
+async fn shown(store: &ServiceStore) -> Vec<(String, String)> {
     store.connect().await.unwrap();
     store.poll().await.unwrap();
     while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
@@ -276,7 +276,7 @@ fn finish(key: &str) -> String {
     )
 }
 
-async fn decide(store: &PgStore, order: &str) {
+async fn decide(store: &ServiceStore, order: &str) {
     let id = record_of(store, order).await;
     found_paid(store, &id).await;
     let outcome = act(store, &id, RequestedAction::Resume).await;
@@ -419,7 +419,7 @@ async fn doctor_and_init_see_the_shards() {
     );
 
     let by_order = "CREATE INDEX CONCURRENTLY ON charges (\"order_no\")";
-    let lacks_it = async |store: PgStore| {
+    let lacks_it = async |store: ServiceStore| {
         let missing = store.missing_indexes().await.unwrap();
         missing.iter().any(|index| index.definition == by_order)
     };

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use demo::cluster::{Cluster, ClusterOptions};
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use sqlx::{ConnectOptions as _, Executor as _};
-use store::postgres::PgStore;
 use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::SearchTerm;
 
@@ -191,7 +191,7 @@ async fn nothing_runs_on_when_the_console_has_gone() {
     let mut options = ground.options();
     options.read_within = Duration::from_hours(1);
     let console = tokio::spawn(async move {
-        PgStore::new(options)
+        ServiceStore::new(options)
             .search_payments(&SearchTerm::Id("P-102".to_owned()))
             .await
     });

@@ -6,11 +6,11 @@ use console::data::latest_poll::DataFreshness;
 use console::texts::NOTHING_SENT_NOTICE;
 use console::{Model, Msg, WriteMode, update};
 use engine::clock;
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use monitor::snapshot::Signal;
 use payments::time::Seconds;
 use sqlx::{Connection, Executor};
-use store::postgres::PgStore;
 use tokio::sync::mpsc;
 use unstuck::shell::poll;
 
@@ -35,7 +35,7 @@ struct Screen {
 impl Screen {
     async fn open(shop: &mut Shop) -> Self {
         let login = shop.login("kim").await;
-        let store = Arc::new(PgStore::new(Shop::store_options(shop.options(&login))));
+        let store = Arc::new(ServiceStore::new(Shop::store_options(shop.options(&login))));
         let (output, answers) = mpsc::channel(64);
         let polling = poll::start_polling(
             engine::watch::observer::Observer::new(

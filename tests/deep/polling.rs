@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use demo::cluster::{Cluster, ClusterOptions, PostgresBinarySearch};
+use engine::service_store::ServiceStore;
 use monitor::snapshot::{Signal, Snapshot};
 use monitor::store_error::StoreError;
-use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 
 use crate::support::cluster;
@@ -42,7 +42,7 @@ async fn a_statement_the_server_does_not_stop_is_cancelled_from_another_connecti
     let mut ground = Ground::on_cluster(&cluster, Tables::Plain).await;
     let mut options = ground.options();
     options.read_within = Duration::from_millis(300);
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     store.connect().await.unwrap();
     // Nobody ends the lock, and this server has no time-out for it.
     let mut other = ground.other().await;
@@ -112,7 +112,7 @@ async fn a_frozen_server_costs_a_poll_its_time_and_no_more() {
     let mut options = ground.options();
     options.poll_within = Duration::from_millis(500);
     options.connect_within = Duration::from_secs(2);
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     for _ in 0..20 {
         if store.poll().await.is_ok() {
             break;

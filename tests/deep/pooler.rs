@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use demo::cluster::Cluster;
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::log::{Outcome, RefusedActionEvent};
 use monitor::snapshot::Signal;
@@ -16,7 +17,6 @@ use secrecy::SecretString;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions as _, Connection as _, Executor as _, Row as _};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use store::watch::background::BackgroundWorkOutcome;
 
 use super::standby::until;
@@ -130,7 +130,7 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
     );
     options.policy = policy();
     options.environment = Some(demo());
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     for _ in 0..3 {
         let snapshot = store.poll().await.unwrap();
         assert_eq!(
@@ -179,7 +179,7 @@ async fn a_pooler_with_one_connection_is_paused_and_restarted() {
             "postgres://{user}@127.0.0.1:{}/{name}",
             pooler.port
         ));
-        let store = PgStore::new(StoreOptions::from_address(
+        let store = ServiceStore::new(StoreOptions::from_address(
             PgConnectionSettings::parse_with_environment(Some(&address), &|_| None).unwrap(),
         ));
         let back = || {

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use demo::sql;
+use engine::service_store::ServiceStore;
 use mapping::IndexNeed;
 use mapping::named_query::NamedQuery;
 use mapping::profile::{QueryProfile, SchemaInstallLevel};
 use regex::Regex;
 use sqlx::{AssertSqlSafe, PgConnection};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 use super::schemas::{Described, shapes};
 use crate::support::acting::described;
@@ -59,14 +59,14 @@ async fn every_shape_uses_the_indexes_that_init_names() {
         sql::execute_script(&mut shop.admin, slow_scans)
             .await
             .unwrap();
-        let before = PgStore::new(options.clone());
+        let before = ServiceStore::new(options.clone());
         for index in before.missing_indexes().await.unwrap() {
             assert_eq!(index.need, IndexNeed::Optional, "{name}: {index:?}");
             sql::execute_script(&mut shop.admin, &index.definition)
                 .await
                 .unwrap();
         }
-        let store = PgStore::new(options);
+        let store = ServiceStore::new(options);
         assert_eq!(store.missing_indexes().await.unwrap(), [], "{name}");
         let partial = sqlx::query_scalar(
             "SELECT c.relname::text FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid WHERE i.indpred IS NOT NULL",

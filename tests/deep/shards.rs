@@ -5,6 +5,7 @@ use std::sync::Arc;
 use chrono::{DateTime, TimeDelta, Utc};
 use demo::cluster::Cluster;
 use demo::sql;
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan_line::PlanLine;
@@ -21,7 +22,6 @@ use sqlx::{
     TypeInfo as _,
 };
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use store::schema::install;
 use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::SearchTerm;
@@ -210,7 +210,7 @@ async fn work_on(options: &StoreOptions) -> RecordId {
     let mut options = options.clone();
     // The unpublished event must not become overdue just because the machine is slow.
     options.policy.rules.outbox_limit_s = Some(3_600);
-    let store = PgStore::new(options.clone());
+    let store = ServiceStore::new(options.clone());
     store.poll().await.unwrap();
     while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
     let snapshot = store.poll().await.unwrap();
@@ -270,7 +270,7 @@ async fn work_on(options: &StoreOptions) -> RecordId {
         let outcome = act(&store, &id, request).await;
         assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     }
-    let later = PgStore::new(options.clone()).poll().await.unwrap();
+    let later = ServiceStore::new(options.clone()).poll().await.unwrap();
     assert_eq!(
         later
             .signal_count(Signal::Escalated)
@@ -400,7 +400,7 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
     let mut options = ground.options();
     options.mapping = Some(Arc::new(mapping));
     let id = Box::pin(work_on(&options)).await;
-    let outcome = act(&PgStore::new(options), &id, RequestedAction::Resume).await;
+    let outcome = act(&ServiceStore::new(options), &id, RequestedAction::Resume).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     assert_eq!(
         ground
@@ -469,7 +469,7 @@ async fn as_on_citus(server: &Cluster, configuration: &str) -> Ground {
 /// Resuming P-102 stores a decision and leaves its row alone, and nobody is advised to add `[finish]`.
 async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
     let id = Box::pin(work_on(&options)).await;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     let facts = store.load_record_with_history(&id).await.unwrap().unwrap();
     let (armed, lines) = arm(RequestedAction::Resume, &facts);
     let is_decision = |line: &PlanLine| matches!(line, PlanLine::Decided { .. });

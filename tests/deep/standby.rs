@@ -9,18 +9,18 @@ use std::time::Duration;
 
 use demo::cluster::{Cluster, PostgresServerSource};
 use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use monitor::alarm::{self, AlarmThresholds, Level};
 use monitor::snapshot::{Signal, Snapshot};
+use payments::cause::DoubleChargeCause;
 use payments::ids::RecordId;
 use payments::time::{Seconds, age};
 use pgconnect::PgConnectionSettings;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
-use triage::verdict::DoubleChargeCause;
 
 use crate::support::acting::act;
 use crate::support::cluster;
@@ -146,7 +146,7 @@ async fn run_sql(server: &mut PgConnection, what: &'static str) {
 }
 
 /// Polls until there is a picture, and it is as wanted.
-pub async fn until(store: &PgStore, wanted: impl Fn(&Snapshot) -> bool) -> Snapshot {
+pub async fn until(store: &ServiceStore, wanted: impl Fn(&Snapshot) -> bool) -> Snapshot {
     for _ in 0..600 {
         if let Some(snapshot) = store.poll().await.ok().filter(&wanted) {
             return snapshot;
@@ -164,7 +164,7 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
     let login = standby.reach(PgConnectOptions::from_str(&ground.url()).unwrap());
     let mut options = StoreOptions::new(login);
     options.environment = ground.options().environment;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     store.connect().await.unwrap();
     let mut server = standby
         .reach(ground.database.admin_options())
@@ -298,7 +298,7 @@ async fn after_a_failover_the_console_finds_the_new_primary_and_acts_there() {
     let both = format!(
         "host={host},{host} port={port},{other} user={user} dbname={name} target_session_attrs=primary"
     );
-    let store = PgStore::new(StoreOptions::from_address(
+    let store = ServiceStore::new(StoreOptions::from_address(
         PgConnectionSettings::parse_with_environment(Some(&both.into()), &|_| None).unwrap(),
     ));
     let counted = |seen: &Snapshot| {
@@ -346,7 +346,7 @@ async fn a_clock_that_jumps_is_reported_and_hides_no_breach() {
     run_sql(&mut server, "SELECT pg_promote()").await;
     let mut options = StoreOptions::new(copy.reach(ground.database.login_options(&ground.login)));
     options.poll_within = Duration::from_secs(20);
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     assert_eq!(store.poll().await.unwrap().warnings, []);
     set("+2h");
     let ahead = store.poll().await.unwrap().warnings.remove(0).what;

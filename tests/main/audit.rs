@@ -4,9 +4,9 @@ mod export;
 mod read_back;
 mod verify;
 
+use engine::service_store::ServiceStore;
 use guard::chain::{AuditChainHeadHash, HashChainVerification, HashChainVerifier};
 use serde_json::json;
-use store::postgres::PgStore;
 
 use crate::support::command::Place;
 use crate::support::orders::{call, intent, order};
@@ -52,7 +52,7 @@ async fn tamper(ground: &mut Ground, deed: &str) {
 }
 
 /// Walks the log as the console's role.
-async fn walked(store: &PgStore, noted: Option<&str>) -> HashChainVerification {
+async fn walked(store: &ServiceStore, noted: Option<&str>) -> HashChainVerification {
     let mut walk =
         HashChainVerifier::new(noted.map(|head| AuditChainHeadHash::parse(head).unwrap()));
     let mut after = None;

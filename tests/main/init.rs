@@ -15,17 +15,17 @@ mod totals;
 use discover::{
     Basis, DatabaseInspector, DiscoveredDatabase, ProposedDatabaseMapping, ProposedTableMapping,
 };
+use engine::service_store::ServiceStore;
 use mapping::ColumnRoleSource;
 use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 use crate::support::command::Place;
 use crate::support::shop_builder::unmapped_database;
 
 async fn found(tables: &str) -> DiscoveredDatabase {
     let (_database, reader) = unmapped_database(tables).await;
-    let store = PgStore::new(StoreOptions::new(reader));
+    let store = ServiceStore::new(StoreOptions::new(reader));
     let mut inspector = DatabaseInspector::open(&store).await.unwrap();
     inspector.discover().await
 }

@@ -21,11 +21,11 @@ use std::sync::Arc;
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
+use engine::service_store::ServiceStore;
 use payments::policy::Policy;
 use payments::time::Seconds;
 use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 use serde_json::{Value, json};
-use store::postgres::PgStore;
 
 use crate::support::acting::described;
 use crate::support::shop_builder::ShopBuilder;
@@ -118,10 +118,10 @@ impl Shop {
         self.ground.run(&update).await;
     }
 
-    fn store(&self) -> Arc<PgStore> {
+    fn store(&self) -> Arc<ServiceStore> {
         let mut options = self.ground.options();
         options.mapping = Some(Arc::new(described(MAPPING)));
-        Arc::new(PgStore::new(options))
+        Arc::new(ServiceStore::new(options))
     }
 
     fn reconciler(&self) -> Reconciler {
@@ -144,7 +144,7 @@ fn order_intent(name: &str, status: &str, order: Option<u32>, ago: i64) -> Value
     with_fields(intent(name, 500, status), &fields)
 }
 
-fn reconciler(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Reconciler {
+fn reconciler(stripe: &Stripe, databases: Vec<(String, Arc<ServiceStore>)>) -> Reconciler {
     once(setup(stripe, databases))
 }
 
@@ -155,7 +155,7 @@ fn once(setup: ProviderAccountSetup) -> Reconciler {
     )
 }
 
-fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> ProviderAccountSetup {
+fn setup(stripe: &Stripe, databases: Vec<(String, Arc<ServiceStore>)>) -> ProviderAccountSetup {
     ProviderAccountSetup {
         provider: Arc::new(stripe.adapter("stripe")),
         other_providers: Vec::new(),

@@ -11,12 +11,12 @@ use std::sync::Arc;
 
 use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::lookup::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
+use engine::service_store::ServiceStore;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::{Operator, RecordId};
 use payments::query::ProviderLookUpQuery;
 use provider::HttpProvider;
 use serde_json::{Value, json};
-use store::postgres::PgStore;
 
 use crate::support::command::Place;
 use crate::support::shop_builder::ShopBuilder;
@@ -60,7 +60,7 @@ const MAPPING: &str = r#"
 struct Shop {
     ground: Ground,
     stripe: Stripe,
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
 }
 
 impl Shop {

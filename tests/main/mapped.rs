@@ -16,12 +16,12 @@ mod writes;
 
 use std::sync::Arc;
 
+use engine::service_store::ServiceStore;
 use monitor::alarm::Level;
 use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::Money;
 use reconcile::rule::{RuleCheckCoverage, RuleState};
-use store::postgres::PgStore;
 use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::SearchTerm;
 
@@ -31,7 +31,7 @@ use crate::support::model::alarms::{assess, line};
 use crate::support::store::{Ground, Tables};
 
 /// A database with these tables, and the console on it with this description.
-async fn opened(tables: &str, described: &str) -> (Ground, PgStore) {
+async fn opened(tables: &str, described: &str) -> (Ground, ServiceStore) {
     let mut ground = Ground::new(Tables::Plain).await;
     ground
         .run("CREATE SCHEMA shop; SET search_path = shop")
@@ -40,11 +40,11 @@ async fn opened(tables: &str, described: &str) -> (Ground, PgStore) {
     ground.run("GRANT USAGE ON SCHEMA shop TO PUBLIC; GRANT SELECT ON ALL TABLES IN SCHEMA shop TO PUBLIC").await;
     let mut options = ground.options();
     options.mapping = Some(Arc::new(self::described(described)));
-    (ground, PgStore::new(options))
+    (ground, ServiceStore::new(options))
 }
 
 /// What a poll says once every rule has read the whole table.
-async fn audited(store: &PgStore) -> Snapshot {
+async fn audited(store: &ServiceStore) -> Snapshot {
     store.poll().await.unwrap();
     while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
     store.poll().await.unwrap()

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 
 use demo::provider::{ChargeResponseDelivery, MockChargeBehaviour};
 use demo::sql;
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::log::RefusedActionEvent;
 use mapping::named_query::NamedQuery;
 use pgconnect::ConnectionPoolingMode;
 use sqlx::{AssertSqlSafe, ConnectOptions, Row};
 use store::options::CONSOLE_APPLICATION_NAME;
-use store::postgres::PgStore;
 use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::{SearchTerm, SearchTermQueue};
 
@@ -259,7 +259,7 @@ async fn at_the_start_a_role_with_rights_too_many_is_told_which() {
     let mut shop = Shop::open("rights", by_hand()).await;
     let login = shop.login("kim").await;
     let role = sql::quote_identifier(&login.name);
-    let facts = PgStore::new(Shop::store_options(shop.options(&login)))
+    let facts = ServiceStore::new(Shop::store_options(shop.options(&login)))
         .connect()
         .await
         .unwrap();
@@ -309,7 +309,7 @@ async fn at_the_start_a_role_with_rights_too_many_is_told_which() {
     ];
     for (grant, output) in extra {
         shop.run(&grant).await;
-        let facts = PgStore::new(Shop::store_options(shop.options(&login)))
+        let facts = ServiceStore::new(Shop::store_options(shop.options(&login)))
             .connect()
             .await
             .unwrap();

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use engine::service_store::ServiceStore;
 use mapping::named_query::NamedQuery;
 use mapping::profile::{PreparedRule, QueryProfile, SchemaInstallLevel};
 use sqlx::{
@@ -11,7 +12,6 @@ use sqlx::{
     TypeInfo as _,
 };
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use store::schema::install;
 
 use crate::support::store::{Ground, Tables, demo, policy};
@@ -83,7 +83,7 @@ async fn missing_indexes_are_named_with_the_statement_that_makes_them() {
 async fn a_superuser_is_told_so() {
     let ground = Ground::new(Tables::Installed).await;
     let options = StoreOptions::new(ground.database.admin_options());
-    let facts = PgStore::new(options).connect().await.unwrap();
+    let facts = ServiceStore::new(options).connect().await.unwrap();
     let rights = facts.excess_rights.value().unwrap();
     assert!(
         rights.iter().any(|right| right.starts_with("SUPERUSER")),

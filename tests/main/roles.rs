@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 
+use engine::service_store::ServiceStore;
 use payments::environment::{Environment, EnvironmentKind};
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Executor, PgConnection, Row};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 use crate::support::orders::{FunctionResult, call, intent, order, over};
 use crate::support::store::{Ground, Tables};
@@ -144,7 +144,7 @@ async fn a_reader_reads() {
         refused(&mut reader, statement).await;
     }
     assert_eq!(ground.text(EVERYTHING).await, before);
-    let facts = PgStore::new(StoreOptions::new(ground.database.login_options(&login)));
+    let facts = ServiceStore::new(StoreOptions::new(ground.database.login_options(&login)));
     assert_eq!(
         facts.connect().await.unwrap().excess_rights.value(),
         Some(&Vec::new()),
@@ -423,7 +423,7 @@ async fn production(ground: &mut Ground) -> StoreOptions {
 async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
     let mut ground = Ground::new(Tables::Installed).await;
     let options = production(&mut ground).await;
-    let facts = PgStore::new(options.clone()).connect().await.unwrap();
+    let facts = ServiceStore::new(options.clone()).connect().await.unwrap();
     assert_eq!(
         facts.read_only, None,
         "an operator and nothing else may act"
@@ -432,22 +432,17 @@ async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
     ground
         .run(&format!("GRANT UPDATE ON payments TO {role}"))
         .await;
-    let store = PgStore::new(options.clone());
+    let store = ServiceStore::new(options.clone());
     let why = store.connect().await.unwrap().read_only.expect("read only");
     assert!(
         why.contains("UPDATE on public.payments") && why.contains("unstuck_operator"),
         "{why}"
     );
     // Reading goes on, and with it lookups: what they need is the record.
-    let snapshot = store::postgres::PgStore::poll(&store).await.unwrap();
+    let snapshot = store.poll().await.unwrap();
     assert!(snapshot.stuck.value().is_some());
     let id = payments::ids::RecordId::new("acme", "k-102");
-    assert!(
-        store::postgres::PgStore::load_record_with_history(&store, &id)
-            .await
-            .unwrap()
-            .is_some()
-    );
+    assert!(store.load_record_with_history(&id).await.unwrap().is_some());
     // Nothing is written either, not even that something was refused.
     let rows = ground
         .number("SELECT count(*) FROM unstuck.action_log")
@@ -458,11 +453,7 @@ async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
         what: "typed: rm".to_owned(),
         target: None,
     };
-    assert!(
-        store::postgres::PgStore::log_refused_command(&store, &event)
-            .await
-            .is_err()
-    );
+    assert!(store.log_refused_command(&event).await.is_err());
     assert_eq!(
         ground
             .number("SELECT count(*) FROM unstuck.action_log")
@@ -472,7 +463,7 @@ async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
     // The superuser is the worst of them.
     let mut root = StoreOptions::new(ground.database.admin_options());
     root.environment.clone_from(&options.environment);
-    let why = PgStore::new(root)
+    let why = ServiceStore::new(root)
         .connect()
         .await
         .unwrap()
@@ -486,7 +477,7 @@ async fn in_production_only_usable_privileges_count_and_the_owner_can_accept_har
     let mut ground = Ground::new(Tables::Installed).await;
     let options = production(&mut ground).await;
     let read_only = async || {
-        PgStore::new(options.clone())
+        ServiceStore::new(options.clone())
             .connect()
             .await
             .unwrap()
@@ -533,8 +524,13 @@ async fn in_production_only_usable_privileges_count_and_the_owner_can_accept_har
 async fn in_production_a_function_that_is_not_offered_is_a_right_too_many() {
     let mut ground = Ground::new(Tables::Installed).await;
     let options = production(&mut ground).await;
-    let role =
-        demo::sql::quote_identifier(&PgStore::new(options.clone()).connect().await.unwrap().role);
+    let role = demo::sql::quote_identifier(
+        &ServiceStore::new(options.clone())
+            .connect()
+            .await
+            .unwrap()
+            .role,
+    );
     for (grant, revoke, named) in [
         (
             format!("GRANT EXECUTE ON FUNCTION unstuck.set_approval_limit(text, bigint) TO {role}"),
@@ -560,7 +556,7 @@ async fn in_production_a_function_that_is_not_offered_is_a_right_too_many() {
         ),
     ] {
         ground.run(&grant).await;
-        let why = PgStore::new(options.clone())
+        let why = ServiceStore::new(options.clone())
             .connect()
             .await
             .unwrap()
@@ -569,7 +565,7 @@ async fn in_production_a_function_that_is_not_offered_is_a_right_too_many() {
         assert!(why.contains(named), "{why}");
         ground.run(&revoke).await;
         assert_eq!(
-            PgStore::new(options.clone())
+            ServiceStore::new(options.clone())
                 .connect()
                 .await
                 .unwrap()
@@ -593,7 +589,7 @@ async fn in_production_rights_that_are_not_known_are_too_many() {
         "elsewhere the doctor says so, and work goes on"
     );
     let options = production(&mut ground).await;
-    let why = PgStore::new(options)
+    let why = ServiceStore::new(options)
         .connect()
         .await
         .unwrap()
@@ -626,7 +622,7 @@ async fn when_console_and_database_disagree_about_the_environment_the_console_re
             kind,
         });
         assert_eq!(
-            PgStore::new(options)
+            ServiceStore::new(options)
                 .connect()
                 .await
                 .unwrap()

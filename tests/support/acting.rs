@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput, plan_requested_action};
@@ -16,7 +17,6 @@ use payments::evidence::{
 use payments::ids::{Operator, ProviderName, ProviderRef, RecordId};
 use payments::policy::OperatorContext;
 use payments::time::Now;
-use store::postgres::PgStore;
 
 use super::store::{demo, policy};
 
@@ -57,7 +57,7 @@ pub fn arm(request: RequestedAction, facts: &RecordWithHistory) -> (Armed, Vec<P
 }
 
 /// Asks the provider, which has one charge, and stores what it said.
-pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordWithHistory {
+pub async fn found_paid(store: &ServiceStore, id: &RecordId) -> RecordWithHistory {
     let before = store
         .load_record_with_history(id)
         .await
@@ -113,7 +113,7 @@ pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordWithHistory {
 }
 
 /// Reads the record, and does what is asked.
-pub async fn act(store: &PgStore, id: &RecordId, request: RequestedAction) -> Outcome {
+pub async fn act(store: &ServiceStore, id: &RecordId, request: RequestedAction) -> Outcome {
     store
         .execute_guarded_change(
             arm(

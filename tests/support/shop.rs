@@ -21,6 +21,7 @@ use console::msg::{BulkTaskResponse, Msg, OperatorActionResult, PlanDialogRespon
 use engine::clock;
 use engine::lookup::account;
 use engine::lookup::account::ProviderAccountContext;
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
@@ -32,7 +33,6 @@ use serde_json::{Value, json};
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection, PgPool};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use tokio::sync::{Notify, OnceCell, mpsc, watch};
 use unstuck::demo::demo_policy;
 use unstuck::shell::act::{EffectRunner, LookupStorage};
@@ -514,16 +514,16 @@ impl Drop for Shop {
 
 /// A person at a console: store, provider and the hands that carry effects out.
 pub struct Console {
-    pub store: Arc<PgStore>,
+    pub store: Arc<ServiceStore>,
     pub context: OperatorContext,
     hands: EffectRunner,
     answers: mpsc::Receiver<Msg>,
-    _keep: watch::Sender<Option<Arc<PgStore>>>,
+    _keep: watch::Sender<Option<Arc<ServiceStore>>>,
 }
 
 impl Console {
     pub async fn open(operator: &str, options: StoreOptions, adapter: HttpProvider) -> Self {
-        let store = Arc::new(PgStore::new(options));
+        let store = Arc::new(ServiceStore::new(options));
         let facts = store.connect().await.expect("a connection");
         assert_eq!(facts.read_only, None);
         let name = adapter.name().clone();
@@ -537,7 +537,7 @@ impl Console {
                 .collect(),
         };
         let (send, answers) = mpsc::channel(16);
-        let port: Arc<PgStore> = store.clone();
+        let port: Arc<ServiceStore> = store.clone();
         let (keep, slot) = watch::channel(Some(port));
         let provider = ProviderAccountContext::new(account::ProviderAccountSetup::in_memory(
             Arc::new(adapter),

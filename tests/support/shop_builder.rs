@@ -4,10 +4,10 @@
 
 use std::sync::Arc;
 
+use engine::service_store::ServiceStore;
 use sqlx::ConnectOptions as _;
 use sqlx::postgres::PgConnectOptions;
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use store::schema::install::{CitusWrites, execute_install_script, generate_install_script};
 
 use super::acting::described;
@@ -85,10 +85,10 @@ impl ShopBuilder {
     }
 
     /// Returns a store for tests that call the engine without the binary.
-    pub fn store(&self) -> Arc<PgStore> {
+    pub fn store(&self) -> Arc<ServiceStore> {
         let mut options = self.ground.options();
         options.mapping = Some(Arc::new(described(&self.config)));
-        Arc::new(PgStore::new(options))
+        Arc::new(ServiceStore::new(options))
     }
 
     /// Returns a machine with the database's first login.

@@ -2,13 +2,13 @@
 
 use demo::cluster::{Cluster, TemporaryDatabase};
 use demo::sql;
+use engine::service_store::ServiceStore;
 use mapping::library;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::policy::{Policy, RuleParameters};
 use payments::time::Seconds;
 use sqlx::{ConnectOptions as _, Connection, PgConnection};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use store::schema::install;
 use tokio::sync::OnceCell;
 
@@ -189,8 +189,8 @@ impl Ground {
         options
     }
 
-    pub fn store(&self) -> PgStore {
-        PgStore::new(self.options())
+    pub fn store(&self) -> ServiceStore {
+        ServiceStore::new(self.options())
     }
 
     /// The console's login as an address, for the real binary.

@@ -14,5 +14,6 @@ pub mod lookup;
 pub mod readiness;
 pub mod rehearse;
 pub mod report;
+pub mod service_store;
 pub mod support;
 pub mod watch;

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::missed_event::{explain_findings, read_endpoint};
+use crate::service_store::ServiceStore;
 use crate::watch::item_storage::LocalState;
 pub use databases::MAX_CLOCK_SKEW;
 pub(crate) use databases::SharedDatabases;
@@ -37,7 +38,6 @@ use slices::SliceQueue;
 use steps::{ListingUser, ReconciliationWorker, Stretch};
 pub(crate) use storage::ReconciliationStorage;
 pub use storage::storage_key;
-use store::postgres::PgStore;
 
 mod by_row;
 mod databases;
@@ -185,7 +185,7 @@ impl Reconciler {
     }
 
     async fn run(&mut self) {
-        let stores: Vec<Arc<PgStore>> = self.databases.stores().cloned().collect();
+        let stores: Vec<Arc<ServiceStore>> = self.databases.stores().cloned().collect();
         let mut writes: Vec<_> = stores
             .iter()
             .map(|store| store.subscribe_to_write_notifications())
@@ -311,7 +311,7 @@ impl Reconciler {
         let offered = self.candidates.borrow().clone();
         let before = std::mem::replace(&mut self.taken_candidates, offered.clone());
         let mut has_any = false;
-        let stores: Vec<Arc<PgStore>> = self.databases.stores().cloned().collect();
+        let stores: Vec<Arc<ServiceStore>> = self.databases.stores().cloned().collect();
         for (database, (candidates, store)) in offered.iter().zip(stores).enumerate() {
             if before.get(database) == Some(candidates) {
                 continue;

@@ -21,13 +21,13 @@ use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use crate::lookup::missed_event::{FinishedLookup, add_events};
 use crate::lookup::paid_siblings::add_charges_of_paid_siblings;
+use crate::service_store::ServiceStore;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
-use store::postgres::PgStore;
 
 /// The reason why a provider lookup could not be made.
 #[derive(Debug, thiserror::Error)]
@@ -63,7 +63,7 @@ pub struct LookupRequest<'a> {
 
 impl<'a> LookupRequest<'a> {
     pub fn for_idempotency_record(
-        store: &PgStore,
+        store: &ServiceStore,
         record: &'a mut RecordWithHistory,
         operator: &Operator,
     ) -> Self {
@@ -118,7 +118,7 @@ pub(crate) fn has_adapter(
 /// Looks up payments, and returns the results in the same order. A list of charges that covers
 /// several of them is fetched only once.
 pub async fn look_up_payments(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     requests: Vec<LookupRequest<'_>>,
     freshness: EvidenceFreshness,
@@ -149,7 +149,7 @@ pub async fn look_up_payments(
 
 /// Calls [`look_up_payments`] for idempotency records that were just read, and returns each with its result.
 pub async fn look_up_idempotency_records(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     operator: &Operator,
     mut records: Vec<RecordWithHistory>,
@@ -183,7 +183,7 @@ pub async fn look_up_idempotency_records(
 }
 
 async fn look_up_in_settlement_reports(
-    store: &PgStore,
+    store: &ServiceStore,
     request: LookupRequest<'_>,
 ) -> Result<Evidence, LookupError> {
     let name = request.provider.ok_or(LookupError::ProviderNotKnown)?;
@@ -201,7 +201,7 @@ async fn look_up_in_settlement_reports(
 type LookupInProgress<'a> = (&'a mut RecordWithHistory, &'a mut Evidence);
 
 async fn look_up_at_provider(
-    store: &PgStore,
+    store: &ServiceStore,
     account: &ProviderAccountContext,
     mut requests: Vec<LookupRequest<'_>>,
     freshness: EvidenceFreshness,
@@ -258,7 +258,7 @@ fn pair_results_with_records<'a>(
 
 /// Repeats the provider lookups whose response has revealed an id that our rows lack, such as the order's.
 async fn repeat_with_new_ids(
-    store: &PgStore,
+    store: &ServiceStore,
     account: &ProviderAccountContext,
     all: Vec<LookupInProgress<'_>>,
     freshness: EvidenceFreshness,
@@ -281,7 +281,7 @@ async fn repeat_with_new_ids(
 }
 
 fn provider_query_for_record(
-    store: &PgStore,
+    store: &ServiceStore,
     record: &RecordWithHistory,
     operator: &Operator,
 ) -> ProviderLookUpQuery {
@@ -292,10 +292,10 @@ fn provider_query_for_record(
 /// Rereads from the database each idempotency record for which its provider lookup has revealed new ids, and returns
 /// those records with their lookups. If a record cannot be read, its lookup is marked as incomplete.
 async fn reread_payments_with_new_ids<'a>(
-    store: &PgStore,
+    store: &ServiceStore,
     mut all: Vec<LookupInProgress<'a>>,
 ) -> Vec<LookupInProgress<'a>> {
-    all.retain(|(record, evidence)| store.cache_ids_from_provider_lookup(&record.detail, evidence));
+    all.retain(|(record, evidence)| store.learn_from_lookup(&record.detail, evidence));
     if all.is_empty() {
         return all;
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::clock;
+use crate::service_store::ServiceStore;
 use crate::watch::item_storage::{ItemStorage, LocalState, StorageError};
 use monitor::readiness::Readiness;
 use monitor::readiness::comparison::{Attempt, Comparison, Occasion};
@@ -19,7 +20,6 @@ use payments::policy::OperatorContext;
 use payments::time::Instant;
 use reconcile::OpenItems;
 use store::inspect::readiness::{CatalogueReadiness, SUBJECT};
-use store::postgres::PgStore;
 
 /// How long a comparison may delay `check`, a plan, and a command that a person runs to set things up.
 const CHECK_TIME_LIMIT: Duration = Duration::from_secs(30);
@@ -27,7 +27,7 @@ const PLAN_TIME_LIMIT: Duration = Duration::from_secs(10);
 const SETUP_TIME_LIMIT: Duration = Duration::from_mins(10);
 
 pub struct ReadinessCheck {
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
     context: OperatorContext,
     storage: ItemStorage<Comparison>,
     latest: watch::Sender<Option<Result<Readiness, StoreError>>>,
@@ -37,7 +37,7 @@ impl ReadinessCheck {
     pub fn new(
         local: &LocalState,
         environment: &str,
-        store: Arc<PgStore>,
+        store: Arc<ServiceStore>,
         context: OperatorContext,
     ) -> Self {
         let databases = [(environment.to_owned(), Arc::clone(&store))];

@@ -1,9 +1,12 @@
 //! Rehearses resumes on the payments that the service has finished itself. It only reads.
 //!
 //! The real lookup and recovery table run on a store that reads those payments as a crash would have left them
-//! (`store::rewinding`), so neither has a case for the rehearsal.
+//! ([`SimulatedCrash`]), so neither has a case for the rehearsal.
 
+mod crash;
 mod events;
+
+pub(crate) use crash::SimulatedCrash;
 
 use std::collections::BTreeMap;
 use std::slice;
@@ -49,11 +52,13 @@ pub struct Rehearsal {
 }
 
 impl Rehearsal {
-    /// Starts a rehearsal by sampling payments that the service completed itself. The session's store must not be used
-    /// for anything else afterwards.
+    /// Starts a rehearsal by sampling payments that the service completed itself.
     pub async fn begin(session: &OperatorSession) -> Result<Self, StoreError> {
+        let store = &session.store;
+        let read_records =
+            |ids: Vec<RecordId>| async move { store.load_records_with_history(&ids).await };
         Ok(Self {
-            history: Box::pin(session.store.sample_service_history()).await?,
+            history: Box::pin(store.sample_service_history(read_records)).await?,
             results: Vec::new(),
             footprint: None,
             uncalibrated: BTreeMap::new(),
@@ -285,8 +290,8 @@ async fn look_up_after_simulated_crash(
     operations: &[SampledPaymentOperation],
     crash: CrashModel,
 ) -> Result<Vec<(RehearsedLookUpResult, Option<Evidence>)>, StoreError> {
-    let OperatorSession { store, context, .. } = session;
-    store.simulate_crash(operations, crash);
+    let context = &session.context;
+    let store = &session.store.after(SimulatedCrash::new(operations, crash));
     let ids: Vec<RecordId> = operations
         .iter()
         .map(|one| one.detail.record.id.clone())

@@ -11,7 +11,7 @@ use mapping::own_rules::RuleSettings;
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
 use payments::policy::Policy;
-use pgconnect::{ConnectionPoolingMode, DatabaseSession, PgConnectionSettings};
+use pgconnect::{ConnectError, ConnectionPoolingMode, DatabaseSession, PgConnectionSettings};
 
 /// The application name of every console connection.
 pub const CONSOLE_APPLICATION_NAME: &str = "unstuck";
@@ -103,7 +103,7 @@ impl StoreOptions {
         &self,
         application: &str,
     ) -> Result<DatabaseSession, StoreError> {
-        match &self.server {
+        let opened = match &self.server {
             // Boxed: everything that ever connects would carry its size.
             ConnectionTarget::Address(address) => {
                 Box::pin(address.open_session(application, self.connect_within)).await
@@ -116,7 +116,13 @@ impl StoreOptions {
                 ))
                 .await
             }
-        }
+        };
+        opened.map_err(|error| match error {
+            ConnectError::Unreachable { why } => StoreError::Unreachable { why },
+            ConnectError::Refused { sqlstate, meaning } => {
+                StoreError::Database { sqlstate, meaning }
+            }
+        })
     }
 
     fn with_default_settings(server: ConnectionTarget) -> Self {

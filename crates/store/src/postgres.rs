@@ -12,11 +12,9 @@ use tokio::time::Instant;
 
 use crate::act::cut_off::InterruptedGuardedCall;
 use crate::act::write_session::IdleSession;
-use crate::discovered_ids::DiscoveredIdsByRecord;
 use crate::inspect::connect;
 use crate::inspect::connect::{DatabaseInspection, InspectionStatus, QueryTransaction};
 use crate::options::{StoreClientKind, StoreOptions};
-use crate::rewinding::SimulatedCrashState;
 use crate::rows::Field;
 use crate::sql::reading::{
     LONG_READ_TIMEOUT, PrefetchRequests, QueryPlanCaching, ReadOnlyConnection,
@@ -39,8 +37,6 @@ pub struct PgStore {
     pub(super) cut_off: std::sync::Mutex<VecDeque<InterruptedGuardedCall>>,
     pub(super) background_connection: Mutex<Option<ReadOnlyConnection>>,
     pub(super) idle_write_session: std::sync::Mutex<Weak<IdleSession>>,
-    pub(super) operations: std::sync::Mutex<DiscoveredIdsByRecord>,
-    pub(super) rewound: std::sync::Mutex<Box<SimulatedCrashState>>,
     /// Signals each change or acknowledgement that was sent from here, and each change by others that was reported.
     pub(super) writes: watch::Sender<()>,
     pub(super) scan_results: watch::Sender<()>,
@@ -81,8 +77,6 @@ impl PgStore {
             cut_off: std::sync::Mutex::default(),
             background_connection: Mutex::default(),
             idle_write_session: std::sync::Mutex::default(),
-            operations: std::sync::Mutex::default(),
-            rewound: std::sync::Mutex::default(),
             writes: watch::Sender::default(),
             scan_results: watch::Sender::default(),
             inspecting: Mutex::default(),

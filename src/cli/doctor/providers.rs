@@ -5,17 +5,17 @@ use super::{DoctorCheckOutcome, DoctorFinding};
 use crate::cli::connect;
 use config::settings::Settings;
 use engine::lookup::calibration::calibrate_provider;
+use engine::service_store::ServiceStore;
 use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::LookUpCalibrationResult;
 use payments::ids::ProviderName;
 use pgconnect::EnvVarReader;
 use provider::{Adapter, HttpProvider, KeyReadPermission, ProviderSetupError};
-use store::postgres::PgStore;
 
 /// Checks every configured provider and returns the results. `store` is absent when the database could not be reached.
 pub(super) async fn check_providers(
     settings: &Settings,
-    store: Option<&PgStore>,
+    store: Option<&ServiceStore>,
     variable: EnvVarReader<'_>,
 ) -> Vec<DoctorFinding> {
     let opened = connect::open_configured_providers(settings, variable);

@@ -2,17 +2,17 @@
 
 use config::settings::Settings;
 use document::{Document, Text};
+use engine::service_store::ServiceStore;
 use payments::environment::EnvironmentKind;
 use payments::money::Money;
 use rehearsal::history::PaymentHistorySample;
-use store::postgres::PgStore;
 
 use crate::cli::install::INSTALL_URL_VARIABLE;
 
 /// Adds the commands as details, and returns the main one. It adds nothing if this configuration is installed.
 pub async fn add_commands(
     page: &mut Document,
-    store: &PgStore,
+    store: &ServiceStore,
     settings: &Settings,
     approval_limit: Option<&Money>,
 ) -> Option<String> {

@@ -12,13 +12,13 @@ use discover::presets::{self, Preset, PresetMatch};
 use discover::write::finish::Finish;
 use discover::{STRIPE, provider_section, write};
 use engine::lookup::calibration::calibrate_provider;
+use engine::service_store::ServiceStore;
 use payments::calibration::ProviderCalibrationReport;
 use payments::environment::LiveOrTestMode;
 use payments::evidence::LookUpCalibrationResult;
 use payments::links::{ChargeFieldLinks, FurtherLinks};
 use provider::Adapter;
 use rehearsal::report::RehearsalReport;
-use store::postgres::PgStore;
 use toml_edit::DocumentMut;
 
 impl InitCommandContext<'_> {
@@ -26,7 +26,7 @@ impl InitCommandContext<'_> {
     /// left alone.
     pub async fn apply_matching_preset(
         &self,
-        store: &PgStore,
+        store: &ServiceStore,
         settings: &Settings,
         out: &mut Out<'_>,
     ) -> Result<Option<Outcome>, Failure> {
@@ -106,7 +106,7 @@ impl InitCommandContext<'_> {
     async fn append_preset_mapping(
         &self,
         presets: Vec<Preset>,
-        store: &PgStore,
+        store: &ServiceStore,
         settings: &Settings,
         text: &mut String,
         out: &mut Out<'_>,

@@ -3,6 +3,7 @@
 use config::settings::Settings;
 use discover::write;
 use document::{Document, Text, Tone};
+use engine::service_store::ServiceStore;
 use mapping::finish::DirectWriteAction;
 use mapping::{ColumnRoleSource, Mapping, Relation, RelationMapping};
 use monitor::remark::Remark;
@@ -12,7 +13,6 @@ use payments::time::{age, format_duration};
 use reconcile::rule::{RuleReport, RuleState};
 use rehearsal::history::RehearsedRecoveryStep;
 use rehearsal::report::RehearsalReport;
-use store::postgres::PgStore;
 
 use super::resume::{Off, Outcome};
 use super::setup::InitCommandContext;
@@ -119,7 +119,7 @@ async fn save_and_summarise(
 /// Returns the way on, and adds the commands that install a `[finish]` which works.
 async fn next_command(
     page: &mut Document,
-    store: &PgStore,
+    store: &ServiceStore,
     settings: &Settings,
     outcome: &Outcome,
 ) -> Option<Text> {

@@ -193,7 +193,7 @@ fn configuration_hash(settings: &Settings) -> String {
         ])
     });
     hash_plan_parts(&[
-        &Mapping::fingerprint_text(mapping),
+        Mapping::fingerprint_text(mapping).as_str(),
         finish.map_or("", |finish| &finish.definition),
         &join_length_prefixed(providers),
         &settings

@@ -7,6 +7,8 @@ use guard::approval::ResumeRequest;
 use guard::record_history::RecordWithHistory;
 use payments::command_line::CommandLine;
 use payments::money::Money;
+use payments::next_step::NextStep;
+use payments::next_step::Reason;
 use payments::record::RecordStatus;
 use payments::recovery::{Decision, RecoveryStep};
 use payments::time::{self, Instant, format_timestamp};

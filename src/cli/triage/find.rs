@@ -6,11 +6,11 @@ use super::choices::Choices;
 use crate::cli::out::Failure;
 use engine::clock;
 use engine::lookup::account::ProviderAccountContext;
+use engine::service_store::ServiceStore;
 use engine::support::customer_search;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use safetext::mask::SensitiveDataMasker;
-use store::postgres::PgStore;
 use triage::candidates::{
     MAX_SEARCH_CANDIDATES, MatchedField, PaymentSearchMatch, SearchMatchKind,
 };
@@ -175,7 +175,7 @@ impl<'a> Search<'a> {
 
     /// Tries every search term, in the order of [`SearchTermQueue`]. The providers are asked about e-mail addresses.
     pub(super) async fn run(
-        store: &PgStore,
+        store: &ServiceStore,
         providers: &[Arc<ProviderAccountContext>],
         question: Question<'a>,
     ) -> Result<Self, TriageSearchError> {

@@ -10,6 +10,7 @@ use super::provider_id;
 use crate::cli::connect;
 use config::settings::Settings;
 use engine::lookup::account::ProviderAccountContext;
+use engine::service_store::ServiceStore;
 use engine::support::inquiry::{SupportCaseData, look_up_support_case_payments};
 use engine::support::payer::list_charges_of_payer;
 use payments::command_line::CommandLine;
@@ -17,7 +18,6 @@ use payments::ids::RecordId;
 use payments::policy::OperatorContext;
 use pgconnect::EnvVarReader;
 use safetext::mask::SensitiveDataMasker;
-use store::postgres::PgStore;
 use triage::case::{Charge, ProviderLookupSummary, SupportCase};
 use triage::inquiry::summarise_provider_lookups;
 use triage::verdict::{SupportCaseVerdict, decide_support_case_verdict};
@@ -29,7 +29,7 @@ pub(super) struct TriagedSupportCase {
     command: CommandLine,
     pub case: SupportCase,
     pub triage: SupportCaseVerdict,
-    pub store: Arc<PgStore>,
+    pub store: Arc<ServiceStore>,
     pub providers: Vec<Arc<ProviderAccountContext>>,
     pub context: OperatorContext,
     /// A message for each provider lookup that failed or proved nothing.
@@ -101,7 +101,7 @@ pub(super) async fn find_and_triage_case(
 ) -> Result<TriagedSupportCase, TriageSearchError> {
     let store = connect::build_store_for_command(settings)
         .map_err(|error| TriageSearchError::NotKnown(error.to_string()))?;
-    let store: Arc<PgStore> = Arc::new(store);
+    let store: Arc<ServiceStore> = Arc::new(store);
     let question = question(args, what);
     let asks = question.lookup == Lookup::On;
     let (providers, mut unanswered) = if asks {
@@ -201,7 +201,7 @@ pub(super) async fn find_and_triage_case(
 
 /// Loads the support case that covers the given idempotency records, and returns it with the id of the first record.
 async fn read_support_case_for_records(
-    store: &PgStore,
+    store: &ServiceStore,
     ids: &[RecordId],
     what: &str,
 ) -> Result<(SupportCaseData, RecordId), TriageSearchError> {

@@ -7,10 +7,11 @@ use super::args::TriageArgs;
 use super::gather::TriagedSupportCase;
 use crate::cli::format_timestamp;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
+use payments::cause::DoubleChargeCause;
 use payments::money::Totals;
 use payments::time::Instant;
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
-use triage::verdict::{DoubleChargeCause, DoubleChargeVerdict};
+use triage::verdict::DoubleChargeVerdict;
 
 /// Returns the record's id, or the provider id of a charge that is not in our database.
 fn record_or_charge_id(other: &AffectedPurchase) -> String {

@@ -7,16 +7,16 @@ use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
 use engine::lookup::account::ProviderAccountContext;
 use engine::lookup::rowless;
+use engine::service_store::ServiceStore;
 use engine::support::find_charge::{FoundCharge, find_charge};
 use payments::ids::ProviderRef;
-use store::postgres::PgStore;
 use triage::candidates::PaymentSearchMatch;
 use triage::case::{Charge, ProviderLookupResult, ProviderLookupSummary, SupportCase};
 use triage::search_term::{SearchTermQueue, extract_provider_ids};
 
 /// Returns the first charge in the text that a provider knows, or else the charge without a row that the text names.
 pub(super) async fn find_charge_named_in_text(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     question: Question<'_>,
 ) -> Result<Option<FoundCharge>, TriageSearchError> {
@@ -51,7 +51,7 @@ pub(super) async fn find_charge_named_in_text(
 
 /// Returns the charges without a row whose order or payer the text names, as of the last comparison.
 pub(super) async fn find_rowless_charges(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     what: &str,
 ) -> Result<Vec<PaymentSearchMatch>, TriageSearchError> {
@@ -61,7 +61,7 @@ pub(super) async fn find_rowless_charges(
 }
 
 async fn first_known_charge(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     ids: Vec<ProviderRef>,
 ) -> Result<Option<FoundCharge>, TriageSearchError> {

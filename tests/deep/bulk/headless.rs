@@ -9,12 +9,12 @@ use console::dialog::steps::DialogPhase;
 use console::keys::key::{Chord, Key};
 use console::{ConsoleSettings, Model, Msg, WriteMode, update};
 use engine::clock;
+use engine::service_store::ServiceStore;
 use guard::saved_plan::PlanStepStatus;
 use payments::ids::{Operator, ProviderName};
 use payments::policy::OperatorContext;
 use payments::time::Seconds;
 use sqlx::postgres::PgConnectOptions;
-use store::postgres::PgStore;
 use tokio::sync::mpsc;
 use unstuck::demo::demo_policy;
 use unstuck::shell::act::{EffectRunner, LookupStorage};
@@ -37,7 +37,7 @@ pub struct HeadlessConsole {
 impl HeadlessConsole {
     /// Over a way of its own to the server.
     pub fn at(shop: &Shop, operator: &str, server: PgConnectOptions) -> Self {
-        let store = Arc::new(PgStore::new(Shop::store_options(server)));
+        let store = Arc::new(ServiceStore::new(Shop::store_options(server)));
         let (output, answers) = mpsc::channel(256);
         let adapter = shop.adapter();
         let context = OperatorContext {

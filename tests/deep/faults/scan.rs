@@ -18,6 +18,7 @@ const WAY: &[&str] = &[
     "crates/store/src/audit/history.rs",
     "crates/store/src/watch/poll/rules/one_record.rs",
     "crates/engine/src/lookup.rs",
+    "crates/engine/src/service_store.rs",
     "crates/engine/src/lookup/other_purchases.rs",
     "crates/store/src/operations/other_purchases.rs",
     "crates/engine/src/lookup/paid_siblings.rs",

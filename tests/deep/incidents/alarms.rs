@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use demo::incident::{ActualChargeOutcome, ResolutionCheckResult, SimulatedIncidentRecords};
 use demo::world::DemoEnvironment;
+use engine::service_store::ServiceStore;
 use monitor::alarm::{self, AlarmAssessment, AlarmThresholds, Level};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use reconcile::rule::RuleState;
 use sqlx::{ConnectOptions, Connection};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use store::watch::background::BackgroundWorkOutcome;
 use unstuck::demo::demo_policy;
 
@@ -23,7 +23,7 @@ const LIMIT: Duration = Duration::from_mins(3);
 struct Console<'w> {
     demo: &'w DemoEnvironment,
     story: SimulatedIncidentRecords,
-    store: PgStore,
+    store: ServiceStore,
 }
 
 impl<'w> Console<'w> {
@@ -33,7 +33,7 @@ impl<'w> Console<'w> {
         options.policy = demo_policy();
         options.poll_within = Duration::from_secs(20);
         options.read_within = Duration::from_secs(20);
-        let store = PgStore::new(options);
+        let store = ServiceStore::new(options);
         let facts = store.connect().await.unwrap();
         assert_eq!(facts.off, Vec::new());
         Self { demo, story, store }

@@ -2,13 +2,13 @@
 
 use demo::incident::ActualChargeOutcome;
 use demo::world::DemoEnvironment;
+use engine::service_store::ServiceStore;
 use payments::balance::ChargeOwner;
 use payments::evidence::{AbsenceCertainty, ChargeStatusClass, LookupOutcome};
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::query::ProviderLookUpQuery;
 use provider::{HttpProvider, ProviderRequestLimits, built_in_adapter};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 fn provider(demo: &DemoEnvironment) -> HttpProvider {
     let adapter = built_in_adapter("lab")
@@ -28,7 +28,7 @@ fn provider(demo: &DemoEnvironment) -> HttpProvider {
 
 pub async fn a_look_up_finds_out_the_truth_and_only_gets(demo: &DemoEnvironment) {
     let story = demo.wait_until_incident_set_up().await.unwrap();
-    let store = PgStore::new(StoreOptions::new(demo.operator_connect_options()));
+    let store = ServiceStore::new(StoreOptions::new(demo.operator_connect_options()));
     let provider = provider(demo);
     for stuck in &story.records {
         let id = RecordId::new(&*stuck.scope, &*stuck.key);

@@ -7,11 +7,11 @@ use std::time::Duration;
 use demo::incident::{ActualChargeOutcome, IncidentAffectedPayment};
 use demo::provider::ChargeStatus;
 use demo::world::DemoEnvironment;
+use engine::service_store::ServiceStore;
 use mapping::named_query::NamedQuery;
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use tempfile::TempDir;
 use unstuck::demo::demo_policy;
 
@@ -292,7 +292,7 @@ pub async fn an_ordinary_day_charges_nobody_twice(demo: &DemoEnvironment) {
     }
     let mut options = StoreOptions::new(terminal.demo.operator_connect_options());
     options.policy = demo_policy();
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     let since = store.poll().await.unwrap().db_now - Duration::from_hours(1);
     for query in NamedQuery::all() {
         if let NamedQuery::Others(cause) = query {

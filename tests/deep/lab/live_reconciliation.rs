@@ -11,6 +11,7 @@ use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
+use engine::service_store::ServiceStore;
 use futures_util::StreamExt as _;
 use payments::finding::FindingKind;
 use payments::ids::ProviderName;
@@ -20,7 +21,6 @@ use payments::time::Seconds;
 use provider::{HttpProvider, ProviderRequestLimits};
 use reconcile::{LiveReconciliationStatus, ReconciliationFinding};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 use crate::support::cluster::shared;
 use crate::support::database_watch::LogGuard;
@@ -56,7 +56,7 @@ async fn compared(
         .await
         .unwrap();
     demo.wait_until_incident_set_up().await.unwrap();
-    let store = PgStore::new(Shop::patient(StoreOptions::new(
+    let store = ServiceStore::new(Shop::patient(StoreOptions::new(
         demo.operator_connect_options(),
     )));
     let adapter = provider::built_in_adapter("lab")

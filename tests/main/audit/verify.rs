@@ -326,10 +326,7 @@ async fn a_row_without_an_end_hides_no_other() {
         LogId(8)
     );
     // The console's own lists are short all the same.
-    let log = store::postgres::PgStore::poll(&ground.store())
-        .await
-        .unwrap()
-        .log;
+    let log = ground.store().poll().await.unwrap().log;
     assert!(log.value().is_some_and(|rows| {
         rows.iter()
             .all(|row| row.reason.as_ref().is_none_or(|why| why.len() < 10_000))

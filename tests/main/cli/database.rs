@@ -1,9 +1,9 @@
 //! `unstuck install` on a real database.
 
 use demo::sql;
+use engine::service_store::ServiceStore;
 use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 use crate::support::cluster::{self, fresh_database};
 use crate::support::command::Place;
@@ -109,7 +109,7 @@ async fn the_owner_of_a_database_installs_without_a_superuser() {
         0
     );
     // The schema is what this version installs, whatever its roles are called.
-    let store = PgStore::new(StoreOptions::new(database.admin_options()));
+    let store = ServiceStore::new(StoreOptions::new(database.admin_options()));
     assert_eq!(
         store.installed_schema_differences().await.unwrap(),
         Vec::<String>::new()

@@ -1,9 +1,9 @@
 //! Privileges that differ between PostgreSQL versions, and the advice that comes with them.
 
 use demo::sql;
+use engine::service_store::ServiceStore;
 use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 use crate::support::cluster;
 use crate::support::command::{Place, Ran};
@@ -125,7 +125,7 @@ async fn an_owner_can_take_over_a_superusers_install_in_a_second_database() {
     }
     let done = install(&address);
     assert_eq!(done.code, 0, "{done:?}");
-    let store = PgStore::new(StoreOptions::new(ground.database.admin_options()));
+    let store = ServiceStore::new(StoreOptions::new(ground.database.admin_options()));
     assert_eq!(
         store.installed_schema_differences().await.unwrap(),
         Vec::<String>::new()

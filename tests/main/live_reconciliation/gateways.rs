@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
 use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
+use engine::service_store::ServiceStore;
 use payments::policy::Policy;
 use payments::time::{Instant, Seconds, age};
 use provider::{HttpProvider, ProviderRequestLimits};
 use reconcile::{LiveReconciliationStatus, ReconciliationBlindSpot};
-use store::postgres::PgStore;
 
 use super::{MAPPING, TABLES, findings, found, update};
 use crate::support::http::{MockServer, Request, Response};
@@ -24,7 +24,7 @@ type Row = (u32, &'static str, &'static str, u64);
 struct Shop {
     _ground: Ground,
     server: MockServer,
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
     reconciler: Reconciler,
 }
 

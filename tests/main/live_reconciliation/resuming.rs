@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::act::session::OperatorSession;
+use engine::service_store::ServiceStore;
 use payments::ids::RecordId;
 use serde_json::Value;
-use store::postgres::PgStore;
 
 use super::check::{ACKNOWLEDGE, check, run};
 use super::{HOUR, MAPPING, Shop, order_intent};
@@ -79,7 +79,7 @@ async fn one_record_that_times_out_does_not_drop_its_batch() {
     let mut options = shop.ground.options();
     options.mapping = Some(Arc::new(described(MAPPING)));
     options.read_within = Duration::from_secs(2);
-    let store = Arc::new(PgStore::new(options));
+    let store = Arc::new(ServiceStore::new(options));
     let session = OperatorSession::connect(store, Vec::new(), crate::support::acting::context())
         .await
         .unwrap();

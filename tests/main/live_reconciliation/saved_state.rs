@@ -6,17 +6,17 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use engine::live::storage_key;
+use engine::service_store::ServiceStore;
 use pgconnect::PgConnectionSettings;
 use provider::{HttpProvider, ProviderRequestLimits};
 use reconcile::{ProviderChargeCache, ReconciliationState};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 /// A configuration with every way to write a role.
 const CONFIGURATION: &str = include_str!("../../fixtures/live_state/unstuck.toml");
 
 /// Returns the provider and the database of a configuration, without connecting to either.
-fn open(configuration: &str) -> (HttpProvider, Arc<PgStore>) {
+fn open(configuration: &str) -> (HttpProvider, Arc<ServiceStore>) {
     let read = config::parse_config(
         Path::new("unstuck.toml"),
         configuration,
@@ -34,7 +34,7 @@ fn open(configuration: &str) -> (HttpProvider, Arc<PgStore>) {
         PgConnectionSettings::parse_with_environment(Some(&url), &|_| None).unwrap(),
     );
     options.mapping = Some(Arc::new(config.schemas.remove(0)));
-    (provider.unwrap(), Arc::new(PgStore::new(options)))
+    (provider.unwrap(), Arc::new(ServiceStore::new(options)))
 }
 
 fn key(configuration: &str) -> String {

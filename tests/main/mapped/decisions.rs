@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::approval::ApprovalRequirement;
 use guard::log::Outcome;
@@ -16,7 +17,6 @@ use payments::time::Now;
 use serde_json::{Value, json};
 use sqlx::{Connection, Executor, PgConnection};
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use store::schema::install;
 
 use super::{TRANSFERS, TRANSFERS_DESCRIBED, described, opened};
@@ -64,7 +64,7 @@ async fn installed_on(tables: &str, text: &str) -> (Ground, StoreOptions, Mappin
     (ground, options, mapping)
 }
 
-async fn facts(store: &PgStore) -> RecordWithHistory {
+async fn facts(store: &ServiceStore) -> RecordWithHistory {
     store
         .load_record_with_history(&RecordId::new("payment", PAYMENT))
         .await
@@ -72,7 +72,7 @@ async fn facts(store: &PgStore) -> RecordWithHistory {
         .expect("the payment")
 }
 
-async fn looked_up(store: &PgStore) -> RecordWithHistory {
+async fn looked_up(store: &ServiceStore) -> RecordWithHistory {
     found_paid(store, &RecordId::new("payment", PAYMENT)).await
 }
 
@@ -127,7 +127,7 @@ async fn close(service: &mut PgConnection, id: i64, how: &str) -> (String, Strin
 #[tokio::test]
 async fn the_list_is_what_an_installation_for_a_mapping_makes() {
     let (mut ground, options, _) = installed().await;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     crate::main::postgres::installed::is_listed(&store, "installed.txt").await;
     assert_eq!(
         store.installed_schema_differences().await.unwrap(),
@@ -151,7 +151,7 @@ async fn the_list_is_what_an_installation_for_a_mapping_makes() {
 #[tokio::test]
 async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     let (mut ground, options, _) = installed().await;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     assert_eq!(store.connect().await.unwrap().read_only, None);
     let (armed, lines) = arm(RequestedAction::Resume, &looked_up(&store).await);
     let outcome = store.execute_guarded_change(armed).await;
@@ -198,7 +198,7 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
 #[tokio::test]
 async fn whoever_comes_second_changes_nothing() {
     let (mut ground, options, _) = installed().await;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     let seen = looked_up(&store).await;
     let (first, second) = (
         arm(RequestedAction::Resume, &seen).0,
@@ -227,7 +227,7 @@ async fn whoever_comes_second_changes_nothing() {
 #[tokio::test]
 async fn a_late_worker_and_another_status_in_between_are_refused() {
     let (mut ground, options, _) = installed().await;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     assert!(matches!(
         store
             .execute_guarded_change(arm(RequestedAction::Resume, &looked_up(&store).await).0)
@@ -344,7 +344,7 @@ async fn two_people_let_the_service_charge_once() {
 #[tokio::test]
 async fn notes_are_kept_and_another_description_only_reads() {
     let (mut ground, mut options, mapping) = installed().await;
-    let store = PgStore::new(options.clone());
+    let store = ServiceStore::new(options.clone());
     for request in [RequestedAction::Note, RequestedAction::Escalate] {
         let outcome = store
             .execute_guarded_change(arm(request, &facts(&store).await).0)
@@ -361,7 +361,7 @@ async fn notes_are_kept_and_another_description_only_reads() {
     ground
         .run("UPDATE shop.transfers SET state = 'SETTLED' WHERE invoice = 2")
         .await;
-    let later = PgStore::new(options.clone()).poll().await.unwrap();
+    let later = ServiceStore::new(options.clone()).poll().await.unwrap();
     assert_eq!(
         later.escalated.value().unwrap().len(),
         0,
@@ -373,7 +373,7 @@ async fn notes_are_kept_and_another_description_only_reads() {
         .values_mut()
         .for_each(|table| drop(table.roles.remove("provider_key")));
     options.mapping = Some(Arc::new(other));
-    let why = PgStore::new(options)
+    let why = ServiceStore::new(options)
         .connect()
         .await
         .unwrap()
@@ -402,7 +402,7 @@ async fn a_capture_event_in_a_teams_own_table_needs_signature_amount_and_a_secon
         &format!("{events}{TRANSFERS_DESCRIBED}"),
     )
     .await;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     for (change, is_planned) in [
         ("UPDATE shop.inbox SET cents = 105", false),
         ("UPDATE shop.inbox SET cents = 1050, ccy = 'USD'", false),

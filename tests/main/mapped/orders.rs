@@ -1,10 +1,10 @@
 //! Succeeded payments whose order is not paid: the rules and the ticket.
 
+use engine::service_store::ServiceStore;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
 use reconcile::rule::RuleState;
 use serde_json::json;
-use store::postgres::PgStore;
 use triage::case::OrderStateAfterSuccessfulPayment;
 
 use super::service::{self, Service};
@@ -72,7 +72,10 @@ fn violating_orders(snapshot: &Snapshot, rule: &str) -> Vec<u32> {
     orders
 }
 
-async fn order_state(store: &PgStore, payment: &str) -> Option<OrderStateAfterSuccessfulPayment> {
+async fn order_state(
+    store: &ServiceStore,
+    payment: &str,
+) -> Option<OrderStateAfterSuccessfulPayment> {
     let case = store
         .load_support_case(&RecordId::new("payment", payment))
         .await;

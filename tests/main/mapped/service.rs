@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use engine::service_store::ServiceStore;
 use serde_json::Value;
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 use store::schema::install;
 
 use super::opened;
@@ -57,7 +57,7 @@ pub struct Service {
     pub ground: Ground,
     pub provider: Provider,
     pub place: Place,
-    pub store: PgStore,
+    pub store: ServiceStore,
 }
 
 impl Service {
@@ -107,7 +107,7 @@ impl Service {
             ground,
             provider,
             place,
-            store: PgStore::new(options),
+            store: ServiceStore::new(options),
         }
     }
 

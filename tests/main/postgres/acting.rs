@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chrono::DateTime;
+use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::log::{Outcome, RefusedActionEvent};
 use guard::plan::{Armed, OperatorInput, plan_requested_action};
@@ -17,7 +18,6 @@ use payments::ids::{Operator, PaymentId, ProviderKey, ProviderName, ProviderRef,
 use payments::policy::OperatorContext;
 use payments::time::Now;
 use sqlx::Executor;
-use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 
 use crate::support::store::{Ground, Tables, demo, policy, require_server_timeouts};
@@ -60,7 +60,7 @@ fn arm(
         .unwrap_or_else(|refused| panic!("{refused}"))
 }
 
-async fn record_facts(store: &PgStore) -> RecordWithHistory {
+async fn record_facts(store: &ServiceStore) -> RecordWithHistory {
     store
         .load_record_with_history(&stuck())
         .await
@@ -107,7 +107,7 @@ fn charged(context: &OperatorContext, started_at: DateTime<chrono::Utc>) -> Evid
 }
 
 /// Looks up and stores what was said; returns the record as it then is.
-async fn looked_up(store: &PgStore, context: &OperatorContext) -> RecordWithHistory {
+async fn looked_up(store: &ServiceStore, context: &OperatorContext) -> RecordWithHistory {
     let before = record_facts(store).await;
     let armed = arm(RequestedAction::LookUp, &before, context);
     let intent = store.log_provider_lookup_intent(&armed).await.unwrap();
@@ -184,7 +184,7 @@ async fn two_consoles_resume_one_record_and_one_wins() {
     let record_facts = looked_up(&store, &context).await;
     let mut racing = tokio::task::JoinSet::new();
     for _ in 0..6 {
-        let store = PgStore::new(ground.options());
+        let store = ServiceStore::new(ground.options());
         store.connect().await.unwrap();
         let armed = arm(RequestedAction::Resume, &record_facts, &context);
         racing.spawn(async move { store.execute_guarded_change(armed).await });
@@ -300,7 +300,7 @@ async fn nothing_is_sent_where_nothing_can_be_changed() {
         environment.name = "prod".to_owned();
         environment
     });
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     let outcome = store.execute_guarded_change(armed).await;
     let Outcome::Refused { why } = outcome else {
         panic!("{outcome:?}")

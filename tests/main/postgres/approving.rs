@@ -1,6 +1,7 @@
 //! The second person, hand back and the two endings, as the database enforces them: every call here is one
 //! that a changed client could make, with real logins.
 
+use engine::service_store::ServiceStore;
 use guard::action::{GuardedChange, RequestedAction};
 use guard::approval::{self, ApprovalState, ResumeRequestState};
 use guard::log::Outcome;
@@ -14,7 +15,6 @@ use payments::time::{Now, Seconds};
 use serde_json::{Value, json};
 use sqlx::Row;
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 use super::{RESULTS_DIFFER, SAME_USER, UNDECIDED, USED_WITHOUT_APPROVAL};
 use crate::support::people::{Person, charge, with};
@@ -844,7 +844,7 @@ async fn what_was_asked_and_decided_only_grows_and_nobody_sets_the_limits() {
 
 /// A console of its own: its login, and who sits at it.
 struct Console {
-    store: PgStore,
+    store: ServiceStore,
     context: OperatorContext,
 }
 
@@ -870,7 +870,7 @@ impl Console {
         };
         options.policy = context.policy.clone();
         Self {
-            store: PgStore::new(options),
+            store: ServiceStore::new(options),
             context,
         }
     }

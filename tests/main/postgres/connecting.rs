@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
+use engine::service_store::ServiceStore;
 use pgconnect::{PgConnectionSettings, SecretCommand};
 use secrecy::SecretString;
 use store::options::StoreOptions;
-use store::postgres::PgStore;
 
 use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::{own, shared};
@@ -25,7 +25,7 @@ pub fn address(text: &str, variables: &[(&str, &str)]) -> PgConnectionSettings {
 
 /// The name of the database that an address leads to, or why it leads nowhere.
 pub async fn reached(address: PgConnectionSettings) -> Result<String, String> {
-    let facts = PgStore::new(StoreOptions::from_address(address))
+    let facts = ServiceStore::new(StoreOptions::from_address(address))
         .connect()
         .await;
     facts

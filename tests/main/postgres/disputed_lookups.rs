@@ -185,7 +185,9 @@ async fn it_is_reported_on_the_command_line_and_read_with_the_record() {
         "{again:?}"
     );
     let id = payments::ids::RecordId::new("acme", "k-102");
-    let facts = store::postgres::PgStore::load_record_with_history(&ground.store(), &id)
+    let facts = ground
+        .store()
+        .load_record_with_history(&id)
         .await
         .unwrap()
         .unwrap();

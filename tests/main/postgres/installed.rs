@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use engine::service_store::ServiceStore;
 use sqlx::Executor;
-use store::postgres::PgStore;
 
 use crate::support::store::{Ground, Tables};
 
 /// Holds a list in `crates/store/src` against what is installed.
-pub async fn is_listed(store: &PgStore, list: &str) {
+pub async fn is_listed(store: &ServiceStore, list: &str) {
     let found = store.installed_object_hashes().await.unwrap();
     let found = found
         .iter()

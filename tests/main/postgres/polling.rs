@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use engine::service_store::ServiceStore;
 use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use monitor::store_error::StoreError;
 use pgconnect::ConnectionPoolingMode;
 use reconcile::rule::{RuleCheckCoverage, RuleState};
 use sqlx::Executor;
 use store::options::QueryCheck;
-use store::postgres::PgStore;
 use store::watch::background::BackgroundWorkOutcome;
 
 use crate::support::cluster;
@@ -22,7 +22,7 @@ fn count(snapshot: &Snapshot, signal: Signal) -> Option<u64> {
 }
 
 /// Does everything that is due beside the polls.
-async fn run_background_work(store: &PgStore) {
+async fn run_background_work(store: &ServiceStore) {
     while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
 }
 
@@ -128,7 +128,7 @@ async fn a_pooler_that_changes_servers_between_transactions_is_served_too() {
     let ground = Ground::new(Tables::Installed).await;
     let mut options = ground.options();
     options.pooling = ConnectionPoolingMode::Transaction;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     for _ in 0..3 {
         let snapshot = store.poll().await.unwrap();
         assert_eq!(count(&snapshot, Signal::Stuck), Some(2));
@@ -387,7 +387,7 @@ async fn a_query_that_is_checked_on_use_fails_with_the_same_reason() {
     for query_check in [QueryCheck::OnConnecting, QueryCheck::OnUse] {
         let mut options = ground.options();
         options.query_check = query_check;
-        let store = PgStore::new(options);
+        let store = ServiceStore::new(options);
         let off = store.connect().await.unwrap().off;
         let is_listed = off.iter().any(|panel| panel.query == "get_pulse");
         assert_eq!(is_listed, query_check == QueryCheck::OnConnecting);
@@ -403,7 +403,7 @@ async fn a_column_that_goes_while_the_console_runs_is_named_and_its_return_is_se
     let mut ground = Ground::new(Tables::Installed).await;
     let mut options = ground.options();
     options.look_again = Duration::ZERO;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     assert!(store.poll().await.unwrap().changes.value().is_some());
     ground
         .run("ALTER TABLE webhook_events RENAME COLUMN received_at TO came_at")
@@ -431,7 +431,7 @@ async fn a_right_that_is_granted_while_the_console_runs_shows_by_itself() {
         .await;
     let mut options = ground.options();
     options.look_again = Duration::ZERO;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     store.connect().await.unwrap();
     assert_eq!(count(&store.poll().await.unwrap(), Signal::Stuck), None);
     ground.run("GRANT SELECT ON outbox TO unstuck_reader").await;
@@ -447,7 +447,7 @@ async fn more_stuck_records_than_are_counted_never_look_like_fewer() {
     ground.run(many).await;
     let mut options = ground.options();
     options.poll_within = Duration::from_mins(1);
-    let snapshot = PgStore::new(options).poll().await.unwrap();
+    let snapshot = ServiceStore::new(options).poll().await.unwrap();
     assert_eq!(
         snapshot
             .signal_count(Signal::Stuck)
@@ -488,10 +488,10 @@ async fn an_idle_console_sees_each_change_of_the_counts_in_its_next_poll() {
     let mut ground = Ground::new(Tables::Installed).await;
     let mut options = ground.options();
     options.poll_within = Duration::from_mins(1);
-    let idle = PgStore::new(options.clone());
+    let idle = ServiceStore::new(options.clone());
     idle.set_user_attention_level(OperatorAttentionLevel::Unattended);
-    let watched = PgStore::new(options);
-    let counts = async |store: &PgStore| {
+    let watched = ServiceStore::new(options);
+    let counts = async |store: &ServiceStore| {
         let snapshot = store.poll().await.unwrap();
         let mut signals = snapshot.signals.value().unwrap().clone();
         signals.retain(|one| one.signal != Signal::Xmin);

@@ -1,8 +1,10 @@
 //! A provider that cannot be asked: what its loaded reports say takes the place of a lookup, with a second person.
 
+use engine::service_store::ServiceStore;
+use guard::action::RequestedAction;
+use guard::advice::Request;
 use guard::approval::ApprovalRequirement;
 use guard::plan::plan_requested_action;
-use guard::{action::RequestedAction, plan::current_recovery_decision};
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
 use payments::policy::OperatorContext;
 use payments::query::ProviderLookUpQuery;
@@ -10,7 +12,6 @@ use payments::recovery::RecoveryStep;
 use payments::time::Now;
 use serde_json::json;
 use store::comparing::settlement::{ReportLoadSession, ReportLoadStartOutcome};
-use store::postgres::PgStore;
 
 use super::approving::{again, approve, with_two_people};
 use crate::support::people::{KEY, SCOPE, charge, with};
@@ -26,7 +27,7 @@ fn context() -> OperatorContext {
     }
 }
 
-async fn load(store: &PgStore, name: char, rows: Vec<serde_json::Value>) {
+async fn load(store: &ServiceStore, name: char, rows: Vec<serde_json::Value>) {
     let mut settling = ReportLoadSession::open(store, Operator::new("dana"))
         .await
         .unwrap();
@@ -90,7 +91,7 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     facts.evidence = vec![evidence];
     let context = context();
     assert!(
-        matches!(current_recovery_decision(&facts, &context).step, RecoveryStep::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
+        matches!(facts.decide(&Request::new(&context, facts.at)).step, RecoveryStep::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
     );
     let plan =
         plan_requested_action(RequestedAction::Resume, &facts, &context, Now(facts.at)).unwrap();
@@ -102,7 +103,7 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     facts.evidence = vec![other];
     assert!(
         matches!(
-            current_recovery_decision(&facts, &context).step,
+            facts.decide(&Request::new(&context, facts.at)).step,
             RecoveryStep::Refuse(_)
         ),
         "another provider's charge is not ours"
@@ -138,7 +139,7 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     ];
     assert!(
         matches!(
-            current_recovery_decision(&facts, &context).step,
+            facts.decide(&Request::new(&context, facts.at)).step,
             RecoveryStep::Refuse(_)
         ),
         "it was given back since"
@@ -199,7 +200,7 @@ async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
                 .await
                 .unwrap(),
         );
-        let step = current_recovery_decision(&facts, &context()).step;
+        let step = facts.decide(&Request::new(&context(), facts.at)).step;
         assert_eq!(
             matches!(step, RecoveryStep::Adopt { .. }),
             is_adopted,

@@ -1,14 +1,14 @@
 //! The searches of support on real tables: what a customer gave, and who else has it for the same cause.
 
+use engine::service_store::ServiceStore;
 use monitor::store_error::StoreError;
+use payments::cause::DoubleChargeCause;
 use payments::ids::RecordId;
 use payments::money::Money;
 use payments::time::Seconds;
-use store::postgres::PgStore;
 use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
 use triage::others::AffectedPurchase;
 use triage::search_term::{SearchTerm, SearchTermQueue};
-use triage::verdict::DoubleChargeCause;
 
 use crate::support::store::{Ground, Tables};
 
@@ -59,7 +59,7 @@ const EXPECTED: &[(DoubleChargeCause, &[&str], Option<i64>)] = &[
     (DoubleChargeCause::GlobalKey, &["globex/x-shared"], None),
 ];
 
-async fn planted(tables: Tables) -> (Ground, PgStore, payments::time::Instant) {
+async fn planted(tables: Tables) -> (Ground, ServiceStore, payments::time::Instant) {
     let mut ground = Ground::new(tables).await;
     ground.run(PLANTED).await;
     let store = ground.store();
@@ -118,7 +118,7 @@ async fn without_the_time_keys_are_kept_it_is_not_known_who_else() {
     let ground = Ground::new(Tables::Installed).await;
     let mut options = ground.options();
     options.policy.rules.retention_s = None;
-    let store = PgStore::new(options);
+    let store = ServiceStore::new(options);
     for cause in [
         DoubleChargeCause::KeyExpired,
         DoubleChargeCause::RecordDeleted,
@@ -137,7 +137,7 @@ async fn without_the_time_keys_are_kept_it_is_not_known_who_else() {
 
 /// As the console and the command look: clue by clue.
 async fn found(
-    store: &PgStore,
+    store: &ServiceStore,
     text: &str,
     now: payments::time::Instant,
 ) -> Vec<PaymentSearchMatch> {

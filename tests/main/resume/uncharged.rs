@@ -237,7 +237,7 @@ async fn a_group_leaves_out_payers_whose_other_purchase_may_have_been_charged() 
         .sql("UPDATE orders SET email = NULL WHERE id = 'ord_guest'")
         .await;
 
-    let store = store::postgres::PgStore::new(service.store_options(str::to_owned));
+    let store = engine::service_store::ServiceStore::new(service.store_options(str::to_owned));
     let search = async |key: &str| {
         let read = store
             .load_record_with_history(&RecordId::new("shop", key))

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::service_store::ServiceStore;
 use monitor::checking::FirstRead;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::query::TimeWindow;
@@ -12,14 +13,13 @@ use reconcile::RuleCheck;
 use reconcile::rule::{RuleState, RuleViolation};
 use sqlx::Executor as _;
 use store::options::StoreClientKind;
-use store::postgres::PgStore;
 use store::watch::background::BackgroundWorkOutcome;
 
 use super::{HISTORY, service};
 use crate::support::keyed_service::{KeyedService, SENT};
 
 /// Views have no unique key, so nothing is read by key through them.
-async fn whole_table_reader(service: &KeyedService) -> PgStore {
+async fn whole_table_reader(service: &KeyedService) -> ServiceStore {
     service
         .sql(
             "CREATE VIEW all_requests AS TABLE requests; CREATE VIEW all_payments AS TABLE payments;
@@ -29,11 +29,11 @@ async fn whole_table_reader(service: &KeyedService) -> PgStore {
     let mut options = service.store_options(|mapping| mapping.replace("public.", "public.all_"));
     options.longest_page = 2_000;
     options.page = 2_000;
-    PgStore::new(options)
+    ServiceStore::new(options)
 }
 
 /// Asks for a scan as the refresh key does, and returns the first snapshot that has it.
-async fn scan(console: &PgStore) -> Snapshot {
+async fn scan(console: &ServiceStore) -> Snapshot {
     let asked_at = console.poll().await.unwrap().db_now;
     console.request_scan();
     for _ in 0..1_000 {
@@ -96,7 +96,7 @@ async fn counts_are_right_after_the_next_scan_and_violations_after_the_next_swee
     let service = service().await;
     let whole = whole_table_reader(&service).await;
     let mut options = service.store_options(str::to_owned);
-    let console = PgStore::new(options.clone());
+    let console = ServiceStore::new(options.clone());
     let mut late = service.connect_as_owner().await;
     for seed in 0..8 {
         let mut random = fastrand::Rng::with_seed(seed);
@@ -118,7 +118,7 @@ async fn counts_are_right_after_the_next_scan_and_violations_after_the_next_swee
         .await;
     // A command makes the same sweep without its pauses.
     options.lifetime = StoreClientKind::Command;
-    let sweeper = PgStore::new(options);
+    let sweeper = ServiceStore::new(options);
     let to = sweeper.poll().await.unwrap().db_now;
     while sweeper.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
     let mut violated = Vec::new();
@@ -162,7 +162,7 @@ async fn polls_say_checking_until_the_scan_and_then_follow_its_rows() {
     service
         .sql("UPDATE payments SET stripe_id = 'pi_h7' WHERE key = 'old1'")
         .await;
-    let console = PgStore::new(service.store_options(str::to_owned));
+    let console = ServiceStore::new(service.store_options(str::to_owned));
     let first = console.poll().await.unwrap();
     assert!(first.checking.contains(&FirstRead::Scan) && first.signals.value().is_none());
     assert!(
@@ -209,7 +209,7 @@ async fn what_a_poll_cannot_afford_is_counted_with_the_scan() {
     let full = whole_table_reader(&service).await.poll().await.unwrap();
     for change in ["SELECT 1", "DROP INDEX link"] {
         service.sql(change).await;
-        let by_key = scan(&PgStore::new(service.store_options(str::to_owned))).await;
+        let by_key = scan(&ServiceStore::new(service.store_options(str::to_owned))).await;
         assert_eq!(open_rows(&by_key), open_rows(&full), "{change}");
         assert_eq!(listed(&by_key), listed(&full), "{change}");
         for report in by_key.rules {
@@ -232,7 +232,7 @@ async fn a_slow_scan_gives_way_to_a_migration_and_leaves_nothing_ok() {
              ALTER TABLE payments ENABLE ROW LEVEL SECURITY; CREATE POLICY slow ON payments USING (slowly(key))",
         )
         .await;
-    let console = Arc::new(PgStore::new(service.store_options(str::to_owned)));
+    let console = Arc::new(ServiceStore::new(service.store_options(str::to_owned)));
     console.poll().await.unwrap();
     service.sql("INSERT INTO brake VALUES (600)").await;
     let background = Arc::clone(&console);

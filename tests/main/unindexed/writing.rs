@@ -205,7 +205,7 @@ async fn one_search_finds_the_other_holder_of_a_charge_and_the_repeated_order() 
              UPDATE orders SET email = 'b@example.com' WHERE id = 'ord_again'",
         )
         .await;
-    let store = store::postgres::PgStore::new(service.store_options(str::to_owned));
+    let store = engine::service_store::ServiceStore::new(service.store_options(str::to_owned));
     let ids = ["a", "b"].map(|key| payments::ids::RecordId::new("shop", key));
     let mut found = Vec::new();
     for record in store.load_records_with_history(&ids).await.unwrap() {

@@ -8,6 +8,7 @@ use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::ask_provider::EvidenceFreshness;
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records, rowless};
+use crate::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput, StepRefusal, plan_requested_action};
@@ -21,7 +22,6 @@ use payments::ids::RecordId;
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use store::RecordUse;
-use store::postgres::PgStore;
 use tokio::sync::watch;
 use triage::search_term::SearchTerm;
 
@@ -30,7 +30,7 @@ const LOOK_UP_STORE_BATCH_SIZE: usize = 100;
 
 /// The database, the payment providers and the operator with which a plan is made and carried out.
 pub struct OperatorSession {
-    pub store: Arc<PgStore>,
+    pub store: Arc<ServiceStore>,
     pub context: OperatorContext,
     pub server: DatabaseServerInfo,
     /// Whether the operator has asked to stop the work in progress.
@@ -78,7 +78,7 @@ pub fn is_provider_unreachable(answer: &RecordLookupResult) -> bool {
 impl OperatorSession {
     /// Connects to the database, and adds the database role to the operator's context.
     pub async fn connect(
-        store: Arc<PgStore>,
+        store: Arc<ServiceStore>,
         providers: Vec<Arc<ProviderAccountContext>>,
         context: OperatorContext,
     ) -> Result<Self, StoreError> {

@@ -11,6 +11,7 @@ use super::executor::{
 use super::session::OperatorSession;
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::service_store::ServiceStore;
 use crate::support::find_charge::search_database_then_providers;
 use crate::support::inquiry::SupportCaseData;
 use crate::support::refunds::AffectedCustomerSearchResult;
@@ -23,11 +24,11 @@ use guard::log::{LogEntry, Outcome, RefusedActionEvent};
 use guard::plan::Armed;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
+use payments::cause::DoubleChargeCause;
 use payments::evidence::Evidence;
 use payments::ids::{LogId, Operator, RecordId};
 use payments::policy::OperatorContext;
 use payments::time::Instant;
-use store::postgres::PgStore;
 use triage::candidates::PaymentSearchMatch;
 use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
@@ -35,7 +36,6 @@ use triage::others::AffectedPurchase;
 use triage::refunds::RefundSheet;
 use triage::search_result::SearchResult;
 use triage::search_term::SearchTerm;
-use triage::verdict::DoubleChargeCause;
 
 /// The outcome of an operator's action, and the idempotency record as it was read afterwards.
 #[derive(Debug)]
@@ -77,7 +77,7 @@ impl Worker {
     }
 
     /// Returns the database handle, or an error if no poll has succeeded yet.
-    pub fn connected_store(&self) -> Result<Arc<PgStore>, StoreError> {
+    pub fn connected_store(&self) -> Result<Arc<ServiceStore>, StoreError> {
         let store = self.store.borrow().clone();
         store.ok_or_else(|| StoreError::Unreachable {
             why: "not connected yet".to_owned(),
@@ -136,7 +136,7 @@ impl Worker {
     }
 
     /// Returns the store, ready to read this operation even if it is a charge without a row.
-    async fn store_that_knows(&self, id: &RecordId) -> Result<Arc<PgStore>, StoreError> {
+    async fn store_that_knows(&self, id: &RecordId) -> Result<Arc<ServiceStore>, StoreError> {
         let store = self.connected_store()?;
         Box::pin(crate::lookup::rowless::load_operations(
             &store,

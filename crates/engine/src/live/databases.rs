@@ -10,6 +10,7 @@ use tokio::time::{Instant as Moment, sleep_until, timeout};
 
 use crate::batches::{Batches, Remedy};
 use crate::clock;
+use crate::service_store::ServiceStore;
 use monitor::store_error::StoreError;
 use payments::evidence::{FirstRow, ObservedCharge, SerialIds};
 use payments::finding::FindingAcknowledgementKey;
@@ -18,7 +19,6 @@ use payments::time::{Seconds, age, format_duration};
 use provider::HttpProvider;
 use reconcile::shared::Shared;
 use reconcile::{DatabaseRowMatches, ReconciliationFailure};
-use store::postgres::PgStore;
 
 /// A database counts as slow when it takes twice as long as the fastest one, plus this margin.
 const SLOW_DATABASE_MARGIN: Duration = Duration::from_secs(1);
@@ -48,7 +48,7 @@ enum DatabaseFailure {
 
 struct Database {
     name: String,
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
     failure: Option<DatabaseFailure>,
 }
 
@@ -66,7 +66,7 @@ pub struct SharedDatabases {
 }
 
 impl SharedDatabases {
-    pub fn new(named: Vec<(String, Arc<PgStore>)>) -> Self {
+    pub fn new(named: Vec<(String, Arc<ServiceStore>)>) -> Self {
         let database = |(name, store)| Database {
             name,
             store,
@@ -78,18 +78,18 @@ impl SharedDatabases {
         }
     }
 
-    pub fn stores(&self) -> impl Iterator<Item = &Arc<PgStore>> {
+    pub fn stores(&self) -> impl Iterator<Item = &Arc<ServiceStore>> {
         self.all.iter().map(|one| &one.store)
     }
 
     /// Returns the databases that have not failed during the current reconciliation update.
-    pub fn responding_stores(&self) -> impl Iterator<Item = &Arc<PgStore>> {
+    pub fn responding_stores(&self) -> impl Iterator<Item = &Arc<ServiceStore>> {
         let responding = self.all.iter().filter(|one| one.failure.is_none());
         responding.map(|one| &one.store)
     }
 
     /// Returns the database that stores what the databases share, unless it has failed.
-    pub fn first_store_if_responding(&self) -> Option<&PgStore> {
+    pub fn first_store_if_responding(&self) -> Option<&ServiceStore> {
         let first = self.all.first().filter(|one| one.failure.is_none())?;
         Some(&first.store)
     }
@@ -149,7 +149,7 @@ impl SharedDatabases {
     /// databases.
     pub async fn run_query_on_each<T, F>(
         &mut self,
-        query: impl Fn(Arc<PgStore>) -> F,
+        query: impl Fn(Arc<ServiceStore>) -> F,
     ) -> Vec<Option<T>>
     where
         T: Send + 'static,
@@ -231,7 +231,7 @@ impl SharedDatabases {
 }
 
 async fn match_in_batches(
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
     charges: Vec<Shared<ObservedCharge>>,
     links: ChargeFieldLinks,
     first_row: FirstRow,
@@ -268,7 +268,7 @@ async fn match_in_batches(
 }
 
 async fn match_batch(
-    store: &PgStore,
+    store: &ServiceStore,
     charges: &mut [ObservedCharge],
     serial_ids: &SerialIds,
 ) -> Result<DatabaseRowMatches, StoreError> {
@@ -304,7 +304,7 @@ async fn run_query_detached<T: Send + 'static>(
 /// Reads the payment rows that match these charges. Fails if the database's clock differs too much
 /// from the local clock.
 pub async fn match_charges_and_check_clock(
-    store: &PgStore,
+    store: &ServiceStore,
     charges: &[ObservedCharge],
 ) -> Result<DatabaseRowMatches, StoreError> {
     let before = clock::now().0;

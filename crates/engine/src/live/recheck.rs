@@ -7,10 +7,10 @@ use std::collections::HashSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use crate::service_store::ServiceStore;
 use monitor::report::is_resume_attempt;
 use monitor::snapshot::Snapshot;
 use payments::ids::{LogId, RecordId};
-use store::postgres::PgStore;
 
 use super::ReconciliationFeed;
 use crate::clock;
@@ -38,7 +38,7 @@ impl OpenPaymentsWithFindings {
     pub async fn recheck_if_any_closed(
         &self,
         polled: &Snapshot,
-        store: &PgStore,
+        store: &ServiceStore,
         feed: &ReconciliationFeed,
     ) {
         let listed = stuck_and_unknown_ids(polled);

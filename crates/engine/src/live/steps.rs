@@ -9,6 +9,7 @@ use super::judging;
 use super::slices::{ListedPages, SliceQueue, split_into_slices};
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::calibration::calibrate_provider;
+use crate::service_store::ServiceStore;
 use payments::evidence::LookUpCalibrationResult;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
@@ -18,7 +19,6 @@ use reconcile::{
     ChargeId, ChargeListingPurpose, ChargePeriodToList, ListFailure, ListedCharge, ListedPeriod,
     PaidRowChecksum, PaymentRow, ReconciliationFailure, ReconciliationRound, ReconciliationStep,
 };
-use store::postgres::PgStore;
 
 /// The maximum number of paid rows that are compared in one reconciliation step. This limits memory use, and how much
 /// work is lost if the program is interrupted.
@@ -92,8 +92,8 @@ impl ReconciliationWorker<'_> {
                 round.queue_changed_charges(request, page);
             }
             ReconciliationStep::ReadOpenRows(since) => {
-                let open = |store: Arc<_>| async move {
-                    PgStore::open_payments_with_provider_id(&store, since).await
+                let open = |store: Arc<ServiceStore>| async move {
+                    store.open_payments_with_provider_id(since).await
                 };
                 let rows = self.databases.run_query_on_each(open).await;
                 round.queue_open_payment_fetches(rows.into_iter().flatten().flatten().collect());
@@ -376,7 +376,7 @@ impl ReconciliationWorker<'_> {
 
     async fn read_paid_rows(&mut self, window: TimeWindow) -> Vec<Option<Vec<PaymentRow>>> {
         let all =
-            |store: Arc<_>| async move { PgStore::paid_payments_in_window(&store, window).await };
+            |store: Arc<ServiceStore>| async move { store.paid_payments_in_window(window).await };
         self.databases.run_query_on_each(all).await
     }
 

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use serde::Deserialize;
 
 use super::databases::SharedDatabases;
+use crate::service_store::ServiceStore;
 use crate::watch::item_storage::{ItemStorage, LocalState, StorageError, json_files, read_json};
 use guard::plan::hash_plan_parts;
 use monitor::snapshot::StorageFaults;
@@ -12,13 +13,12 @@ use payments::ids::ProviderName;
 use provider::HttpProvider;
 use reconcile::shared::Shared;
 use reconcile::{ChargeItems, ReconciliationState, TrackedCharge};
-use store::postgres::PgStore;
 
 /// Returns the key under which a provider's progress is stored. It is a hash of the provider's name and account, and of
 /// each database's address and mapping, because coverage counts only under the key and the mapping that made it.
 pub fn storage_key<'s>(
     provider: &HttpProvider,
-    stores: impl IntoIterator<Item = &'s Arc<PgStore>>,
+    stores: impl IntoIterator<Item = &'s Arc<ServiceStore>>,
 ) -> String {
     let stores = stores.into_iter();
     let databases: Vec<String> = stores
@@ -54,7 +54,7 @@ impl ReconciliationStorage {
     pub fn new(
         local: &LocalState,
         provider: &HttpProvider,
-        databases: &[(String, Arc<PgStore>)],
+        databases: &[(String, Arc<ServiceStore>)],
     ) -> Self {
         Self {
             provider: provider.name().clone(),

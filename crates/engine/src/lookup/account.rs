@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use crate::service_store::ServiceStore;
 use monitor::snapshot::StorageFaults;
 use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::ObservedCharge;
@@ -19,7 +20,6 @@ use reconcile::{
     AccountCharge, ChargeItems, EndedFinding, LiveReconciliationSettings, ProviderChargeCache,
     ReconciliationFinding, ReconciliationState,
 };
-use store::postgres::PgStore;
 
 use crate::clock;
 use crate::live::{ReconciliationPersistence, ReconciliationStorage, SharedDatabases};
@@ -33,7 +33,7 @@ pub struct ProviderAccountSetup {
     pub peers: Vec<Arc<HttpProvider>>,
     pub policy: Policy,
     /// The selected databases that may hold payments of this provider, with their names.
-    pub databases: Vec<(String, Arc<PgStore>)>,
+    pub databases: Vec<(String, Arc<ServiceStore>)>,
     /// The names of the configured databases that also use this provider, but were not selected for this run.
     pub unselected_databases: Vec<String>,
     pub persistence: ReconciliationPersistence,
@@ -42,7 +42,7 @@ pub struct ProviderAccountSetup {
 impl ProviderAccountSetup {
     /// Returns the setup of a provider account that serves one database. The charges fetched from the provider are kept
     /// only in memory.
-    pub fn in_memory(provider: Arc<HttpProvider>, name: &str, store: Arc<PgStore>) -> Self {
+    pub fn in_memory(provider: Arc<HttpProvider>, name: &str, store: Arc<ServiceStore>) -> Self {
         Self {
             provider,
             other_providers: Vec::new(),
@@ -71,7 +71,7 @@ pub struct ProviderAccountContext {
     provider: Arc<HttpProvider>,
     pub(crate) peers: Vec<Arc<HttpProvider>>,
     pub(crate) scope: LiveReconciliationSettings,
-    databases: Vec<(String, Arc<PgStore>)>,
+    databases: Vec<(String, Arc<ServiceStore>)>,
     pub(crate) unselected_databases: Vec<String>,
     /// `None` if the state is kept only in memory.
     storage: Option<ReconciliationStorage>,
@@ -152,14 +152,14 @@ impl ProviderAccountContext {
     }
 
     /// Returns the index of a database in the list of databases that share this provider account.
-    pub(crate) fn index_of_database(&self, store: &PgStore) -> usize {
+    pub(crate) fn index_of_database(&self, store: &ServiceStore) -> usize {
         let mut stores = self.databases.iter();
-        let position = stores.position(|(_, known)| std::ptr::eq(Arc::as_ptr(known), store));
+        let position = stores.position(|(_, known)| known.is_same_database(store));
         position.unwrap_or_default()
     }
 
     /// Returns the findings of live reconciliation that this database shows, acknowledged or not.
-    pub(crate) fn findings_in(&self, store: &PgStore) -> Vec<ReconciliationFinding> {
+    pub(crate) fn findings_in(&self, store: &ServiceStore) -> Vec<ReconciliationFinding> {
         let database = self.index_of_database(store);
         let shared = self.lock();
         let own = shared
@@ -169,7 +169,10 @@ impl ProviderAccountContext {
         own.cloned().collect()
     }
 
-    pub(crate) fn ended_findings(&self, store: &PgStore) -> BTreeMap<ProviderRef, EndedFinding> {
+    pub(crate) fn ended_findings(
+        &self,
+        store: &ServiceStore,
+    ) -> BTreeMap<ProviderRef, EndedFinding> {
         self.lock()
             .state
             .ended_findings(self.index_of_database(store))

@@ -12,6 +12,7 @@
 //! links, which are the fields of a charge that hold our ids, so that a hand-written configuration gets them too.
 //! The result is in our own ids, so the recovery table knows nothing about links.
 
+use crate::service_store::ServiceStore;
 use monitor::store_error::StoreError;
 use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::{
@@ -28,7 +29,6 @@ use reconcile::{
     ReconciliationFailure, ReconciliationState,
 };
 use store::operations::attribution::LookUpQueryWithIdsAsSent;
-use store::postgres::PgStore;
 
 use super::account::ProviderAccountContext;
 use super::calibration::calibrate_provider;
@@ -79,7 +79,7 @@ struct PartialLookup<'q> {
 
 /// One provider lookup of several payments.
 struct BatchLookup<'a> {
-    store: &'a PgStore,
+    store: &'a ServiceStore,
     account: &'a ProviderAccountContext,
     freshness: EvidenceFreshness,
     calibration: LookUpCalibrationResult,
@@ -98,7 +98,7 @@ struct BatchLookup<'a> {
 /// Looks up several payments at the provider, and returns one result for each, in the same order. A
 /// list of charges that covers several payments is fetched only once.
 pub async fn ask_provider_about_payments(
-    store: &PgStore,
+    store: &ServiceStore,
     account: &ProviderAccountContext,
     queries: &[ProviderLookUpQuery],
     freshness: EvidenceFreshness,
@@ -202,7 +202,7 @@ impl PartialLookup<'_> {
 
 impl<'a> BatchLookup<'a> {
     fn new(
-        store: &'a PgStore,
+        store: &'a ServiceStore,
         account: &'a ProviderAccountContext,
         freshness: EvidenceFreshness,
         report: &ProviderCalibrationReport,

@@ -3,17 +3,17 @@
 //! Only after this check, called calibration, can an empty response count as "not charged".
 
 use crate::clock;
+use crate::service_store::ServiceStore;
 use payments::calibration::ProviderCalibrationReport;
 use payments::environment::{EnvironmentKind, LiveOrTestMode};
 use payments::evidence::LookUpCalibrationResult;
 use payments::time::{Seconds, age};
 use provider::{ExpectedLiveOrTestMode, HttpProvider};
-use store::postgres::PgStore;
 
 /// Returns the result of testing the provider's API key against this database's paid payments. The
 /// test runs first if there is no recent result.
 pub async fn calibrate_provider(
-    store: &PgStore,
+    store: &ServiceStore,
     provider: &HttpProvider,
 ) -> ProviderCalibrationReport {
     let environment = store.configured_environment();

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::service_store::ServiceStore;
 use payments::application::RecordedPaidState;
 use payments::evidence::{EndpointState, Evidence, LookupOutcome, WebhookEndpoint};
 use payments::finding::FindingAcknowledgementKey;
@@ -13,7 +14,6 @@ use payments::terms::{MappingTerms, ResumeExecutor, SecondDelivery};
 use payments::time::Instant;
 use provider::{EventQuery, EventsWanted, HttpProvider};
 use reconcile::{AccountCharge, EndpointReading, ReconciliationState, UndeliveredWebhooks};
-use store::postgres::PgStore;
 
 use crate::lookup::ask_provider::EvidenceFreshness;
 
@@ -24,7 +24,7 @@ pub struct FinishedLookup<'a> {
 
 /// Adds their events to the charges of the payments that are still to be finished. All of them share one search.
 pub async fn add_events(
-    store: &PgStore,
+    store: &ServiceStore,
     provider: &HttpProvider,
     mut lookups: Vec<FinishedLookup<'_>>,
     freshness: EvidenceFreshness,

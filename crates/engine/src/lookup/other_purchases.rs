@@ -2,19 +2,19 @@
 //!
 //! The search may read a whole table, so it is made only after a lookup, and only for records without a charge.
 
+use crate::service_store::ServiceStore;
 use guard::record_history::RecordWithHistory;
 use payments::record::OtherPurchases;
-use store::postgres::PgStore;
 
 use crate::act::session::RecordLookupResult;
 
 /// Searches for the records of these lookups.
-pub(crate) async fn search_after(store: &PgStore, lookups: &mut [RecordLookupResult]) {
+pub(crate) async fn search_after(store: &ServiceStore, lookups: &mut [RecordLookupResult]) {
     let records = lookups.iter_mut().flatten().map(|(record, _)| record);
     search(store, records.collect()).await;
 }
 
-pub(crate) async fn search(store: &PgStore, mut uncharged: Vec<&mut RecordWithHistory>) {
+pub(crate) async fn search(store: &ServiceStore, mut uncharged: Vec<&mut RecordWithHistory>) {
     uncharged.retain(|record| record.may_be_retried());
     let rows: Vec<_> = uncharged
         .iter()

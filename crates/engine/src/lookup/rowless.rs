@@ -6,12 +6,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::service_store::ServiceStore;
 use futures_util::future::join_all;
 use monitor::store_error::StoreError;
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, ProviderRef, RecordId};
 use reconcile::ReconciliationFinding;
-use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 
 use crate::lookup::account::ProviderAccountContext;
@@ -76,7 +76,7 @@ impl RowlessCharge {
 
 /// Tells the store about the charges behind these operations, so that it can read them. A lookup corrects what was saved.
 pub async fn load_operations(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     ids: &[RecordId],
 ) {
@@ -113,7 +113,7 @@ pub async fn load_operations(
     }
 }
 
-fn is_unread(store: &PgStore, charge: &ProviderRef) -> bool {
+fn is_unread(store: &ServiceStore, charge: &ProviderRef) -> bool {
     store.rowless_charge(&RecordId::of_charge(charge)).is_none()
 }
 
@@ -142,7 +142,7 @@ async fn read_charges(
 
 /// Adds to each finding what our database knows about its order.
 pub async fn with_orders(
-    store: &PgStore,
+    store: &ServiceStore,
     findings: Vec<ReconciliationFinding>,
 ) -> Result<Vec<RowlessCharge>, StoreError> {
     if findings.is_empty() {
@@ -189,7 +189,7 @@ pub async fn add_payers(providers: &[Arc<ProviderAccountContext>], charges: &mut
 
 /// Finds the charges without a row that one of these terms names, by their order or their payer's e-mail address.
 pub async fn search(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     terms: &[SearchTerm],
 ) -> Result<Vec<PaymentSearchMatch>, StoreError> {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::act::session::OperatorSession;
 use crate::rehearse::Rehearsal;
+use crate::service_store::ServiceStore;
 use monitor::readiness::comparison::{Difference, DifferenceKind, Findings};
 use monitor::store_error::StoreError;
 use payments::policy::OperatorContext;
@@ -12,7 +13,6 @@ use rehearsal::look_up::RehearsedLookUpResult;
 use rehearsal::report::RehearsalDifference;
 use rehearsal::writes::RecoveryStepRehearsal;
 use store::inspect::readiness::InstalledWrites;
-use store::postgres::PgStore;
 
 /// The number of payments of each outcome that are compared. Older ones show the service as it was.
 const NEWEST_PAYMENTS: usize = 10;
@@ -24,7 +24,7 @@ const MIN_DIFFERING_PAYMENTS: usize = 3;
 const MIN_UNFINISHED_PAYMENTS: usize = 2;
 
 pub(super) async fn compare(
-    store: &Arc<PgStore>,
+    store: &Arc<ServiceStore>,
     context: &OperatorContext,
     writes: &InstalledWrites,
 ) -> Result<Findings, StoreError> {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::calibration::calibrate_provider;
+use crate::service_store::ServiceStore;
 use crate::support::find_charge::{has_finding, match_of_charge};
 use monitor::store_error::StoreError;
 use payments::balance::PAYER_HISTORY;
@@ -16,7 +17,6 @@ use payments::policy::ChargeFilter;
 use payments::query::TimeWindow;
 use provider::{HttpProvider, ListNotRead};
 use reconcile::{DatabaseRowMatches, PaymentRow};
-use store::postgres::PgStore;
 use triage::candidates::{MatchedField, PaymentSearchMatch};
 use triage::search_result::{SearchRemark, SearchResult};
 use triage::search_term::SearchTerm;
@@ -25,7 +25,7 @@ use triage::search_term::SearchTerm;
 pub const MAX_CUSTOMERS_PER_ADDRESS: usize = 10;
 
 pub async fn search_term(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     term: &SearchTerm,
 ) -> Result<SearchResult, StoreError> {
@@ -53,7 +53,11 @@ struct ChargesOfAddress {
     gap: Option<String>,
 }
 
-async fn list_charges(store: &PgStore, provider: &HttpProvider, address: &str) -> ChargesOfAddress {
+async fn list_charges(
+    store: &ServiceStore,
+    provider: &HttpProvider,
+    address: &str,
+) -> ChargesOfAddress {
     let mut listed = ChargesOfAddress::default();
     let customers = provider
         .find_customers(address)
@@ -96,7 +100,7 @@ async fn list_charges(store: &PgStore, provider: &HttpProvider, address: &str) -
 
 /// Returns the purchases that the ids of these charges lead to, and a remark for each charge that may not be ours.
 async fn match_charges(
-    store: &PgStore,
+    store: &ServiceStore,
     account: &ProviderAccountContext,
     mut charges: Vec<ObservedCharge>,
 ) -> Result<SearchResult, StoreError> {

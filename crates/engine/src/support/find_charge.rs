@@ -7,13 +7,13 @@ use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::calibration::calibrate_provider;
 use crate::lookup::rowless;
+use crate::service_store::ServiceStore;
 use crate::support::{customer_search, payer};
 use monitor::store_error::StoreError;
 use payments::evidence::{LookUpCalibrationResult, ObservedCharge};
 use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::names::PaymentDisplayInfo;
 use payments::time::Instant;
-use store::postgres::PgStore;
 use triage::candidates::{MatchedField, PaymentSearchMatch, SearchMatchKind};
 use triage::search_result::SearchResult;
 use triage::search_term::SearchTerm;
@@ -43,7 +43,7 @@ pub enum FindChargeError {
 
 /// Asks each provider for the charge with this id. Returns `None` if no provider knows the id.
 pub async fn find_charge(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     id: &ProviderRef,
 ) -> Result<Option<FoundCharge>, FindChargeError> {
@@ -95,7 +95,7 @@ pub async fn find_charge(
 }
 
 pub(crate) async fn has_finding(
-    store: &PgStore,
+    store: &ServiceStore,
     account: &ProviderAccountContext,
     charge: &ObservedCharge,
 ) -> bool {
@@ -122,7 +122,7 @@ pub(crate) fn match_of_charge(charge: &ObservedCharge) -> PaymentSearchMatch {
 /// Finds the database rows for a charge. It tries the charge's ids, then its payment id, order id
 /// and idempotency key, and stops at the first search that matches.
 async fn find_rows_for_charge(
-    store: &PgStore,
+    store: &ServiceStore,
     charge: &ObservedCharge,
 ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
     let ids = std::iter::once(&charge.provider_ref).chain(&charge.aliases);
@@ -166,7 +166,7 @@ async fn find_rows_for_charge(
 ///
 /// The Ticket screen can only open our purchases, so any other charge is described in the error.
 pub async fn search_database_then_providers(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     term: &SearchTerm,
 ) -> Result<SearchResult, StoreError> {

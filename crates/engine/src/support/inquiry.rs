@@ -5,6 +5,7 @@ use crate::lookup;
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::ask_provider::EvidenceFreshness;
 use crate::lookup::{LookupRequest, has_adapter};
+use crate::service_store::ServiceStore;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, LookupOutcome};
@@ -16,7 +17,6 @@ use payments::record::RecordStatus;
 use payments::time::Instant;
 use std::sync::Arc;
 use store::RecordUse;
-use store::postgres::PgStore;
 use triage::case::{SupportCase, money_if_known};
 use triage::inquiry::{self, IdempotencyKeyEvidence};
 use triage::verdict::SupportCaseVerdict;
@@ -43,7 +43,7 @@ impl SupportCaseData {
     /// Reads the orders that these idempotency records belong to. Returns `None` if the database
     /// has no data about them.
     pub async fn read_for_idempotency_records(
-        store: &PgStore,
+        store: &ServiceStore,
         ids: &[RecordId],
     ) -> Result<Option<Self>, StoreError> {
         let mut case: Option<SupportCase> = None;
@@ -145,7 +145,7 @@ impl SupportCaseIdempotencyKey {
 /// Looks up the idempotency keys of several support cases at their providers, without storing the
 /// results. A list of charges that covers several keys is fetched only once.
 pub async fn look_up_support_case_payments(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     operator: &Operator,
     inquiries: &mut [SupportCaseData],
@@ -233,7 +233,7 @@ fn look_up_warning(id: &RecordId, evidence: &Evidence) -> Option<String> {
 
 /// Returns the provider lookup request for an idempotency key, or `None` if there is no id to search by.
 fn build_provider_look_up_request<'a>(
-    store: &PgStore,
+    store: &ServiceStore,
     case: &SupportCase,
     id: &RecordId,
     record: Option<&'a mut RecordWithHistory>,
@@ -257,7 +257,7 @@ fn build_provider_look_up_request<'a>(
 
 /// A shop whose rows store no ids of charges has no record for a charge without a row.
 fn provider_query_for_charge(
-    store: &PgStore,
+    store: &ServiceStore,
     id: &RecordId,
     operator: &Operator,
 ) -> Option<(Option<ProviderName>, ProviderLookUpQuery)> {

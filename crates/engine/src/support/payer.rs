@@ -5,20 +5,20 @@ use std::sync::Arc;
 use super::inquiry::SupportCaseData;
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
+use crate::service_store::ServiceStore;
 use monitor::store_error::StoreError;
 use payments::balance::{LOOK_ALIKE_WITHIN, PAYER_HISTORY, look_alikes};
 use payments::evidence::ObservedCharge;
 use payments::ids::{PaymentId, ProviderRef};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use provider::HttpProvider;
-use store::postgres::PgStore;
 use triage::candidates::MatchedField;
 use triage::case::{Charge, PayerCharges};
 use triage::search_term::SearchTerm;
 
 /// Lists the charges of the customer who paid the newest charge that the case's lookups have just found.
 pub async fn list_charges_of_payer(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     inquiry: &SupportCaseData,
 ) -> PayerCharges {
@@ -111,7 +111,7 @@ pub async fn list_charges_of_payer(
 /// Returns a payment of the customer of a charge that has no row: one that stores the customer's id, or else one that
 /// stores another of the customer's charges.
 pub(crate) async fn find_payment_of_customer(
-    store: &PgStore,
+    store: &ServiceStore,
     provider: &HttpProvider,
     charge: &ObservedCharge,
 ) -> Result<Option<PaymentId>, StoreError> {

@@ -6,10 +6,12 @@ use std::sync::Arc;
 
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
+use crate::service_store::ServiceStore;
 use crate::support::inquiry::{
     SupportCaseData, look_up_support_case_payments, provider_query_for_payment,
 };
 use monitor::store_error::StoreError;
+use payments::cause::DoubleChargeCause;
 use payments::evidence::Evidence;
 use payments::finding::FindingKind;
 use payments::ids::RecordId;
@@ -17,11 +19,10 @@ use payments::policy::OperatorContext;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 use reconcile::ReconciliationFinding;
-use store::postgres::PgStore;
 use triage::case::SupportCase;
 use triage::others::AffectedPurchase;
 use triage::refunds::{RefundExclusionReason, RefundSheet};
-use triage::verdict::{DoubleChargeCause, SupportCaseVerdict};
+use triage::verdict::SupportCaseVerdict;
 
 /// The number of purchases that are looked up together, so that they can share one list of charges.
 const LOOK_UP_BATCH_SIZE: usize = 50;
@@ -39,7 +40,7 @@ impl AffectedCustomerSearchResult {
     /// Searches for other customers who were affected by the same cause, if the cause is known and
     /// the necessary tables are mapped.
     pub async fn search(
-        store: &PgStore,
+        store: &ServiceStore,
         cause: Option<DoubleChargeCause>,
         since: Instant,
     ) -> Result<Self, StoreError> {
@@ -64,7 +65,7 @@ impl AffectedCustomerSearchResult {
 /// Returns the records of the double charges that live reconciliation has found in a database, unless a person has
 /// acknowledged them.
 pub async fn double_charges_in_findings(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
 ) -> Vec<RecordId> {
     let mut found: Vec<ReconciliationFinding> = providers
@@ -99,7 +100,7 @@ pub async fn double_charges_in_findings(
 /// Checks the purchases of the records `asked`, and each purchase in `others`, for double charges, and collects the
 /// refunds that are due.
 pub async fn find_due_refunds(
-    store: &PgStore,
+    store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     context: &OperatorContext,
     others: &[AffectedPurchase],
@@ -171,7 +172,7 @@ pub async fn find_due_refunds(
 async fn add_refund_parameters(
     sheet: &mut RefundSheet,
     inquiries: &[SupportCaseData],
-    store: &PgStore,
+    store: &ServiceStore,
     account: &ProviderAccountContext,
     context: &OperatorContext,
 ) -> Result<(), StoreError> {
@@ -223,7 +224,11 @@ async fn add_refund_parameters(
 }
 
 /// Stores the charges to keep that a ticket is the first to name.
-pub async fn save_new_choices(store: &PgStore, case: &SupportCase, verdict: &SupportCaseVerdict) {
+pub async fn save_new_choices(
+    store: &ServiceStore,
+    case: &SupportCase,
+    verdict: &SupportCaseVerdict,
+) {
     let new: Vec<_> = verdict
         .choices()
         .filter(|choice| !case.decisions.keep.contains(&choice.keep))

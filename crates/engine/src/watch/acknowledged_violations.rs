@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 use payments::finding::{FindingAcknowledgementKey, FindingKind};
 use tokio::sync::Mutex;
 
+use crate::service_store::ServiceStore;
 use guard::acknowledgement::{FindingToAcknowledge, acknowledged_by, is_acknowledged_in_query};
 use monitor::snapshot::Snapshot;
 use payments::ids::LogId;
-use store::postgres::PgStore;
 
 /// The rule that compares the imported settlement reports with the payments.
 const SETTLEMENT_RULE_ID: &str = "I12";
@@ -27,7 +27,7 @@ struct Known {
 }
 
 impl AcknowledgedViolations {
-    pub async fn remove_from(&self, snapshot: &mut Snapshot, store: &PgStore) {
+    pub async fn remove_from(&self, snapshot: &mut Snapshot, store: &ServiceStore) {
         let Some(log) = snapshot.log.value().filter(|log| !log.is_empty()) else {
             return;
         };

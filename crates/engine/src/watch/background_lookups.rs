@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::look_up_idempotency_records;
+use crate::service_store::ServiceStore;
 use guard::payment_state::PaymentState;
 use monitor::backlog::made_during_incident;
 use monitor::cause::{unresolved_record_list_indexes, unresolved_records_by_index};
@@ -24,7 +25,6 @@ use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::time::{Instant, Seconds, age};
 use reconcile::LiveReconciliationStatus;
-use store::postgres::PgStore;
 
 /// The size of the first batch of background provider lookups. It is small so that its result comes soon.
 const FIRST_BATCH_SIZE: usize = 50;
@@ -48,14 +48,14 @@ const IDLE_SLEEP_DURATION: Duration = Duration::from_secs(5);
 pub struct LookupTask {
     wanted: watch::Sender<Vec<Target>>,
     results: watch::Receiver<Arc<BackgroundProviderLookups>>,
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
 }
 
 impl LookupTask {
     /// Starts the background task that looks up open payments at their providers. The task ends when the feed is
     /// dropped.
     pub fn start(
-        store: Arc<PgStore>,
+        store: Arc<ServiceStore>,
         providers: Vec<Arc<ProviderAccountContext>>,
         context: OperatorContext,
     ) -> Self {
@@ -159,7 +159,7 @@ fn targets(open: Vec<&Record>, snapshot: &Snapshot) -> Vec<Target> {
 }
 
 struct LookupWorker {
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
     providers: Vec<Arc<ProviderAccountContext>>,
     context: OperatorContext,
     published: watch::Sender<Arc<BackgroundProviderLookups>>,

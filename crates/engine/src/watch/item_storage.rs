@@ -13,6 +13,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::clock;
+use crate::service_store::ServiceStore;
 use files::{ItemFile, create_parent, write_json};
 pub(crate) use files::{json_files, read_json};
 use guard::plan::hash_plan_parts;
@@ -20,7 +21,6 @@ use monitor::snapshot::DataWarning;
 use monitor::store_error::StoreError;
 use reconcile::{OpenItems, ReconciliationState};
 use store::comparing::stored_items::StoredItems;
-use store::postgres::PgStore;
 
 /// The most ids that a warning about unreadable items names.
 const MAX_NAMED_ITEMS: usize = 5;
@@ -63,7 +63,11 @@ pub(crate) struct ItemStorage<T> {
 }
 
 impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
-    pub fn new(subject: String, local: &LocalState, databases: &[(String, Arc<PgStore>)]) -> Self {
+    pub fn new(
+        subject: String,
+        local: &LocalState,
+        databases: &[(String, Arc<ServiceStore>)],
+    ) -> Self {
         let configuration = local.configuration.as_deref().unwrap_or(Path::new(""));
         let mut parts = vec![subject.clone(), configuration.display().to_string()];
         let mut earlier_parts = parts.clone();
@@ -193,7 +197,7 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
     /// progress passes over the periods in which the items were found.
     pub async fn save(
         &self,
-        store: Option<&PgStore>,
+        store: Option<&ServiceStore>,
         items: &OpenItems<T>,
         progress: Option<(&str, &ReconciliationState)>,
     ) -> Result<(), StorageError> {
@@ -212,7 +216,7 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
 
     async fn save_shared(
         &self,
-        store: &PgStore,
+        store: &ServiceStore,
         items: &OpenItems<T>,
         progress: Option<(&str, &ReconciliationState)>,
     ) -> Result<(), StoreError> {

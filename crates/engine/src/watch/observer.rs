@@ -32,6 +32,7 @@ use super::screen_details::ScreenDetailsFeed;
 use super::sources::ExternalDataSources;
 use crate::live::{OpenPaymentsWithFindings, ReconciliationFeedWatcher};
 use crate::lookup::account::ProviderAccountContext;
+use crate::service_store::ServiceStore;
 use monitor::lookup_summary::BackgroundProviderLookups;
 use monitor::snapshot::{ConsoleOnlySnapshotData, Snapshot};
 use monitor::store_error::StoreError;
@@ -39,7 +40,6 @@ use payments::policy::OperatorContext;
 use recent_payments::RecentPayments;
 use reconcile::PartialReconciliationPolicy;
 use side_reads::SideReads;
-use store::postgres::PgStore;
 use store::watch::background::BackgroundWorkOutcome;
 
 /// The maximum number of background steps for a [`SnapshotDetailLevel::Audited`] snapshot. It is enough to check
@@ -103,7 +103,7 @@ impl BackgroundSourceWatcher {
 
 /// Takes snapshots of one database, and adds data from outside it, such as reconciliation results.
 pub struct Observer {
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
     sources: ExternalDataSources,
     survey: Option<LookupTask>,
     details: Option<ScreenDetailsFeed>,
@@ -114,7 +114,7 @@ pub struct Observer {
 }
 
 impl Observer {
-    pub fn new(store: Arc<PgStore>, sources: ExternalDataSources) -> Self {
+    pub fn new(store: Arc<ServiceStore>, sources: ExternalDataSources) -> Self {
         Self {
             store,
             sources,
@@ -162,7 +162,7 @@ impl Observer {
         }
     }
 
-    pub fn store(&self) -> &Arc<PgStore> {
+    pub fn store(&self) -> &Arc<ServiceStore> {
         &self.store
     }
 

@@ -11,6 +11,7 @@ use tokio::sync::Mutex;
 
 use super::item_storage::{ItemStorage, LocalState};
 use crate::clock;
+use crate::service_store::ServiceStore;
 use monitor::remark::Remark;
 use monitor::snapshot::{DataWarning, Snapshot};
 use monitor::store_error::StoreError;
@@ -18,7 +19,6 @@ use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds, format_timestamp};
 use reconcile::rule::{RuleCheckCoverage, RuleReport, RuleState};
 use reconcile::{FoundViolation, OpenViolations, RememberedViolation, RuleCheck};
-use store::postgres::PgStore;
 
 /// The length of the first period that is checked after a pause. A period that was quick makes the next one longer.
 const FIRST_PERIOD: Seconds = Seconds(1_800);
@@ -31,7 +31,7 @@ const CATCHING_UP_TIME_LIMIT: Duration = Duration::from_secs(20);
 const SHARED_CHARGE_RULE: &str = "I4";
 
 pub struct ViolationMemory {
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
     storage: ItemStorage<RememberedViolation>,
     /// The items that were loaded before the poll.
     loaded: Mutex<Option<OpenViolations>>,
@@ -68,7 +68,7 @@ pub(crate) fn set_not_known(report: &mut RuleReport, why: String) {
 }
 
 impl ViolationMemory {
-    pub fn new(local: &LocalState, environment: &str, store: Arc<PgStore>) -> Self {
+    pub fn new(local: &LocalState, environment: &str, store: Arc<ServiceStore>) -> Self {
         let databases = [(environment.to_owned(), Arc::clone(&store))];
         Self {
             storage: ItemStorage::new("rules".to_owned(), local, &databases),

@@ -10,18 +10,18 @@ use tokio::sync::{Notify, mpsc, watch};
 
 use super::observer::{Observer, SnapshotDetailLevel};
 use crate::clock;
+use crate::service_store::ServiceStore;
 use guard::server::DatabaseServerInfo;
 use monitor::snapshot::{Snapshot, SnapshotPollResult};
 use monitor::store_error::StoreError;
 use payments::time::Seconds;
-use store::postgres::PgStore;
 use store::watch::background::BackgroundWorkOutcome;
 
 /// The seconds to wait after each consecutive failed poll. The last value applies to all later ones.
 const BACK_OFF_SECONDS: [u64; 5] = [1, 2, 4, 8, 15];
 
 /// A channel that holds `None` until the first successful poll, and the database handle afterwards.
-pub type ConnectedStoreReceiver = watch::Receiver<Option<Arc<PgStore>>>;
+pub type ConnectedStoreReceiver = watch::Receiver<Option<Arc<ServiceStore>>>;
 
 /// An event, such as a new connection or a restart, that the database poller reports separately from its poll results.
 #[derive(Debug)]
@@ -116,7 +116,9 @@ async fn run_background_work(
     }
 }
 
-async fn wait_for_database_connection(slot: &mut ConnectedStoreReceiver) -> Option<Arc<PgStore>> {
+async fn wait_for_database_connection(
+    slot: &mut ConnectedStoreReceiver,
+) -> Option<Arc<ServiceStore>> {
     slot.wait_for(Option::is_some).await.ok()?.clone()
 }
 
@@ -124,7 +126,7 @@ struct DatabasePoller {
     observer: Observer,
     every: Seconds,
     results: watch::Sender<Option<SnapshotPollResult>>,
-    connected: watch::Sender<Option<Arc<PgStore>>>,
+    connected: watch::Sender<Option<Arc<ServiceStore>>>,
     nudge: Arc<Notify>,
     /// Wakes the background task after each poll, so that it can check whether any work is due.
     poll_ended: Arc<Notify>,
@@ -183,7 +185,7 @@ impl DatabasePoller {
         }
     }
 
-    /// Polls the database once. No timeout is needed, because `PgStore` has its own timeouts for
+    /// Polls the database once. No timeout is needed, because `ServiceStore` has its own timeouts for
     /// the password command, for connecting and for the poll.
     async fn poll_once(&self) -> Result<Arc<Snapshot>, StoreError> {
         let snapshot = self

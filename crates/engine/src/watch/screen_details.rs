@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::clock;
+use crate::service_store::ServiceStore;
 use monitor::snapshot::{ConsoleOnlySnapshotData, OperatorAttentionLevel, Snapshot};
 use monitor::work::WORK_REMEMBERED_FOR;
 use payments::ids::{LogId, OrderId, PaymentId};
@@ -15,7 +16,6 @@ use payments::record::Record;
 use payments::time::Instant;
 use reconcile::OpenPaymentCountsWithoutRisk;
 use reconcile::rule::RuleReport;
-use store::postgres::PgStore;
 
 /// The shortest time between two background reads of the screen details.
 const MIN_READ_INTERVAL: Duration = Duration::from_secs(2);
@@ -33,13 +33,13 @@ struct ScreenDetailsRequest {
 pub struct ScreenDetailsFeed {
     wanted: watch::Sender<ScreenDetailsRequest>,
     details: watch::Receiver<Arc<ConsoleOnlySnapshotData>>,
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
 }
 
 impl ScreenDetailsFeed {
     /// Starts the background task that reads the data that only the console's screens need. The task ends when the
     /// returned value is dropped.
-    pub fn start(store: Arc<PgStore>) -> Self {
+    pub fn start(store: Arc<ServiceStore>) -> Self {
         let (wanted, changes) = watch::channel(ScreenDetailsRequest::default());
         let (published, details) = watch::channel(Arc::default());
         tokio::spawn(refresh_details_on_change(
@@ -90,7 +90,7 @@ fn order_and_payment_ids(record: &Record) -> Option<(OrderId, Option<PaymentId>)
 /// Rereads the console's extra data about open payments and their orders whenever `changes` asks for different data. A
 /// failed read keeps the previous data, and is repeated after the next change.
 async fn refresh_details_on_change(
-    store: Arc<PgStore>,
+    store: Arc<ServiceStore>,
     mut changes: watch::Receiver<ScreenDetailsRequest>,
     published: watch::Sender<Arc<ConsoleOnlySnapshotData>>,
 ) {

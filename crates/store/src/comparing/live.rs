@@ -19,13 +19,13 @@ use payments::evidence::ObservedCharge;
 use payments::finding::FindingAcknowledgementKey;
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::query::TimeWindow;
+use payments::terms::PaymentsAllowedPerOrder;
 use payments::time::{Instant, Seconds};
 use reconcile::{
     BookedRefund, BookedRefundSelection, ChargeTie, DatabaseRowMatches,
     HarmlessOpenPaymentCriteria, OrderWithoutPayment, PaidRowChecksum, PaymentMethodGroup,
     PaymentRow, PaymentRowSelection,
 };
-use triage::case::PaymentsAllowedPerOrder;
 
 /// The maximum number of payment rows that one statement of live reconciliation reads. If there are more, nothing is
 /// concluded from the statement's result.

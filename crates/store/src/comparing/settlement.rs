@@ -27,12 +27,12 @@ use reconcile::settlement::{BreakKind, LoadedSettlementReport};
 pub const REPORT_LOAD_TIMEOUT: Duration = Duration::from_mins(10);
 
 impl PgStore {
-    /// Returns the same store with timeouts that are long enough for a large report.
+    /// Returns a store for the same database, with timeouts that are long enough for a large report.
     #[must_use]
-    pub fn with_report_load_timeout(self) -> Self {
+    pub fn with_report_load_timeout(&self) -> Self {
         Self::new(StoreOptions {
             act_within: REPORT_LOAD_TIMEOUT,
-            ..self.options
+            ..self.options.clone()
         })
     }
 }

@@ -90,7 +90,13 @@ fn table_for_row_kind(part: PaymentOperationRowKind) -> Relation {
 impl PgStore {
     /// Samples the service's finished and unfinished rows for a rehearsal, which is a dry run of resuming. Payments
     /// that `unstuck` finished are left out, because they do not show what the service writes.
-    pub async fn sample_service_history(&self) -> Result<PaymentHistorySample, StoreError> {
+    pub async fn sample_service_history<F>(
+        &self,
+        read_records: impl FnOnce(Vec<RecordId>) -> F,
+    ) -> Result<PaymentHistorySample, StoreError>
+    where
+        F: Future<Output = Result<Vec<Option<RecordWithHistory>>, StoreError>>,
+    {
         let bound = self.get_or_inspect_database().await?;
         let schema = &bound.schema;
         let decided = self.decided_operations().await;
@@ -102,7 +108,7 @@ impl PgStore {
             .run_history_sample_query(schema, "finished", &given)
             .await?;
         let ids: Vec<RecordId> = sampled.iter().map(|one| one.id.clone()).collect();
-        let record = self.load_records_with_history(&ids).await?;
+        let record = read_records(ids).await?;
         let operations = sampled.into_iter().zip(record);
         let mut history = PaymentHistorySample {
             file: schema.mapping().file.clone(),

@@ -145,15 +145,6 @@ rows! {
 }
 
 impl PgStore {
-    pub fn policy(&self) -> &Policy {
-        &self.options.policy
-    }
-
-    /// The environment as the configuration names it.
-    pub fn configured_environment(&self) -> Option<&Environment> {
-        self.options.environment.as_ref()
-    }
-
     /// Returns the newest paid payments of at least this age. They are used to test that the provider's lookups find
     /// known charges.
     pub async fn paid_payments_for_calibration(
@@ -274,7 +265,7 @@ impl PgStore {
                 FirstRow::PerhapsAfterCharge
             },
             is_paid_once,
-            clock_skew: self.policy().skew,
+            clock_skew: self.options.policy.skew,
         })
     }
 
@@ -316,7 +307,7 @@ impl PgStore {
     /// Notes on each charge the rows that store one of its ids, and replaces linked codes and references by our own ids.
     ///
     /// A code or reference that names no row, or several, is removed. Returns the rows that the links of each charge name.
-    pub async fn attribute_charges_to_rows(
+    pub async fn read_owners_of_charges(
         &self,
         charges: &mut [ObservedCharge],
         links: &ChargeFieldLinks,
@@ -359,9 +350,7 @@ impl PgStore {
         for (n, charge) in charges.iter_mut().enumerate() {
             let own = by_charge.next_if(|rows| rows.first().is_some_and(|row| row.nth == n));
             let own = own.unwrap_or_default();
-            let stored = own.iter().filter(|row| {
-                row.how == "stored" && !self.simulated_crash_hides_charge_id(row.payment.as_ref())
-            });
+            let stored = own.iter().filter(|row| row.how == "stored");
             charge.details.stored_by = stored
                 .filter_map(|row| {
                     Some(RowStoringChargeId {

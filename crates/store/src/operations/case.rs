@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::discovered_ids::DiscoveredPaymentIds;
+use super::known_ids::KnownIds;
 use crate::inspect::connect::QueryTransaction;
 use crate::postgres::PgStore;
 use crate::sql::reading::{
@@ -36,11 +36,12 @@ const MAX_LOOKUPS_PER_KEY: i64 = 20;
 impl PgStore {
     /// Returns the support case of a record: what the database and the stored evidence hold about
     /// its order. Returns `None` if there is nothing.
-    pub async fn load_support_case(
+    pub async fn read_support_case(
         &self,
         id: &RecordId,
+        known_ids: impl Fn(&RecordId) -> KnownIds,
     ) -> Result<Option<Box<SupportCase>>, StoreError> {
-        let mut known = self.discovered_payment_ids(id);
+        let mut known = known_ids(id);
         let mut id = id.clone();
         if let Some(rowless) = &known.rowless_charge {
             known.order.clone_from(&rowless.charge.order);
@@ -53,7 +54,7 @@ impl PgStore {
                 .find(|hit| hit.tie == RowMatchStrength::Stored)
             {
                 id = hit.row.id.clone();
-                known = self.discovered_payment_ids(&id);
+                known = known_ids(&id);
             }
         }
         let bound = self.get_or_inspect_database().await?;
@@ -147,28 +148,12 @@ impl PgStore {
             })
         }
     }
-
-    /// Returns what the loaded settlement reports show about a payment whose provider cannot be queried. Returns `None`
-    /// if they allow no conclusion.
-    pub async fn look_up_in_settlement_reports(
-        &self,
-        query: &ProviderLookUpQuery,
-        provider: &ProviderName,
-    ) -> Result<Option<Evidence>, StoreError> {
-        let Some(case) = self.load_support_case(&query.id).await? else {
-            return Ok(None);
-        };
-        let evidence = |now| {
-            evidence_from_reports_or_events(&case, query, provider, self.options.policy.mode, now)
-        };
-        Ok(case.now.and_then(evidence))
-    }
 }
 
 async fn read_support_case_with_lookups(
     asking: &mut QueryTransaction<'_>,
     id: &RecordId,
-    known: &DiscoveredPaymentIds,
+    known: &KnownIds,
 ) -> Result<SupportCase, StoreError> {
     let mut case = support_case_from_rows(
         asking

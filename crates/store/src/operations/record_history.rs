@@ -5,7 +5,7 @@ mod related;
 
 use std::time::Duration;
 
-use crate::discovered_ids::DiscoveredPaymentIds;
+use super::known_ids::KnownIds;
 use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
 use crate::postgres::PgStore;
 use crate::rows::{Field, ResultRowReader};
@@ -40,9 +40,6 @@ pub const MAX_TIMELINE_EVENTS: i64 = 500;
 
 /// The maximum number of approval requests, and of resume decisions, that are read for one idempotency record.
 const MAX_APPROVALS_PER_RECORD: i64 = 200;
-
-/// The number of records that are read in one transaction.
-const RECORDS_PER_TRANSACTION: usize = 100;
 
 /// The time that each idempotency record in a batch adds to the timeout of the transaction that reads it.
 const EXTRA_TIMEOUT_PER_RECORD: Duration = Duration::from_millis(250);
@@ -222,71 +219,20 @@ impl IdempotencyRecordRow {
 }
 
 impl PgStore {
-    /// Reads one idempotency record with its provider lookups, timeline and approvals. Returns `None` if there is no
-    /// such record.
-    pub async fn load_record_with_history(
-        &self,
-        id: &RecordId,
-    ) -> Result<Option<RecordWithHistory>, StoreError> {
-        Ok(self
-            .load_records_with_history(std::slice::from_ref(id))
-            .await?
-            .pop()
-            .flatten())
-    }
-
-    /// Reads several idempotency records with their provider lookups, timelines and approvals, and returns them in the
-    /// same order. A hundred records take one round trip.
-    pub async fn load_records_with_history(
+    /// Reads records with their lookups, timelines and approvals in one transaction, and returns them in the same
+    /// order. It may leave out the searches that `purpose` does not need.
+    pub async fn read_record_batch(
         &self,
         ids: &[RecordId],
-    ) -> Result<Vec<Option<RecordWithHistory>>, StoreError> {
-        self.load_records(ids, RecordUse::Decision).await
-    }
-
-    /// Does the same, but may leave out the searches that `purpose` does not need.
-    pub async fn load_records(
-        &self,
-        ids: &[RecordId],
+        known_ids: impl Fn(&RecordId) -> KnownIds,
         purpose: RecordUse,
     ) -> Result<Vec<Option<RecordWithHistory>>, StoreError> {
-        let bound = self.get_or_inspect_database().await?;
-        let mut all = Vec::with_capacity(ids.len());
-        for ids in ids.chunks(RECORDS_PER_TRANSACTION) {
-            let mut records = self.read_record_batch(&bound, ids, purpose).await?;
-            // A stored lookup may name the order, which changes what is read about its record.
-            let mut has_learned = false;
-            for record in records.iter().flatten() {
-                if let Some(newest) = record.evidence.first() {
-                    has_learned |= self.cache_ids_from_provider_lookup(&record.detail, newest);
-                }
-            }
-            if has_learned {
-                records = self.read_record_batch(&bound, ids, purpose).await?;
-            }
-            for record in records.iter_mut().flatten() {
-                self.add_own_choices(
-                    &mut record.detail.rows.purchases,
-                    record.detail.record.order.iter(),
-                );
-                self.rewind_to_simulated_crash(record);
-            }
-            all.append(&mut records);
-        }
-        Ok(all)
-    }
-
-    async fn read_record_batch(
-        &self,
-        bound: &DatabaseInspection,
-        ids: &[RecordId],
-        purpose: RecordUse,
-    ) -> Result<Vec<Option<RecordWithHistory>>, StoreError> {
+        let bound = &*self.get_or_inspect_database().await?;
         let wanted: Vec<IdempotencyRecordQuery<'_>> = ids
             .iter()
             .map(|id| IdempotencyRecordQuery {
                 id,
-                known: self.discovered_payment_ids(id),
+                known: known_ids(id),
             })
             .collect();
         let mut requests = Vec::from_iter(bound.named_query_request(NamedQuery::Environment, &[]));
@@ -338,15 +284,24 @@ impl PgStore {
         } else {
             self.options.read_within + EXTRA_TIMEOUT_PER_RECORD * others
         };
-        self.read_interactive_with_prefetch(time, "reading the record", ahead, work)
-            .await
+        let mut records = self
+            .read_interactive_with_prefetch(time, "reading the record", ahead, work)
+            .await?;
+        for detail in records
+            .iter_mut()
+            .flatten()
+            .map(|record| &mut record.detail)
+        {
+            self.add_own_choices(&mut detail.rows.purchases, detail.record.order.iter());
+        }
+        Ok(records)
     }
 }
 
 /// An idempotency record to read, and the ids that provider lookups have revealed for it.
 struct IdempotencyRecordQuery<'i> {
     id: &'i RecordId,
-    known: DiscoveredPaymentIds,
+    known: KnownIds,
 }
 
 impl IdempotencyRecordQuery<'_> {
@@ -442,7 +397,7 @@ impl IdempotencyRecordQuery<'_> {
     }
 }
 
-impl DiscoveredPaymentIds {
+impl KnownIds {
     fn order_id_parameter(&self) -> SqlParameter {
         self.order.as_ref().map_or(SqlParameter::Null, |order| {
             SqlParameter::Text(order.as_str().to_owned())
@@ -482,7 +437,7 @@ impl DiscoveredPaymentIds {
 async fn read_record_detail(
     asking: &mut QueryTransaction<'_>,
     id: &RecordId,
-    known: &DiscoveredPaymentIds,
+    known: &KnownIds,
 ) -> Result<Option<RecordDetail>, StoreError> {
     let Some(row) = asking
         .run_query::<IdempotencyRecordRow>(NamedQuery::Record, &known.record_query_parameters(id))

@@ -8,8 +8,10 @@ use crate::rows::{Field, ResultRowReader};
 use crate::sql::reading::{ReadOnlyConnection, SqlParameter};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
+use payments::cause::DoubleChargeCause;
 use payments::ids::{OrderId, RecordId};
 use payments::names::PaymentDisplayInfo;
+use payments::record::Record;
 use payments::time::Instant;
 use triage::candidates::{MAX_SEARCH_CANDIDATES, MatchedField, PaymentSearchMatch};
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
@@ -17,7 +19,6 @@ use triage::search_result::{FoundOrder, SearchRemark, SearchResult};
 use triage::search_term::{
     AmountAndDateTerm, SearchTerm, TypedOrderNumber, alternative_id_spellings,
 };
-use triage::verdict::DoubleChargeCause;
 use triage::zone::ShopTimeZone;
 
 /// How many payments of one amount are read for one day.
@@ -177,17 +178,12 @@ impl PgStore {
 
     /// Returns the newest payments of the customer of an idempotency record. There are none if the table mapping names
     /// no customers.
-    pub async fn payments_of_customer(
+    pub async fn read_payments_of_customer(
         &self,
-        id: &RecordId,
+        record: &Record,
     ) -> Result<Vec<PaymentSearchMatch>, StoreError> {
-        let Some(record) = self.load_record_with_history(id).await? else {
-            return Ok(Vec::new());
-        };
-        let names = self
-            .customer_details_of_records(&[&record.detail.record])
-            .await?
-            .pop();
+        let id = &record.id;
+        let names = self.customer_details_of_records(&[record]).await?.pop();
         let (term, field) = match names.map(|names| (names.customer_id, names.email)) {
             Some((Some(customer), _)) => (SearchTerm::Id(customer), MatchedField::Customer),
             Some((None, Some(email))) => (SearchTerm::Hint(email), MatchedField::Email),

@@ -73,7 +73,7 @@ impl StatementBatch {
 pub(crate) fn sql_text_literal(text: &str) -> String {
     format!(
         "pg_catalog.convert_from(pg_catalog.decode('{}', 'hex'), 'UTF8')",
-        sqltext::hex(text)
+        hex::encode(text)
     )
 }
 

@@ -1,5 +1,6 @@
 //! Adds to a snapshot what the newest payments show: that all of them fail, or that their keys are being deleted.
 
+use crate::service_store::ServiceStore;
 use monitor::outcomes::RecentOutcomes;
 use monitor::remark::Remark;
 use monitor::snapshot::Snapshot;
@@ -7,7 +8,6 @@ use monitor::store_error::StoreError;
 use payments::record::Record;
 use payments::time::Instant;
 use reconcile::rule::{LOST_RECORD_RULE_ID, RuleState, RuleViolation};
-use store::postgres::PgStore;
 
 #[derive(Debug, Default)]
 pub(super) struct RecentPayments {
@@ -18,7 +18,7 @@ pub(super) struct RecentPayments {
 }
 
 impl RecentPayments {
-    pub async fn read(store: &PgStore, snapshot: &Snapshot) -> Self {
+    pub async fn read(store: &ServiceStore, snapshot: &Snapshot) -> Self {
         let mut recent = Self::read_deleted_records(store, snapshot).await;
         match store.recent_outcomes().await {
             Ok(outcomes) => recent.outcomes = Some(outcomes),
@@ -27,7 +27,7 @@ impl RecentPayments {
         recent
     }
 
-    pub async fn read_deleted_records(store: &PgStore, snapshot: &Snapshot) -> Self {
+    pub async fn read_deleted_records(store: &ServiceStore, snapshot: &Snapshot) -> Self {
         let mut recent = Self {
             read_at: snapshot.db_now,
             ..Self::default()

@@ -1,0 +1,59 @@
+//! What the configuration says about a database.
+
+use super::ServiceStore;
+use mapping::Relation;
+use payments::application::CONCURRENT_RESENDS;
+use payments::environment::Environment;
+use payments::policy::Policy;
+use payments::terms::FinishViaApplicationConfig;
+
+impl ServiceStore {
+    pub fn policy(&self) -> &Policy {
+        &self.policy
+    }
+
+    pub fn configured_environment(&self) -> Option<&Environment> {
+        self.environment.as_ref()
+    }
+
+    /// Returns the endpoint of `[finish] resend`.
+    pub fn resend_endpoint(&self) -> Option<&str> {
+        self.mapping.as_ref()?.resend_endpoint()
+    }
+
+    pub fn resend_at_once(&self) -> usize {
+        let configured = self
+            .application()
+            .and_then(|application| application.resend_at_once);
+        configured.unwrap_or(CONCURRENT_RESENDS)
+    }
+
+    /// Returns `event` of `[finish]`.
+    pub fn configured_event_type(&self) -> Option<&str> {
+        self.application()?.event.as_deref()
+    }
+
+    pub fn knows_order_numbers(&self) -> bool {
+        self.maps(Relation::Orders, "code")
+    }
+
+    /// Whether the rows name the customer of a payment, as those of the built-in mappings do.
+    pub fn knows_payers(&self) -> bool {
+        self.mapping.is_none()
+            || [Relation::Payments, Relation::Orders]
+                .into_iter()
+                .any(|table| self.maps(table, "customer_id") || self.maps(table, "email"))
+    }
+
+    fn maps(&self, table: Relation, role: &str) -> bool {
+        let table = self
+            .mapping
+            .as_ref()
+            .and_then(|mapping| mapping.tables.get(&table));
+        table.is_some_and(|table| table.has_column_role(role))
+    }
+
+    fn application(&self) -> Option<&FinishViaApplicationConfig> {
+        self.mapping.as_ref()?.finish.as_ref()?.application.as_ref()
+    }
+}
