@@ -12,13 +12,13 @@ use std::fmt::Write as _;
 use strum::VariantArray as _;
 
 use super::finish::{self, DirectWriteAction, DuplicateRowCheck, LOCK_TIMEOUT, WriteStatement};
-use super::readiness::row_security_tables_sql;
-use super::sql::{quote_identifier, quote_literal};
-use super::template::QueryTemplates;
-use super::vet::referenced_table_names;
 use super::{Relation, Schema, catalog::CatalogTable};
 use crate::library;
 use crate::profile::SchemaInstallLevel;
+use crate::readiness::row_security_tables_sql;
+use crate::sql::{quote_identifier, quote_literal};
+use crate::template::QueryTemplates;
+use crate::vet::referenced_table_names;
 
 /// The name, argument types and result type of each SQL function that is defined by a file in
 /// `queries/install/service`. Each function is listed after the functions that it calls.

@@ -40,10 +40,9 @@ pub mod zone;
 use std::collections::BTreeMap;
 
 use monitor::snapshot::DataWarning;
-use payments::terms::PaidState;
+use payments::terms::{PaidState, PaymentsAllowedPerOrder};
 use payments::time::Seconds;
 use strum::VariantArray as _;
-use triage::case::PaymentsAllowedPerOrder;
 
 pub use catalog::{DatabaseTopology, read_table_columns};
 use finish::ResumeWritesConfig;

@@ -3,7 +3,7 @@
 use strum::IntoEnumIterator as _;
 
 use super::profile::SchemaInstallLevel;
-use triage::verdict::DoubleChargeCause;
+use payments::cause::DoubleChargeCause;
 
 /// One of the console's fixed SQL queries. Its SQL is in a `.sql` file that is named after the query.
 #[derive(
@@ -134,7 +134,7 @@ impl NamedQuery {
     /// Returns the name of the query's file, without `.sql`.
     pub fn as_str(self) -> &'static str {
         if let Self::Others(cause) = self {
-            cause.similar_cases_query_name()
+            similar_cases_query_name(cause)
         } else {
             self.into()
         }
@@ -202,5 +202,22 @@ impl NamedQuery {
         } else {
             SchemaInstallLevel::No
         }
+    }
+}
+
+/// Returns the query in `queries/questions` that finds other cases with this cause.
+fn similar_cases_query_name(cause: DoubleChargeCause) -> &'static str {
+    match cause {
+        DoubleChargeCause::KeyExpired => "get_others_key_expired",
+        DoubleChargeCause::RecordDeleted => "get_others_record_deleted",
+        DoubleChargeCause::TimeoutMarkedFailed => "get_others_timeout_marked_failed",
+        DoubleChargeCause::LeaseTooShort => "get_others_lease_too_short",
+        DoubleChargeCause::UnstableProviderKey => "get_others_unstable_provider_key",
+        DoubleChargeCause::NoProviderKey => "get_others_no_provider_key",
+        DoubleChargeCause::NewKeyPerAttempt => "get_others_new_key_per_attempt",
+        DoubleChargeCause::ChargeWithoutPayment => "get_others_charge_without_payment",
+        DoubleChargeCause::GlobalKey => "get_others_global_key",
+        // An unknown cause cannot be searched for.
+        DoubleChargeCause::Unknown => "get_others",
     }
 }

@@ -17,11 +17,11 @@ use payments::record::FinishValues;
 use payments::terms::{
     BookedIn, ColumnWriteOnResume, Corrections, FinishViaApplicationConfig,
     IdempotencyRecordWriteOnResume, NonProductionChargeModes, OrderPaymentModel, PaidState,
-    PaymentRowInsertTiming, ServiceRowWriteSupport, TableMappingVersion, UnchargedTerms,
+    PaymentRowInsertTiming, PaymentsAllowedPerOrder, ServiceRowWriteSupport, TableMappingVersion,
+    UnchargedTerms,
 };
 use payments::time::Seconds;
 use reconcile::rule::RuleMetadata;
-use triage::case::PaymentsAllowedPerOrder;
 
 /// The ending of every message about an outdated version of schema `unstuck`.
 pub const UPGRADE_NEEDED_MESSAGE: &str =

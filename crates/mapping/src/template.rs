@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use strum::VariantArray as _;
 
 use super::finish::{self, DirectWriteAction, LateWorkerBehaviour};
-use super::link::PaymentToRecordLink;
-use super::relation::cte_name;
-use super::schema::PAYMENT_IDEMPOTENCY_KEY_ROLE;
-use super::sql::CITEXT;
-use super::{ColumnRoleSource, Relation, RelationMapping, Schema, UNFINISHED_PAYMENT_STATES};
-use crate::library;
+use crate::link::PaymentToRecordLink;
 use crate::profile::SchemaInstallLevel;
+use crate::relation::cte_name;
+use crate::schema::PAYMENT_IDEMPOTENCY_KEY_ROLE;
+use crate::sql::CITEXT;
 use crate::statement::{Checked, KeyedEntry};
 use crate::working_set::Subset;
-use payments::terms::SendFence;
-use triage::case::PaymentsAllowedPerOrder;
+use crate::{
+    ColumnRoleSource, Relation, RelationMapping, Schema, UNFINISHED_PAYMENT_STATES, library,
+};
+use payments::terms::{PaymentsAllowedPerOrder, SendFence};
 
 /// Renders the SQL templates below `queries/` for one database's mapped tables.
 #[derive(Debug)]

@@ -1,31 +1,49 @@
-//! The payment domain: ids, money, time, records, evidence, policy and the recovery table.
+//! The rules about money. This crate does no IO and reads no clock: the time is passed in as a value.
 //!
-//! This crate does no I/O and reads no clock; the current time is passed in as a value.
+//! The modules are listed from the plainest to the one that decides last. Each uses only those above it, which a test
+//! checks.
 
+// Values
+pub mod ids;
+pub mod money;
+pub mod time;
+
+// Small types that are built from those
 pub mod answer;
-pub mod application;
-pub mod balance;
-pub mod calibration;
+pub mod cause;
 pub mod command_line;
 pub mod environment;
-pub mod evidence;
 pub mod finding;
 pub mod fingerprint;
-pub mod ids;
 pub mod links;
-pub mod money;
 pub mod names;
-pub mod next_step;
 pub mod payment;
 pub mod policy;
 pub mod query;
-pub mod record;
-pub mod recovery;
 pub mod refusal;
 pub mod resume;
+pub mod spelling;
+pub mod timeline;
+
+// What the provider shows
+pub mod evidence;
+
+pub mod calibration;
+
+// What the mapping says, and what our rows show
+pub mod terms;
+
+pub mod record;
+
+// How the team's application finishes a payment
+pub mod application;
+
+// The decisions
+pub mod balance;
+
+pub mod recovery;
+
+pub mod next_step;
+
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
-pub mod spelling;
-pub mod terms;
-pub mod time;
-pub mod timeline;

@@ -221,6 +221,16 @@ impl PaidState {
     }
 }
 
+/// Whether an order may be paid more than once.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PaymentsAllowedPerOrder {
+    /// A second payment is a double charge.
+    Once,
+    /// An order may be paid several times, as with renewals or split tender.
+    Several,
+}
+
 impl Default for MappingTerms {
     fn default() -> Self {
         let with_code = |code| {

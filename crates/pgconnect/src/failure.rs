@@ -8,7 +8,15 @@ use sqlx::postgres::PgConnectOptions;
 
 use super::TargetSessionAttrs;
 use super::password::Password;
-use monitor::store_error::StoreError;
+
+/// Why no session could be opened. No text holds a password.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ConnectError {
+    #[error("the database does not respond: {why}")]
+    Unreachable { why: String },
+    #[error("the database reported an error: {meaning} (SQLSTATE {sqlstate})")]
+    Refused { sqlstate: String, meaning: String },
+}
 
 #[derive(Debug)]
 pub(super) enum ConnectFailure {
@@ -94,7 +102,7 @@ impl ConnectFailure {
             })
     }
 
-    pub(super) fn to_database_error(&self, target: &ConnectAttempt) -> StoreError {
+    pub(super) fn to_database_error(&self, target: &ConnectAttempt) -> ConnectError {
         let ConnectAttempt { place, within, .. } = target;
         tracing::warn!(place, failure = ?self, "could not connect");
         let why = match self {
@@ -116,7 +124,7 @@ impl ConnectFailure {
             ),
             Self::Login(error) => return explain_login_error(error, target),
         };
-        StoreError::Unreachable { why }
+        ConnectError::Unreachable { why }
     }
 }
 
@@ -162,10 +170,10 @@ fn describe_handshake_failure(why: &io::Error) -> String {
     }
 }
 
-fn explain_login_error(error: &sqlx::Error, target: &ConnectAttempt) -> StoreError {
+fn explain_login_error(error: &sqlx::Error, target: &ConnectAttempt) -> ConnectError {
     let place = &target.place;
     let Some(reported) = error.as_database_error() else {
-        return StoreError::Unreachable {
+        return ConnectError::Unreachable {
             why: format!(
                 "{place} sent an unexpected response ({error}). Check that PostgreSQL is \
                  listening there"
@@ -180,11 +188,11 @@ fn explain_login_error(error: &sqlx::Error, target: &ConnectAttempt) -> StoreErr
         code.starts_with("53") || code.starts_with("57") || words.contains("no more connections");
     let meaning = format!("{words}{}", advice_for_refused_login(&code, words, target));
     if busy {
-        return StoreError::Unreachable {
+        return ConnectError::Unreachable {
             why: format!("{place}: {meaning}"),
         };
     }
-    StoreError::Database {
+    ConnectError::Refused {
         sqlstate: code,
         meaning,
     }
@@ -239,20 +247,20 @@ fn advice_for_refused_login(code: &str, words: &str, target: &ConnectAttempt) ->
     }
 }
 
-pub(super) fn combine_connection_errors(mut failures: Vec<StoreError>) -> StoreError {
+pub(super) fn combine_connection_errors(mut failures: Vec<ConnectError>) -> ConnectError {
     if failures.len() == 1
         && let Some(only) = failures.pop()
     {
         return only;
     }
     let each = failures.iter().map(|failure| {
-        if let StoreError::Unreachable { why } = failure {
+        if let ConnectError::Unreachable { why } = failure {
             why.clone()
         } else {
             failure.to_string()
         }
     });
-    StoreError::Unreachable {
+    ConnectError::Unreachable {
         why: each.collect::<Vec<_>>().join("; "),
     }
 }

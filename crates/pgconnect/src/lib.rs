@@ -21,6 +21,7 @@ use std::time::Duration;
 use secrecy::{ExposeSecret as _, SecretString};
 
 pub use command::{MAX_SECRET_BYTES, PASSWORD_COMMAND_TIMEOUT, SecretCommand};
+pub use failure::ConnectError;
 pub use login::{DatabaseSession, open_session_with_options};
 
 use encryption::SslSettings;

@@ -8,15 +8,14 @@ use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions as _, Connection as _, Executor as _, PgConnection, Row as _};
 use tokio::task::JoinHandle;
 
-use super::encryption::SslMode;
-use super::failure::{ConnectAttempt, ConnectFailure, combine_connection_errors};
 use super::password::{self, Password, PasswordSource};
-use super::place::{ServerEndpoint, ServerTransport};
-use super::tunnel;
-use super::{PgConnectionSettings, TargetSessionAttrs};
-use crate::ConnectionPoolingMode;
+use crate::encryption::SslMode;
+use crate::failure::{ConnectAttempt, ConnectFailure, combine_connection_errors};
+use crate::place::{ServerEndpoint, ServerTransport};
+use crate::{
+    ConnectError, ConnectionPoolingMode, PgConnectionSettings, TargetSessionAttrs, tunnel,
+};
 use failpoint::step;
-use monitor::store_error::StoreError;
 
 /// The query that inspects every new connection, sent as one message so that a pooler cannot split it. The source of
 /// `application_name` is `client` only on a direct connection, because a pooler sets that name after start-up, or not
@@ -82,13 +81,13 @@ impl PgConnectionSettings {
         &self,
         application: &str,
         within: Duration,
-    ) -> Result<DatabaseSession, StoreError> {
+    ) -> Result<DatabaseSession, ConnectError> {
         let command = match &self.passwords {
             PasswordSource::Command(command) => {
                 let text = command
                     .run("password_command")
                     .await
-                    .map_err(|why| StoreError::Unreachable { why })?;
+                    .map_err(|why| ConnectError::Unreachable { why })?;
                 Some(Password {
                     text: Some(text),
                     source: "password_command".to_owned(),
@@ -271,7 +270,7 @@ pub async fn open_session_with_options(
     options: &PgConnectOptions,
     application: &str,
     within: Duration,
-) -> Result<DatabaseSession, StoreError> {
+) -> Result<DatabaseSession, ConnectError> {
     let options = apply_standard_connect_options(options.clone(), application);
     let opening = tokio::time::timeout(within, connect_and_probe_session(&options, None)).await;
     opening

@@ -103,11 +103,6 @@ pub fn parameter_count(sql: &str) -> u16 {
         .unwrap_or(0)
 }
 
-/// Returns a text in hexadecimal. A list of keys has some hundred kilobytes.
-pub fn hex(text: &str) -> String {
-    hex::encode(text)
-}
-
 /// Returns a query without its comment lines, or `None` if it must not be part of a batch.
 ///
 /// A query with a semicolon is sent alone, with the protocol that refuses a second statement. The

@@ -18,6 +18,7 @@ use payments::money::Money;
 use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::record::Decisions;
+pub(crate) use payments::terms::PaymentsAllowedPerOrder;
 use payments::time::{Instant, Seconds};
 
 mod amount;
@@ -145,16 +146,6 @@ pub enum ProviderLookupResult {
     Found,
     NotFound,
     Unreachable,
-}
-
-/// Whether an order may be paid more than once.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum PaymentsAllowedPerOrder {
-    /// A second payment is a double charge.
-    Once,
-    /// An order may be paid several times, as with renewals or split tender.
-    Several,
 }
 
 /// A request that reached the API, and its response.

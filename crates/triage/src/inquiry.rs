@@ -33,9 +33,8 @@ use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::next_step::{NextStep, Underway, check_resumable};
 use payments::policy::{OperatorContext, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
-use payments::recovery::Case;
 use payments::recovery::{
-    Decision, NoChargeVerdict, RecoveryStep, evaluate_no_charge_proof,
+    Case, Decision, NoChargeVerdict, RecoveryStep, evaluate_no_charge_proof,
     explain_unprovable_charge_absence,
 };
 use payments::refusal::StepRefusal;

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::case::{Charge, RecommendedRecoveryStep, SupportCase};
-use super::next::SupportNextStep;
+use crate::case::{Charge, RecommendedRecoveryStep, SupportCase};
+use crate::next::SupportNextStep;
 use crate::verdict::{
     ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict,
 };

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::case::SupportCase;
 use payments::balance::State;
+use payments::cause::DoubleChargeCause;
 use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
 use payments::next_step::NextStep;
@@ -21,7 +22,6 @@ mod not_queried;
 mod remarks;
 mod to_refund;
 
-pub use cause::DoubleChargeCause;
 pub(crate) use forming::owners::{CaseOwners, Claim};
 pub use forming::report_evidence::evidence_from_reports_or_events;
 pub use not_queried::describe_incomplete_evidence;

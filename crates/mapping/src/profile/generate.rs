@@ -14,12 +14,11 @@ use crate::working_set::KeyQueries;
 use crate::{ColumnRoleSource, Mapping, Relation, RelationMapping, Schema};
 use monitor::snapshot::Signal;
 use payments::terms::{
-    BookedIn, FinishViaApplicationConfig, OrderPaymentModel, ServiceRowWriteSupport,
-    TableMappingVersion,
+    BookedIn, FinishViaApplicationConfig, OrderPaymentModel, PaymentsAllowedPerOrder,
+    ServiceRowWriteSupport, TableMappingVersion,
 };
 use payments::time::Seconds;
 use reconcile::rule::PAYMENT_VS_ORDER_RULE_IDS;
-use triage::case::PaymentsAllowedPerOrder;
 
 /// The parts of the table mapping that each monitored count, such as stuck records, needs.
 const MAPPING_NEEDED_PER_MONITORED_COUNT: &[(Signal, &str)] = &[

@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::OrderStatusCategory;
-use super::RowFacts;
+use super::{OrderStatusCategory, RowFacts};
 use crate::ids::Version;
 use crate::terms::{
     ColumnWriteOnResume, MappingTerms, OrderPaymentModel, PaymentRowWriteOnResume,

@@ -1,9 +1,9 @@
 //! Decides when "not found" proves that nothing was charged. The same rule covers records, deleted
 //! records and payments marked failed.
 
-use super::super::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
-use super::super::policy::{Policy, ProviderGuarantees};
 use super::super::time::{self, Instant};
+use crate::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
+use crate::policy::{Policy, ProviderGuarantees};
 
 /// Whether the provider lookups of a payment prove that it has no charge.
 #[derive(Debug, Clone, PartialEq, Eq)]

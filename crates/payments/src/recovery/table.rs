@@ -2,13 +2,12 @@
 //!
 //! A row's name and number stand for a group of related cases, so a row may occur in several rules.
 
-use super::TableRow as Row;
 use super::done::DoneRecord;
 use super::facts::{Facts, failed_calibration, unreachable_provider};
 use super::found::Found;
 use super::own_purchase::OwnPurchase;
 use super::paid_order::SecondPayment;
-use super::{Decision, RecoveryStep, absent, declined};
+use super::{Decision, RecoveryStep, TableRow as Row, absent, declined};
 use crate::evidence::ObservedCharge;
 use crate::resume::Correction;
 

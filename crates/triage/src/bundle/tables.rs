@@ -5,13 +5,13 @@ use serde::{Deserialize, Serialize};
 use super::{ChargeRow, NearbyRow, PayerRows, PaymentRow, convert_rows};
 use crate::case::{
     IdempotencyKeyRecord, LoggedApiRequest, Operations, Origin, PaymentStatusChange,
-    PaymentsAllowedPerOrder, ProviderLookupSummary, RecommendedRecoveryStep, SettlementLine,
-    SupportCase, Webhook,
+    ProviderLookupSummary, RecommendedRecoveryStep, SettlementLine, SupportCase, Webhook,
 };
 use crate::zone::ShopTimeZone;
 use payments::evidence::LookUpCalibrationResult;
 use payments::ids::RecordId;
 use payments::record::Decisions;
+use payments::terms::PaymentsAllowedPerOrder;
 use payments::time::Instant;
 
 /// A case as a file holds it. [`SupportCase`] describes the fields.

@@ -9,12 +9,11 @@ use payments::recovery::RecoveryStep;
 use super::charges::{ChargeRow, charge_rows};
 use crate::case::SupportCase;
 use crate::verdict::{
-    ChargeToRefund, ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd,
-    OrderVerdict, SupportCaseVerdict,
+    ChargeToRefund, ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, OrderVerdict,
+    SupportCaseVerdict,
 };
-use payments::next_step::Advice;
-use payments::next_step::NextStep;
-use payments::next_step::Reason;
+use payments::cause::DoubleChargeCause;
+use payments::next_step::{Advice, NextStep, Reason};
 
 /// How much attention something on the page needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,11 +1,10 @@
-//! The causes of a double charge, each in its own file. If several apply, the earliest failure is
+//! Detects the causes of a double charge, each in its own file. If several apply, the earliest failure is
 //! reported.
 
 use std::collections::HashMap;
 
-use serde::{Deserialize, Serialize};
-
 use super::forming::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
+use payments::cause::DoubleChargeCause;
 use payments::ids::RecordId;
 use payments::time::{Instant, Seconds, format_duration, format_time_of_day};
 
@@ -17,90 +16,6 @@ mod no_provider_key;
 mod record_deleted;
 mod timeout_marked_failed;
 mod unstable_provider_key;
-
-/// The cause of a double charge. If several apply, the first in this order is reported.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum DoubleChargeCause {
-    /// The time between the payment attempts was at least the retention period of idempotency keys.
-    KeyExpired,
-    /// The idempotency record was deleted, so the retry charged the customer again.
-    RecordDeleted,
-    /// A timeout was treated as a failure, and the customer tried again.
-    TimeoutMarkedFailed,
-    /// Two workers charged at once, because the lease was shorter than the provider call.
-    LeaseTooShort,
-    /// One idempotency key was sent as two provider keys.
-    UnstableProviderKey,
-    NoProviderKey,
-    NewKeyPerAttempt,
-    ChargeWithoutPayment,
-    /// The evidence shows none of the known causes of a double charge.
-    Unknown,
-    /// An idempotency key that was not scoped to a tenant let one tenant receive another's response. This is reported
-    /// even if nobody was charged twice.
-    GlobalKey,
-}
-
-impl DoubleChargeCause {
-    /// Returns every cause of a double charge that can be detected, and so searched for.
-    pub fn detectable_causes() -> impl Iterator<Item = Self> {
-        CAUSE_DETECTORS
-            .iter()
-            .map(|(cause, _)| *cause)
-            .chain([Self::GlobalKey])
-    }
-
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::KeyExpired => "the key had expired before the retry",
-            Self::RecordDeleted => "the record was deleted and the retry charged again",
-            Self::TimeoutMarkedFailed => "a timeout was treated as a failure",
-            Self::LeaseTooShort => "the lease expired before the provider responded",
-            Self::UnstableProviderKey => "one idempotency key was sent as two provider keys",
-            Self::NoProviderKey => "the provider was called without a key",
-            Self::NewKeyPerAttempt => "new key per attempt",
-            Self::ChargeWithoutPayment => "a charge has no payment in our database",
-            Self::Unknown => "not known",
-            Self::GlobalKey => "keys are not scoped, so a response reached another tenant",
-        }
-    }
-
-    /// Describes the cause in a sentence without ids.
-    pub fn description(self) -> &'static str {
-        match self {
-            Self::KeyExpired => "the retry arrived after the key had expired",
-            Self::RecordDeleted => "the record was deleted, and the retry charged again",
-            Self::TimeoutMarkedFailed => {
-                "a timeout was treated as a failure, and the payment was tried again"
-            }
-            Self::LeaseTooShort => "two workers charged the same payment at once",
-            Self::UnstableProviderKey => "one payment was sent to the provider under two keys",
-            Self::NoProviderKey => "the provider was called without a key",
-            Self::NewKeyPerAttempt => "the client sent a new key with every attempt",
-            Self::ChargeWithoutPayment => "a charge has no payment in our database",
-            Self::Unknown => "the evidence does not show why",
-            Self::GlobalKey => "a key without a scope let one client get another's response",
-        }
-    }
-
-    /// Returns the query in `queries/questions` that finds other cases with this cause.
-    pub fn similar_cases_query_name(self) -> &'static str {
-        match self {
-            Self::KeyExpired => "get_others_key_expired",
-            Self::RecordDeleted => "get_others_record_deleted",
-            Self::TimeoutMarkedFailed => "get_others_timeout_marked_failed",
-            Self::LeaseTooShort => "get_others_lease_too_short",
-            Self::UnstableProviderKey => "get_others_unstable_provider_key",
-            Self::NoProviderKey => "get_others_no_provider_key",
-            Self::NewKeyPerAttempt => "get_others_new_key_per_attempt",
-            Self::ChargeWithoutPayment => "get_others_charge_without_payment",
-            Self::GlobalKey => "get_others_global_key",
-            // An unknown cause cannot be searched for.
-            Self::Unknown => "get_others",
-        }
-    }
-}
 
 /// A function that describes the evidence for one cause of a double charge in a sentence, if there is any.
 type DoubleChargeCauseDetector = fn(&DoubleChargedPurchase<'_, '_>) -> Option<String>;

@@ -2,12 +2,12 @@
 
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::next_step::NextStep;
+use payments::terms::PaymentsAllowedPerOrder;
 use payments::time::Instant;
 use serde_json::{Value, json};
 use triage::bundle::*;
-use triage::case::ChargeWarning;
 use triage::case::{
-    IdempotencyKeyRecord, LoggedApiRequest, PaymentStatusChange, PaymentsAllowedPerOrder,
+    ChargeWarning, IdempotencyKeyRecord, LoggedApiRequest, PaymentStatusChange,
     RecommendedRecoveryStep, SettlementLine, SupportCase, Webhook,
 };
 

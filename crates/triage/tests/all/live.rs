@@ -1,6 +1,7 @@
 //! A live ticket is judged by the stored rows and the looked-up charges, as a plan is.
 
 use payments::balance::{Balance, State};
+use payments::cause::DoubleChargeCause;
 use payments::environment::{EnvironmentKind, LiveOrTestMode};
 use payments::evidence::{
     ChargeStatusClass, Evidence, LookUpCalibrationResult, ObservedCharge, RowStoringChargeId,
@@ -8,8 +9,7 @@ use payments::evidence::{
 use payments::finding::FindingKind;
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Tenant};
 use payments::money::Money;
-use payments::next_step::NextStep;
-use payments::next_step::Underway;
+use payments::next_step::{NextStep, Underway};
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::{
@@ -17,13 +17,12 @@ use payments::record::{
 };
 use payments::resume::ResumeKind;
 use payments::samples::{self, seconds_before_sample_now};
-use payments::terms::BookedIn;
+use payments::terms::{BookedIn, PaymentsAllowedPerOrder};
 use triage::bundle::{case_to_masked_json, parse_support_case_document};
-use triage::case::{Charge, IdempotencyKeyRecord, Payment, PaymentsAllowedPerOrder, SupportCase};
+use triage::case::{Charge, IdempotencyKeyRecord, Payment, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::{
-    Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict,
-    decide_support_case_verdict,
+    Confidence, DoubleChargeVerdict, SupportCaseVerdict, decide_support_case_verdict,
 };
 
 const ORDER: &str = "ord_88213";

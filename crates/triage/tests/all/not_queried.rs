@@ -1,8 +1,7 @@
 //! What was not read weakens the verdict.
 
 use payments::ids::RecordId;
-use payments::next_step::NextStep;
-use payments::next_step::Underway;
+use payments::next_step::{NextStep, Underway};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::samples;

@@ -1,5 +1,6 @@
 //! Whatever the answer is, the customer is told it in both languages, without ids and without promises.
 
+use payments::cause::DoubleChargeCause;
 use payments::evidence::ChargeStatusClass;
 use payments::ids::{OrderId, PaymentId, ProviderRef};
 use payments::next_step::NextStep;
@@ -10,8 +11,7 @@ use triage::bundle::{Bundle, ChargeRow, PaymentRow};
 use triage::case::{Charge, SettlementLine, SupportCase};
 use triage::reply::*;
 use triage::verdict::{
-    ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd,
-    SupportCaseVerdict,
+    ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict,
 };
 
 const VERDICTS: [DoubleChargeVerdict; 8] = [

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use payments::cause::DoubleChargeCause;
 use payments::ids::ProviderRef;
 use payments::next_step::NextStep;
 use serde::Deserialize;

@@ -9,7 +9,7 @@ use payments::ids::OrderId;
 use payments::next_step::NextStep;
 use payments::record::RecordDetail;
 use payments::recovery::{self, Decision, RecoveryStep};
-use triage::case::PaymentsAllowedPerOrder;
+use payments::terms::PaymentsAllowedPerOrder;
 use triage::inquiry::reported_charge_changes;
 use triage::reply::{self, ReplyLanguages};
 use triage::verdict::{Confidence, DoubleChargeVerdict};

@@ -6,8 +6,8 @@ use super::sources::{Sources, instant};
 use payments::evidence::{AbsenceCertainty, ChargeStatusClass, LookupOutcome, ObservedCharge};
 use payments::ids::PaymentId;
 use payments::policy::OperatorContext;
+use payments::terms::PaymentsAllowedPerOrder;
 use payments::time::Seconds;
-use triage::case::PaymentsAllowedPerOrder;
 
 /// A rule that is broken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use super::charge::{Charge, Time, Turn};
 use super::random::Dice;
 use payments::payment::PaymentStatus;
-use triage::case::PaymentsAllowedPerOrder;
+use payments::terms::PaymentsAllowedPerOrder;
 
 /// A call reaches the provider, and a lookup shows what came of it, within this time or never. The provider promises it.
 pub(super) const SETTLE: Time = 60;

@@ -11,10 +11,12 @@ use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::record::{RecordDetail, StoredRow};
 use payments::samples;
+use payments::terms::PaymentsAllowedPerOrder;
 use payments::time::{Instant, Seconds};
+use triage::case;
 use triage::case::{
-    self, IdempotencyKeyRecord, LoggedApiRequest, PaymentStatusChange, PaymentsAllowedPerOrder,
-    SettlementLine, SupportCase, Webhook,
+    IdempotencyKeyRecord, LoggedApiRequest, PaymentStatusChange, SettlementLine, SupportCase,
+    Webhook,
 };
 use triage::inquiry::IdempotencyKeyEvidence;
 

@@ -3,18 +3,18 @@
 use super::look_up::{Operation, judge};
 use super::reply;
 use super::shop::{ASKED, Access, Fate, Shop, VISIT};
+use payments::cause::DoubleChargeCause;
 use payments::evidence::{
     ChargeStatusClass, DisputeState, LookupOutcome, ObservedCharge, Refund, RefundState,
 };
 use payments::ids::{ProviderName, ProviderRef};
-use payments::next_step::NextStep;
-use payments::next_step::Underway;
+use payments::next_step::{NextStep, Underway};
 use payments::payment::PaymentStatus;
 use payments::samples::{self, seconds_before_sample_now};
 use payments::time::Seconds;
 use triage::case::{ProviderLookupResult, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, summarise_provider_lookups};
-use triage::verdict::{Confidence, DoubleChargeCause, DoubleChargeVerdict, SupportCaseVerdict};
+use triage::verdict::{Confidence, DoubleChargeVerdict, SupportCaseVerdict};
 
 /// A calibrated shop with one order of this fate.
 fn shop(fate: Fate, vary: impl FnOnce(&mut Shop)) -> Shop {

@@ -13,9 +13,8 @@ use payments::next_step::Underway;
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, Record, RecordDetail, RecordStatus, SiblingPayment, StoredRow};
 use payments::samples::{self, seconds_before_sample_now};
-use triage::case::{
-    NearbyCustomerOrder, NearbyPayment, Payment, PaymentsAllowedPerOrder, SupportCase,
-};
+use payments::terms::PaymentsAllowedPerOrder;
+use triage::case::{NearbyCustomerOrder, NearbyPayment, Payment, SupportCase};
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::SupportCaseVerdict;
 
