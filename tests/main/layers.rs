@@ -2,6 +2,8 @@
 //!
 //! Each scan is also run on bad examples, because a scan that matches nothing would always pass.
 
+mod built;
+mod direction;
 mod lints;
 mod queries;
 mod rules;

@@ -17,11 +17,11 @@ use guard::saved_plan::{ApprovalReviewDecision, ConfirmedPlan, PlanId};
 use monitor::alarm::AlarmThresholds;
 use monitor::snapshot::Snapshot;
 use monitor::traffic::TrafficRequest;
+use payments::cause::DoubleChargeCause;
 use payments::ids::{ApprovalId, LogId, ProviderRef, RecordId};
 use payments::resume::UnchargedStep;
 use payments::time::Instant;
 use triage::search_term::SearchTerm;
-use triage::verdict::DoubleChargeCause;
 
 /// The sequence number of an attempt to plan and carry out an action in a dialog. Responses that carry an older number
 /// are ignored.

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-use super::effect::{DialogRunNumber, RefundPurpose, SearchSequenceNumber};
+use crate::effect::{DialogRunNumber, RefundPurpose, SearchSequenceNumber};
 use crate::keys::key::Chord;
 use crate::keys::keymap::Motion;
 use crate::ui::regions::Target;
@@ -15,6 +15,7 @@ use guard::server::DatabaseServerInfo;
 pub use monitor::snapshot::SnapshotPollResult;
 use monitor::store_error::StoreError;
 use monitor::traffic::TrafficReading;
+use payments::cause::DoubleChargeCause;
 use payments::evidence::Evidence;
 use payments::ids::{LogId, RecordId};
 use payments::time::Instant;
@@ -24,7 +25,6 @@ use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
 use triage::refunds::RefundSheet;
 use triage::search_result::SearchResult;
-use triage::verdict::DoubleChargeCause;
 
 /// The result of reading a record in full. It is `None` if the record does not exist.
 pub type RecordReadResult = Result<Option<Box<RecordWithHistory>>, StoreError>;

@@ -9,7 +9,7 @@
 //! use demo::cluster::{Cluster, ClusterOptions};
 //! let cluster = Cluster::start(ClusterOptions::from_env()).await?;
 //! let database = cluster.create_database("an example").await?;
-//! println!("{} at {}", cluster.source(), database.name());
+//! println!("{} at {}", cluster.server_source(), database.name());
 //! # Ok(()) }
 //! ```
 

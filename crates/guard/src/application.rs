@@ -3,8 +3,7 @@
 use crate::record_history::RecordWithHistory;
 use payments::application::FinishViaAppInstruction;
 use payments::recovery::RecoveryStep;
-use payments::resume::NamedStep;
-use payments::resume::ResumeKind;
+use payments::resume::{NamedStep, ResumeKind};
 
 impl RecordWithHistory {
     /// Returns the step that the application has to take, given the recovery table's `step` for this record.

@@ -7,9 +7,10 @@
 //! a file of your own in the configuration.
 //!
 //! ```no_run
-//! use provider::{HttpProvider, Limits, built_in};
-//! let lab = built_in("lab").unwrap().at("http://127.0.0.1:4010");
-//! let provider = HttpProvider::open(lab, &|name| std::env::var(name).ok(), Limits::default());
+//! use provider::{HttpProvider, ProviderRequestLimits, built_in_adapter};
+//! let lab = built_in_adapter("lab").unwrap().with_base_address("http://127.0.0.1:4010");
+//! let variable = |name: &str| std::env::var(name).ok();
+//! let provider = HttpProvider::open(lab, &variable, ProviderRequestLimits::default());
 //! ```
 
 mod adapter;

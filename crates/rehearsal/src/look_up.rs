@@ -5,13 +5,12 @@ use payments::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCha
 use payments::ids::{OrderId, ProviderKey};
 use payments::policy::OperatorContext;
 use payments::record::RecordDetail;
-use payments::recovery::{Decision, RecoveryStep, TableRow};
+use payments::recovery::{Case, Decision, RecoveryStep, TableRow};
 use payments::refusal::{ChargeMismatch, StepRefusal};
 use payments::terms::{OperatorHoldKind, ResumeExecutor};
 use payments::time::age;
 
 use crate::history::{SampledOperationOutcome, SampledPaymentOperation};
-use payments::recovery::Case;
 
 /// The rows of the recovery table that refuse to resume because the order has another charge.
 const OTHER_CHARGE_ROWS: [TableRow; 3] = [

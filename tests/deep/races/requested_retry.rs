@@ -149,7 +149,7 @@ async fn withdrawn_in_time_it_is_never_taken() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn past_its_time_nothing_is_charged() {
-    let (mut shop, mut two, records) = opened("too late", &["taken", "missed"]).await;
+    let (mut shop, mut two, records) = opened("too late", &["taken", "missed", "later"]).await;
     shop.run("SELECT unstuck.set_limit('resume_life_s', 1)")
         .await;
     // Taken in time, and then the recoverer slept too long.
@@ -182,8 +182,14 @@ async fn past_its_time_nothing_is_charged() {
     shop.service.kill_recovery_worker();
     let missed = two.retry_request(&records[1]).await;
     shop.until(&over(missed), 1).await;
+    shop.run("SELECT unstuck.set_limit('resume_life_s', 900)")
+        .await;
+    let later = two.retry_request(&records[2]).await;
     shop.service.restart_recovery_worker();
-    for record in &records {
+    // Once it has served a later request, the recoverer has looked at the missed one too.
+    let reported = until_ended(&shop, later).await;
+    assert!(reported.contains("finished recoverer"), "{reported}");
+    for record in &records[..2] {
         assert!(
             shop.provider_control()
                 .list_order_charges(&record.order)

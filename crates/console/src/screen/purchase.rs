@@ -24,6 +24,7 @@ use crate::ui::Canvas;
 use crate::ui::layout::inset_horizontally;
 use crate::ui::widgets::panel::{Panel, draw_scrolled_lines, max_scroll_offset};
 use monitor::store_error::StoreError;
+use payments::cause::DoubleChargeCause;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now};
 use triage::candidates::PaymentSearchMatch;
@@ -31,7 +32,7 @@ use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
 use triage::reply;
-use triage::verdict::{DoubleChargeCause, SupportCaseVerdict};
+use triage::verdict::SupportCaseVerdict;
 
 mod charges;
 mod customer;

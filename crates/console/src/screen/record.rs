@@ -3,10 +3,9 @@
 //! The lists, the action menu and the page of a purchase are made of these parts.
 
 use crate::data::ConsoleData;
-use crate::decision;
-use crate::retry_text;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, StyleRole};
+use crate::{decision, retry_text};
 use guard::approval::ResumeRequestState;
 use payments::ids::RecordId;
 use payments::time::Now;

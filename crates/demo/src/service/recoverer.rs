@@ -20,8 +20,7 @@ use crate::task::AbortOnDropTask;
 use payments::evidence::{Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{Holder, Operator, ProviderName, RecordId};
 use payments::record::{RecordDetail, RecordStatus};
-use payments::recovery::Case;
-use payments::recovery::{Decision, RecoveryStep};
+use payments::recovery::{Case, Decision, RecoveryStep};
 use payments::time::{Instant, Seconds};
 
 pub use recovery_pass::RecoveryAttemptResult;

@@ -1,14 +1,14 @@
 //! Arms a plan or requests approval for it. Both repeat every check on freshly read facts, and
 //! consume the plan.
 
-use super::super::action::{ConfirmationLevel, GuardedChange};
-use super::super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
-use super::super::approval::{ApprovalAction, withdraw_retry_request};
-use super::super::record_history::RecordWithHistory;
 use super::{
     Armed, GuardedCallArguments, OperatorInput, Plan, StepRefusal,
     check_mapping_and_order_unchanged, plan_action,
 };
+use crate::action::{ConfirmationLevel, GuardedChange};
+use crate::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
+use crate::approval::{ApprovalAction, withdraw_retry_request};
+use crate::record_history::RecordWithHistory;
 use payments::ids::{Attempt, Holder};
 use payments::policy::OperatorContext;
 use payments::record::Record;

@@ -1,9 +1,9 @@
 //! Verifies the effects of a plan against the record after the change.
 
-use super::super::approval::request::{ResumeRequest, ResumeRequestState};
 use super::super::approval::{self, WAITING_FOR_SERVICE};
-use super::super::record_history::RecordWithHistory;
 use super::{PlanEffectVerification, PlanLine, order};
+use crate::approval::request::{ResumeRequest, ResumeRequestState};
+use crate::record_history::RecordWithHistory;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderRef, ResumeId};
 use payments::payment::PaymentStatus;

@@ -20,8 +20,7 @@ use payments::next_step::NextStep;
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{ClientRetry, Decision, RecoveryStep};
-use payments::resume::NamedStep;
-use payments::resume::{Correction, ResumeKind, UnchargedStep};
+use payments::resume::{Correction, NamedStep, ResumeKind, UnchargedStep};
 use payments::terms::ResumeExecutor;
 use payments::time::{self, Instant, Now};
 

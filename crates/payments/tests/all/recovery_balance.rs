@@ -8,8 +8,7 @@ use payments::record::{
     OrderRowState, OrderStatusCategory, PaymentRowState, PaymentWithSameIdempotencyKey,
     RecordDetail, RecordStatus, StoredRow,
 };
-use payments::recovery::Case;
-use payments::recovery::{Decision, RecoveryStep};
+use payments::recovery::{Case, Decision, RecoveryStep};
 use payments::refusal::StepRefusal;
 use payments::samples::{
     charge_matching_order_only, charge_of_sample_payment, sample_lookup_with_charges, sample_now,

@@ -7,8 +7,7 @@ use payments::ids::Holder;
 use payments::payment::PaymentStatus;
 use payments::policy::Policy;
 use payments::record::{Lease, RecordDetail, SiblingPayment};
-use payments::recovery::Case;
-use payments::recovery::{Decision, RecoveryStep};
+use payments::recovery::{Case, Decision, RecoveryStep};
 use payments::samples::{
     charge_of_sample_payment, empty_lookup, paid_sibling_payment, sample_lookup_with_charges,
     sample_now, sample_provider_guarantees, stuck_record_detail,

@@ -3,8 +3,7 @@
 use payments::evidence::{AbsenceCertainty, ChargeStatusClass, Evidence, LookupOutcome};
 use payments::ids::Holder;
 use payments::policy::{Policy, ProviderGuarantees};
-use payments::recovery::Case;
-use payments::recovery::RecoveryStep;
+use payments::recovery::{Case, RecoveryStep};
 use payments::samples::{
     charge_of_sample_payment, empty_lookup, sample_lookup_with_charges, sample_lookup_with_outcome,
     sample_now, sample_provider_guarantees, stuck_record_detail,

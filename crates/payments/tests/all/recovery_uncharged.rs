@@ -9,8 +9,7 @@ use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{OrderRowState, OrderStatusCategory, RecordDetail, RecoveryPoint};
 use payments::recovery::{RecoveryStep, is_dead_beside_paid_order};
-use payments::resume::NamedStep;
-use payments::resume::UnchargedStep;
+use payments::resume::{NamedStep, UnchargedStep};
 use payments::samples::{
     charge_matching_order_only, charge_of_sample_payment, empty_lookup, paid_sibling_payment,
     sample_lookup_with_charges, sample_now, sample_provider_guarantees, seconds_before_sample_now,

@@ -15,14 +15,13 @@ use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary}
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use monitor::store_error::StoreError;
+use payments::cause::DoubleChargeCause;
 use payments::ids::{OrderId, ProviderRef, RecordId};
 use payments::money::Totals;
-use payments::time::format_timestamp;
-use payments::time::{Instant, Seconds};
+use payments::time::{Instant, Seconds, format_timestamp};
 use safetext::mask::SensitiveDataMasker;
 use safetext::safe_truncated_text;
 use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
-use triage::verdict::DoubleChargeCause;
 
 /// The time windows that the list of similar support cases alternates between.
 const SIMILAR_CASE_TIME_WINDOWS: [(Seconds, &str); 2] = [

@@ -9,15 +9,15 @@ use crate::screen::ticket::{Identity, warning_line};
 use crate::ui::widgets::lanes;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, StyleRole, tone_role};
-use payments::ids::PaymentId;
-use payments::ids::RecordId;
+use payments::cause::DoubleChargeCause;
+use payments::ids::{PaymentId, RecordId};
 use payments::record::RecordStatus;
 use payments::time::Now;
 use triage::case::{Payment, SupportCase};
 use triage::page::summary::{Amounts, PurchaseSummary, Tone};
 use triage::reply;
 use triage::sequence::SequenceDiagram;
-use triage::verdict::{Confidence, DoubleChargeCause};
+use triage::verdict::Confidence;
 
 /// In a narrower page, the reply wraps so often that it needs the blank rows above it.
 const WIDTH_FOR_BLANK_ROWS: usize = 80;

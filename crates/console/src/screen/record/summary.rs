@@ -1,16 +1,13 @@
 //! The sentences that explain a record's state and its next step.
 
 use crate::data::ConsoleData;
-use crate::decision;
-use crate::retry_text;
 use crate::ui::{Line, StyleRole};
+use crate::{decision, retry_text};
 use document::record::describe_lease;
 use guard::approval::{ApprovalState, ResumeRequestState, newest_own_approval_request};
 use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
-use payments::next_step::Advice;
-use payments::next_step::NextStep;
-use payments::next_step::Reason;
+use payments::next_step::{Advice, NextStep, Reason};
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::recovery::RecoveryStep;

@@ -2,21 +2,21 @@
 
 use super::marking;
 use crate::data::ConsoleData;
-use crate::decision;
 use crate::navigation::TimeDisplayMode;
-use crate::retry_text;
 use crate::screen::record::{provider_key_time_left_text, record_severity_marker};
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
 use crate::ui::widgets::rows::span_or_placeholder;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Span, StyleRole};
+use crate::{decision, retry_text};
 use guard::payment_state::PaymentState;
 use monitor::incident::NextSteps as _;
 use payments::ids::RecordId;
 use payments::next_step::NextStep;
 use payments::record::Record;
-use payments::time::format_timestamp;
-use payments::time::{Now, age, format_duration, format_hh_mm_dated_unless_today};
+use payments::time::{
+    Now, age, format_duration, format_hh_mm_dated_unless_today, format_timestamp,
+};
 
 /// A function that returns a column's cell for a record.
 pub type CellBuilder = fn(&ConsoleData, &Record, Now) -> Span;
