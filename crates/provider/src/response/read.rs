@@ -1,14 +1,14 @@
 //! Reads one charge from a response. A partly readable charge is never evidence, but its ids may
 //! still show whose it is.
 
+mod amend;
+mod matching;
 mod money;
 mod release;
+mod value;
 
 use std::collections::BTreeMap;
 
-use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime};
-
-use payments::environment::LiveOrTestMode;
 use payments::evidence::{
     ChargeAmounts, ChargeDetails, ChargeExtras, ChargeStatusClass, DisputeState, ObservedCharge,
     Refund, RefundState,
@@ -16,7 +16,6 @@ use payments::evidence::{
 use payments::ids::{NO_ORDER_PLACEHOLDERS, OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::links::{ChargeMetadataFields, further_ids};
 use payments::money::{Currency, Money};
-use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 
 use super::json::{Json, JsonPointer};
@@ -25,9 +24,11 @@ use crate::adapter::object::{
     ObjectFieldPointers, PARENT_JSON_FIELD, ProviderObjectKind, ProviderObjectRole,
     REFUND_OBJECT_NAME,
 };
-use crate::adapter::template::LookUpIdKind;
 use crate::adapter::{Adapter, MultiFieldStatusRule};
 use release::ReleasedHoldInRefundedAmount;
+use value::{parse_live_or_test_mode, read_id_or_status, timestamp_at_pointer};
+
+pub use value::{parse_json_time, parse_time};
 
 /// The prefixes of Stripe's charges, which are aliases of their payment intent.
 const CHARGE_ID_PREFIXES: &[&str] = &["ch_", "py_"];
@@ -38,9 +39,6 @@ const CARD_DIGITS_NAMES: &[&str] = &["last4", "last_4", "cardNumber"];
 
 /// The name under which an adapter declares money that goes to the customer.
 const PAYOUT_OBJECT_NAME: &str = "payout";
-
-/// The maximum length of an id or a status.
-const MAX_ID_OR_STATUS_CHARS: usize = 512;
 
 /// A charge in a provider's response, as far as it could be parsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,6 +74,44 @@ pub struct ParsedProviderCharge {
     /// The complete charge, or the reason why it cannot be read. The reason names fields, never
     /// values.
     pub whole: Result<ObservedCharge, String>,
+}
+
+impl ParsedProviderCharge {
+    /// The id of the object that this one refers to, such as the payment intent of a Checkout Session.
+    pub fn referenced_object_id(&self) -> Option<&ProviderRef> {
+        self.refs
+            .first()
+            .filter(|main| Some(*main) != self.own_id.as_ref())
+    }
+
+    pub fn shares_id_with(&self, other: &Self) -> bool {
+        self.refs.iter().any(|id| other.refs.contains(id))
+    }
+
+    /// Returns the charge as an item of a list. One that cannot be read keeps its ids, so that it stops only its own
+    /// purchase. Fails if it has no id to name it by.
+    pub fn into_listed(self) -> Result<ObservedCharge, String> {
+        let why = match self.whole {
+            Ok(whole) => return Ok(whole),
+            Err(why) => why,
+        };
+        let mut ids = self.refs.into_iter();
+        let Some(id) = ids.next() else {
+            return Err(why);
+        };
+        Ok(ObservedCharge {
+            aliases: ids.collect(),
+            reference: self.reference,
+            order: self.order,
+            provider_key: self.provider_key,
+            created_at: self.created_at,
+            ..ObservedCharge::unreadable(id, why)
+        })
+    }
+
+    pub fn checkout_ids(&self) -> &[ProviderRef] {
+        &self.checkouts
+    }
 }
 
 pub fn parse_charge(
@@ -412,298 +448,4 @@ fn parse_refunds(
         created_at: timestamp_at_pointer(adapter, item, object.fields.created.as_ref()),
     };
     items.iter().map(refund).collect()
-}
-
-/// Reads an id or a status. Null and the empty string count as absent.
-fn read_id_or_status(
-    json: &Json,
-    at: Option<&JsonPointer>,
-    field: &str,
-) -> Result<Option<String>, String> {
-    let Some(value) = at.and_then(|at| json.value_at(at)) else {
-        return Ok(None);
-    };
-    match value {
-        Json::Text(text) | Json::Number(text) if text.chars().count() <= MAX_ID_OR_STATUS_CHARS => {
-            // PostgreSQL cannot store NUL, so the lookup could not be saved with one.
-            Ok(Some(text.replace('\0', "\u{fffd}")).filter(|text| !text.is_empty()))
-        }
-        Json::Text(_) | Json::Number(_) => Err(format!(
-            "the response has a charge whose {field} is too long"
-        )),
-        Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => Err(format!(
-            "the response has a charge whose {field} is {}",
-            value.type_description()
-        )),
-    }
-}
-
-fn timestamp_at_pointer(
-    adapter: &Adapter,
-    json: &Json,
-    at: Option<&JsonPointer>,
-) -> Option<Instant> {
-    parse_json_time(json.value_at(at?)?, adapter.utc_offset)
-}
-
-/// Reads Unix seconds or a written time. A date alone stands for the start of that day in UTC.
-pub fn parse_json_time(value: &Json, offset: Option<FixedOffset>) -> Option<Instant> {
-    match value {
-        Json::Number(text) => DateTime::from_timestamp(text.parse().ok()?, 0),
-        Json::Text(text) => parse_time(text, offset).or_else(|| {
-            let day: NaiveDate = text.parse().ok()?;
-            Some(day.and_time(NaiveTime::MIN).and_utc())
-        }),
-        Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => None,
-    }
-}
-
-/// Parses an RFC 3339 timestamp, whose UTC offset may lack the colon. A timestamp without a time zone can be parsed
-/// only if `offset` is given.
-pub fn parse_time(text: &str, offset: Option<FixedOffset>) -> Option<Instant> {
-    const TIME_FORMATS_WITHOUT_ZONE: [&str; 3] =
-        ["%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S%.f", "%Y%m%d%H%M%S"];
-    let zoned = DateTime::parse_from_rfc3339(text)
-        .or_else(|_| DateTime::parse_from_str(text, "%Y-%m-%dT%H:%M:%S%.f%z"));
-    let local = |form: &&str| {
-        let naive = NaiveDateTime::parse_from_str(text, form).ok()?;
-        naive.and_local_timezone(offset?).single()
-    };
-    let at = zoned
-        .ok()
-        .or_else(|| TIME_FORMATS_WITHOUT_ZONE.iter().find_map(local))?;
-    Some(at.to_utc())
-}
-
-fn parse_live_or_test_mode(value: &Json) -> Option<LiveOrTestMode> {
-    match value {
-        Json::Truth(live) => Some(LiveOrTestMode::from(*live)),
-        Json::Text(word) if word.eq_ignore_ascii_case("live") => Some(LiveOrTestMode::Live),
-        Json::Text(word) if word.eq_ignore_ascii_case("test") => Some(LiveOrTestMode::Test),
-        Json::Text(_) | Json::Null | Json::Number(_) | Json::List(_) | Json::Object(_) => None,
-    }
-}
-
-impl ParsedProviderCharge {
-    /// The id of the object that this one refers to, such as the payment intent of a Checkout Session.
-    pub fn referenced_object_id(&self) -> Option<&ProviderRef> {
-        self.refs
-            .first()
-            .filter(|main| Some(*main) != self.own_id.as_ref())
-    }
-
-    pub fn shares_id_with(&self, other: &Self) -> bool {
-        self.refs.iter().any(|id| other.refs.contains(id))
-    }
-
-    /// Adds what another object of the same payment knows: its provider ids, those of our own ids that this charge lacks,
-    /// the subtotal, and that the payment was settled in another way.
-    pub fn merge_ids_from_related_object(mut self, other: &Self) -> Self {
-        add_missing_ids(&mut self.refs, other.refs.iter().cloned());
-        add_missing_ids(&mut self.checkouts, other.checkouts.iter().cloned());
-        self.provider_key = self.provider_key.or_else(|| other.provider_key.clone());
-        self.reference = self.reference.or_else(|| other.reference.clone());
-        self.order = self.order.or_else(|| other.order.clone());
-        for (field, value) in &other.link_fields {
-            if !self.link_fields.contains_key(field) {
-                self.link_fields.insert(field.clone(), value.clone());
-                let wrapper = other.wrapper_fields.get(field);
-                self.wrapper_fields
-                    .extend(wrapper.map(|name| (field.clone(), name.clone())));
-            }
-        }
-        if let Ok(whole) = &mut self.whole {
-            whole.aliases = self.refs.iter().skip(1).cloned().collect();
-            whole.provider_key.clone_from(&self.provider_key);
-            whole.reference.clone_from(&self.reference);
-            whole.order.clone_from(&self.order);
-            whole.details.checkouts.clone_from(&self.checkouts);
-            if let Ok(known) = &other.whole {
-                if known.class == ChargeStatusClass::Settled && whole.is_unpaid() {
-                    (self.class, whole.class) = (known.class, known.class);
-                    whole.raw.clone_from(&known.raw);
-                    whole.details.declined_because = None;
-                }
-                // The subtotal belongs to the total, and not to a part that this charge may have paid.
-                if known.money() == whole.money() {
-                    whole.details.subtotal = known.details.subtotal.or(whole.details.subtotal);
-                }
-                let (own, known) = (&mut whole.details, &known.details);
-                own.refund_by = known.refund_by.clone().or(own.refund_by.take());
-                own.subscription = own
-                    .subscription
-                    .take()
-                    .or_else(|| known.subscription.clone());
-                own.dashboard = own.dashboard.take().or_else(|| known.dashboard.clone());
-            }
-        }
-        self
-    }
-
-    /// Marks this charge as one of the payments of a hosted checkout, and copies the checkout's ids to it.
-    pub fn attach_to_checkout(mut self, checkout: &Self) -> Self {
-        add_missing_ids(&mut self.checkouts, checkout.own_id.clone());
-        self.merge_ids_from_related_object(checkout)
-    }
-
-    /// Returns the charge as an item of a list. One that cannot be read keeps its ids, so that it stops only its own
-    /// purchase. Fails if it has no id to name it by.
-    pub fn into_listed(self) -> Result<ObservedCharge, String> {
-        let why = match self.whole {
-            Ok(whole) => return Ok(whole),
-            Err(why) => why,
-        };
-        let mut ids = self.refs.into_iter();
-        let Some(id) = ids.next() else {
-            return Err(why);
-        };
-        Ok(ObservedCharge {
-            aliases: ids.collect(),
-            reference: self.reference,
-            order: self.order,
-            provider_key: self.provider_key,
-            created_at: self.created_at,
-            ..ObservedCharge::unreadable(id, why)
-        })
-    }
-
-    pub fn checkout_ids(&self) -> &[ProviderRef] {
-        &self.checkouts
-    }
-
-    /// Removes the checkout's ids from this charge, so that a row which stores one of them is not matched to the
-    /// charge.
-    pub fn remove_checkout_ids(&mut self) {
-        let checkouts = std::mem::take(&mut self.checkouts);
-        self.refs.retain(|id| !checkouts.contains(id));
-        if let Ok(whole) = &mut self.whole {
-            whole.aliases.retain(|id| !checkouts.contains(id));
-            whole.details.checkouts.clear();
-        }
-    }
-
-    /// Whether this charge has a different amount or currency from the payment that is looked up.
-    pub fn differs_in_amount(&self, query: &ProviderLookUpQuery) -> bool {
-        equal_if_both_present(query.money.as_ref(), self.money.as_ref()) == Some(false)
-    }
-
-    /// If this charge is a declined attempt of a payment intent, identifies it by its own id only, so that it stays
-    /// separate from that payment intent.
-    pub fn detach_from_intent_if_declined(mut self) -> Self {
-        if let (ChargeStatusClass::Failed, Some(_), Some(id)) =
-            (self.class, self.referenced_object_id(), &self.own_id)
-        {
-            if let Ok(whole) = &mut self.whole {
-                whole.provider_ref = id.clone();
-                whole.aliases.clear();
-            }
-            self.refs = vec![id.clone()];
-        }
-        self
-    }
-
-    /// Records the state of the charge's dispute, and updates the charge's class to match.
-    pub fn set_dispute_state(&mut self, result: DisputeState) {
-        let Ok(whole) = &mut self.whole else { return };
-        let mut refunds = whole.details.refunds.iter();
-        whole.class = match result {
-            DisputeState::Open => ChargeStatusClass::Disputed,
-            DisputeState::Lost => ChargeStatusClass::ChargedBack,
-            DisputeState::Won if refunds.any(|one| one.state == RefundState::Pending) => {
-                ChargeStatusClass::Refunding
-            }
-            DisputeState::Won => {
-                reclassify_if_fully_refunded(ChargeStatusClass::Succeeded, &whole.money)
-            }
-        };
-        whole.details.dispute = Some(result);
-        self.class = whole.class;
-    }
-
-    /// Notes that a charge without a linked order has the order that is looked up in another of its fields.
-    pub fn note_mention_of_order(&mut self, query: &ProviderLookUpQuery) {
-        if let (Ok(whole), None, Some(order)) = (&mut self.whole, &self.order, &query.order) {
-            let mut values = self.link_fields.values();
-            whole.details.mentions_order = values.any(|value| value == order.as_str());
-        }
-    }
-
-    /// Whether this charge carries any id of the payment that is looked up.
-    pub fn has_any_id_of_payment(&self, query: &ProviderLookUpQuery) -> bool {
-        LookUpIdKind::ALL
-            .into_iter()
-            .any(|id| self.matches_query_id(query, id) == Some(true))
-    }
-
-    /// Whether this charge may belong to the payment that is looked up, judged locally from the charge's fields.
-    /// `matched` is the kind of id that was sent to the provider, or `None` if charges were listed by time.
-    pub fn may_belong_to_payment(
-        &self,
-        query: &ProviderLookUpQuery,
-        matched: Option<LookUpIdKind>,
-    ) -> bool {
-        if self.has_any_id_of_payment(query) {
-            return true;
-        }
-        match matched {
-            Some(id) => self.matches_query_id(query, id).is_none(),
-            None => !self.refers_to_other_payment_or_order(query) && !self.differs_in_amount(query),
-        }
-    }
-
-    /// Whether the charge has the same `id` as the payment that is looked up. Returns `None` if either of them lacks
-    /// that id.
-    pub fn matches_query_id(&self, query: &ProviderLookUpQuery, id: LookUpIdKind) -> Option<bool> {
-        match id {
-            LookUpIdKind::ProviderRef => query
-                .provider_ref
-                .as_ref()
-                .map(|wanted| self.refs.contains(wanted)),
-            LookUpIdKind::ProviderKey => {
-                equal_if_both_present(query.provider_key.as_ref(), self.provider_key.as_ref())
-            }
-            LookUpIdKind::Payment => {
-                equal_if_both_present(query.payment.as_ref(), self.reference.as_ref())
-            }
-            LookUpIdKind::Order => equal_if_both_present(query.order.as_ref(), self.order.as_ref()),
-        }
-    }
-
-    /// Whether this charge names another payment or order. A different key alone does not count, because a retry may
-    /// have used a new key.
-    fn refers_to_other_payment_or_order(&self, query: &ProviderLookUpQuery) -> bool {
-        let differs = |ours: Option<&str>, theirs: Option<&str>| {
-            ours.zip(theirs).is_some_and(|(ours, theirs)| {
-                !ours.eq_ignore_ascii_case(theirs) && id_format(ours) == id_format(theirs)
-            })
-        };
-        differs(
-            query.payment.as_ref().map(PaymentId::as_str),
-            self.reference.as_ref().map(PaymentId::as_str),
-        ) || differs(
-            query.order.as_ref().map(OrderId::as_str),
-            self.order.as_ref().map(OrderId::as_str),
-        )
-    }
-}
-
-/// Returns the format of an id: whether it is a number, and its punctuation with each run of letters and digits reduced
-/// to one character. Ids of different formats cannot be compared, because `#1001` may be our 1001, and an order's
-/// number never equals its UUID.
-fn id_format(id: &str) -> (bool, String) {
-    let mut signs = String::new();
-    for c in id
-        .chars()
-        .map(|c| if c.is_alphanumeric() { 'x' } else { c })
-    {
-        if c != 'x' || !signs.ends_with('x') {
-            signs.push(c);
-        }
-    }
-    (id.bytes().all(|byte| byte.is_ascii_digit()), signs)
-}
-
-/// Whether two values are equal; `None` if either is missing.
-fn equal_if_both_present<T: PartialEq>(asked: Option<&T>, reported: Option<&T>) -> Option<bool> {
-    Some(asked? == reported?)
 }

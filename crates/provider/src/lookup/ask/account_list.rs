@@ -10,13 +10,13 @@ use tokio::sync::Mutex;
 use payments::evidence::LookupTraceEntry;
 use payments::ids::ProviderRef;
 
+use super::LookUpRunner;
+use super::request::ProviderRequestOptions;
 use super::together::ListCacheKey;
-use super::{LookUpRunner, ProviderRequestOptions};
 use crate::adapter::object::{RefundOrDisputeLookUp, RefundsOrDisputes};
 use crate::adapter::{NotFoundPattern, Paging};
 use crate::response::json::{Json, JsonPointer};
-use crate::response::page;
-use crate::response::page::{ParsedChargePage, request_path_with_cursor};
+use crate::response::page::{self, ParsedChargePage, request_path_with_cursor};
 
 /// The maximum number of pages that are read from an account's list of refunds or disputes. There is a limit because an
 /// operator is waiting for the result.

@@ -3,7 +3,8 @@
 use payments::evidence::{ChargeStatusClass, DisputeState, LookupTraceEntry};
 use payments::ids::ProviderRef;
 
-use super::{LookUpCompleteness, LookUpRunner, ProviderRequestOptions, no_response_outcome};
+use super::request::{ProviderRequestOptions, request_path_for_provider_id};
+use super::{LookUpCompleteness, LookUpRunner, no_response_outcome};
 use crate::adapter::object::{
     DISPUTE_OBJECT_NAME, ProviderObjectKind, ProviderObjectRole, RelatedObjectsRequest,
 };
@@ -12,8 +13,7 @@ use crate::adapter::{LookUpDefinition, LookUpResponseShape};
 use crate::inspect::KeyReadPermission;
 use crate::response::json::Json;
 use crate::response::page::ParsedChargePage;
-use crate::response::read;
-use crate::response::read::ParsedProviderCharge;
+use crate::response::read::{self, ParsedProviderCharge};
 
 /// The most references that are followed from one object. The longest chain is a Checkout Session, its invoice, that
 /// invoice's charge and its payment intent.
@@ -244,14 +244,4 @@ impl LookUpRunner<'_> {
             .map(|item| read::parse_charge(self.adapter, object, item))
             .collect())
     }
-}
-
-pub(super) fn request_path_for_provider_id(
-    path: &RequestPathTemplate,
-    id: &ProviderRef,
-    values: AllowedIdCharacters,
-) -> Result<String, LookUpCompleteness> {
-    let ids = |wanted| (wanted == LookUpIdKind::ProviderRef).then(|| id.as_str().to_owned());
-    path.fill_placeholders(ids, None, values)
-        .map_err(LookUpCompleteness::NotAsked)
 }

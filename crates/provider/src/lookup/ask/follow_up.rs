@@ -6,13 +6,13 @@ use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 
 use super::account_list::RefundOrDisputeListRequest;
-use super::follow::request_path_for_provider_id;
-use super::{LookUpCompleteness, LookUpRunner, ProviderRequestOptions, no_response_outcome};
+use super::request::{ProviderRequestOptions, request_path_for_provider_id};
+use super::{LookUpCompleteness, LookUpRunner, no_response_outcome};
 use crate::adapter::object::{RefundOrDisputeListScope, RefundOrDisputeLookUp, RefundsOrDisputes};
 use crate::adapter::template::AllowedIdCharacters;
 use crate::response::json::Json;
-use crate::response::read::ParsedProviderCharge;
-use crate::response::{page, read};
+use crate::response::page;
+use crate::response::read::{self, ParsedProviderCharge};
 
 /// The JSON field under which separately fetched refunds or disputes are added to a charge, so that the adapter's
 /// fields and states can refer to them.

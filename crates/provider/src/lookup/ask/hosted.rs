@@ -5,15 +5,15 @@ use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
 
-use super::follow::request_path_for_provider_id;
-use super::{LookUpCompleteness, LookUpRunner, ProviderRequestOptions, no_response_outcome};
+use super::request::{ProviderRequestOptions, request_path_for_provider_id};
+use super::{LookUpCompleteness, LookUpRunner, no_response_outcome};
 use crate::adapter::object::{
     CheckoutPaymentListFormat, CheckoutPaymentsSource, PARENT_JSON_FIELD, ProviderObjectKind,
 };
 use crate::adapter::template::AllowedIdCharacters;
 use crate::response::json::Json;
-use crate::response::read::ParsedProviderCharge;
-use crate::response::{page, read};
+use crate::response::page;
+use crate::response::read::{self, ParsedProviderCharge};
 
 /// The limit on the payments of one checkout. Only their first page is read, and every provider's page holds this many.
 const MAX_PAYMENTS_READ_PER_CHECKOUT: usize = 30;

@@ -6,16 +6,15 @@ use payments::evidence::LookupTraceEntry;
 use payments::ids::ProviderRef;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 
+use super::LookUpRunner;
 use super::account_list::RefundOrDisputeListRequest;
-use super::follow::request_path_for_provider_id;
 use super::listing::{MAX_INDIVIDUAL_FETCHES, TYPICAL_CHECKOUT_DURATION};
-use super::{LookUpRunner, ProviderRequestOptions};
+use super::request::{ProviderRequestOptions, request_path_for_provider_id};
 use crate::adapter::Adapter;
 use crate::adapter::object::{PARENT_JSON_FIELD, ParentObjectLookUp, ProviderObjectKind};
 use crate::adapter::template::AllowedIdCharacters;
 use crate::response::json::Json;
-use crate::response::read;
-use crate::response::read::ParsedProviderCharge;
+use crate::response::read::{self, ParsedProviderCharge};
 
 impl Adapter {
     /// Whether the parent of this kind of provider object has to be fetched, because it may hold the price or one of

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use payments::query::TimeWindow;
 
-use super::{FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, LookUpRunner};
+use super::pages::{FetchedChargeList, ListedChargeRequirement};
+use super::{LookUpCompleteness, LookUpRunner};
 use crate::adapter::LookUpDefinition;
 use crate::adapter::template::LookUpSkipReason;
 

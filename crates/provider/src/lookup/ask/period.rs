@@ -11,8 +11,9 @@ use payments::evidence::{LookupSubject, LookupTraceEntry, ResponseUse};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::{Instant, Seconds, age};
 
+use super::pages::FetchedChargeList;
 use super::together::{MAX_CONCURRENT_LOOK_UPS, SearchesToPrefetch};
-use super::{FetchedChargeList, LookUpCompleteness, LookUpRunner};
+use super::{LookUpCompleteness, LookUpRunner};
 use crate::adapter::{ChargeListTimeFilter, LookUpDefinition};
 use crate::clock;
 use crate::lookup::reply::AttemptPeriodListing;

@@ -8,8 +8,9 @@ use futures_util::stream::{self, StreamExt as _};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
 
+use super::pages::FetchedChargeList;
 use super::together::{ChargeListCache, MAX_CONCURRENT_LOOK_UPS};
-use super::{FetchedChargeList, LookUpCompleteness, LookUpRunner};
+use super::{LookUpCompleteness, LookUpRunner};
 use crate::adapter::template::LookUpIdKind;
 use crate::adapter::{
     ChargeListTimeFilter, ListedChargeDetail, LookUpConsistency, LookUpDefinition,

@@ -8,12 +8,12 @@ use futures_util::stream::{self, StreamExt as _};
 use payments::ids::ProviderAccount;
 use payments::query::ProviderLookUpQuery;
 
-use super::{
-    FetchedChargeList, ListedChargeRequirement, LookUpCompleteness, LookUpRequestLog, LookUpRunner,
-};
-use crate::adapter::template::LookUpIdKind;
-use crate::adapter::{LookUpConsistency, LookUpDefinition, LookUpResponseShape, template};
+use super::pages::{FetchedChargeList, ListedChargeRequirement};
+use super::{LookUpCompleteness, LookUpRequestLog, LookUpRunner};
+use crate::adapter::template::{self, LookUpIdKind};
+use crate::adapter::{LookUpConsistency, LookUpDefinition, LookUpResponseShape};
 use crate::lookup::reply::AttemptPeriodListing;
+use crate::response::read::ParsedProviderCharge;
 use crate::transport::get_only::OnRateLimit;
 use crate::transport::rate_limit::MultiIdSearchSyntax;
 
@@ -292,7 +292,7 @@ impl<'a> LookUpRunner<'a> {
             .read_whole_list(first.look_up, &target, ListedChargeRequirement::Anything)
             .await;
         let charges = std::mem::take(&mut all.charges);
-        let is_asked_for = |charge: &super::ParsedProviderCharge| {
+        let is_asked_for = |charge: &ParsedProviderCharge| {
             group
                 .iter()
                 .any(|one| charge.matches_query_id(one.query, id) == Some(true))

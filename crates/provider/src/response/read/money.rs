@@ -3,7 +3,7 @@
 use payments::evidence::{ChargeAmounts, ChargeStatusClass};
 use payments::money::{Currency, Money};
 
-use super::read_id_or_status;
+use super::value::read_id_or_status;
 use crate::adapter::object::{ObjectFieldPointers, ProviderObjectKind, ProviderObjectRole};
 use crate::adapter::{Adapter, CustomerFeeHandling};
 use crate::response::json::{Json, JsonPointer};

@@ -7,7 +7,7 @@
 use payments::evidence::{ChargeAmounts, Refund, RefundState};
 use payments::time::{Seconds, age};
 
-use super::timestamp_at_pointer;
+use super::value::timestamp_at_pointer;
 use crate::adapter::object::ProviderObjectKind;
 use crate::adapter::{Adapter, UncapturedAmountPolicy};
 use crate::response::json::Json;

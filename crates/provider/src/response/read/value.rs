@@ -1,0 +1,82 @@
+//! Reads single values from a response: an id, a status, a time or the mode.
+
+use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime};
+
+use payments::environment::LiveOrTestMode;
+use payments::time::Instant;
+
+use crate::adapter::Adapter;
+use crate::response::json::{Json, JsonPointer};
+
+/// The maximum length of an id or a status.
+const MAX_ID_OR_STATUS_CHARS: usize = 512;
+
+/// Reads an id or a status. Null and the empty string count as absent.
+pub(super) fn read_id_or_status(
+    json: &Json,
+    at: Option<&JsonPointer>,
+    field: &str,
+) -> Result<Option<String>, String> {
+    let Some(value) = at.and_then(|at| json.value_at(at)) else {
+        return Ok(None);
+    };
+    match value {
+        Json::Text(text) | Json::Number(text) if text.chars().count() <= MAX_ID_OR_STATUS_CHARS => {
+            // PostgreSQL cannot store NUL, so the lookup could not be saved with one.
+            Ok(Some(text.replace('\0', "\u{fffd}")).filter(|text| !text.is_empty()))
+        }
+        Json::Text(_) | Json::Number(_) => Err(format!(
+            "the response has a charge whose {field} is too long"
+        )),
+        Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => Err(format!(
+            "the response has a charge whose {field} is {}",
+            value.type_description()
+        )),
+    }
+}
+
+pub(super) fn timestamp_at_pointer(
+    adapter: &Adapter,
+    json: &Json,
+    at: Option<&JsonPointer>,
+) -> Option<Instant> {
+    parse_json_time(json.value_at(at?)?, adapter.utc_offset)
+}
+
+/// Reads Unix seconds or a written time. A date alone stands for the start of that day in UTC.
+pub fn parse_json_time(value: &Json, offset: Option<FixedOffset>) -> Option<Instant> {
+    match value {
+        Json::Number(text) => DateTime::from_timestamp(text.parse().ok()?, 0),
+        Json::Text(text) => parse_time(text, offset).or_else(|| {
+            let day: NaiveDate = text.parse().ok()?;
+            Some(day.and_time(NaiveTime::MIN).and_utc())
+        }),
+        Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => None,
+    }
+}
+
+/// Parses an RFC 3339 timestamp, whose UTC offset may lack the colon. A timestamp without a time zone can be parsed
+/// only if `offset` is given.
+pub fn parse_time(text: &str, offset: Option<FixedOffset>) -> Option<Instant> {
+    const TIME_FORMATS_WITHOUT_ZONE: [&str; 3] =
+        ["%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S%.f", "%Y%m%d%H%M%S"];
+    let zoned = DateTime::parse_from_rfc3339(text)
+        .or_else(|_| DateTime::parse_from_str(text, "%Y-%m-%dT%H:%M:%S%.f%z"));
+    let local = |form: &&str| {
+        let naive = NaiveDateTime::parse_from_str(text, form).ok()?;
+        naive.and_local_timezone(offset?).single()
+    };
+    let at = zoned
+        .ok()
+        .or_else(|| TIME_FORMATS_WITHOUT_ZONE.iter().find_map(local))?;
+    Some(at.to_utc())
+}
+
+pub(super) fn parse_live_or_test_mode(value: &Json) -> Option<LiveOrTestMode> {
+    match value {
+        Json::Truth(live) => Some(LiveOrTestMode::from(*live)),
+        Json::Text(word) if word.eq_ignore_ascii_case("live") => Some(LiveOrTestMode::Live),
+        Json::Text(word) if word.eq_ignore_ascii_case("test") => Some(LiveOrTestMode::Test),
+        Json::Text(_) | Json::Null | Json::Number(_) | Json::List(_) | Json::Object(_) => None,
+    }
+}
