@@ -33,7 +33,7 @@ use crate::adapter::amount::ProviderAmountFormat;
 use crate::adapter::auth::{Auth, ProviderAuthScheme};
 use crate::adapter::condition::JsonFieldCondition;
 use crate::adapter::object::ProviderObjectKind;
-use crate::adapter::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
+use crate::adapter::template::{AllowedIdCharacters, LookupIdKind, RequestPathTemplate};
 use crate::events::EventListSettings;
 use crate::lookup::caveats::ProviderLimitationWarnings;
 use crate::response::json::{Json, JsonPointer};
@@ -111,13 +111,13 @@ pub struct Adapter {
     pub uncaptured: UncapturedAmountPolicy,
     /// The form in which the payment service sends its key to the provider.
     pub key_encoding: KeyEncoding,
-    pub look_ups: Vec<LookUpDefinition>,
+    pub look_ups: Vec<LookupDefinition>,
     /// The request that lists charges for live reconciliation, if none of the adapter's lookups lists charges by time.
-    pub reconciliation_list: Option<LookUpDefinition>,
+    pub reconciliation_list: Option<LookupDefinition>,
     /// The lookups that list refunds and disputes by the time of the refund or dispute.
-    pub changes: Vec<LookUpDefinition>,
+    pub changes: Vec<LookupDefinition>,
     /// The list of payments that failed after they were pending, by the time of the failure.
-    pub failure_list: Option<LookUpDefinition>,
+    pub failure_list: Option<LookupDefinition>,
     /// The events that announce a paid charge.
     pub events: Option<EventListSettings>,
     /// The provider's guarantees about key retention and delays.
@@ -130,10 +130,10 @@ impl Adapter {
     }
 
     /// Returns the adapter's lookup that lists all charges in a time period, if the provider offers one.
-    pub(crate) fn look_up_listing_charges_by_time(&self) -> Option<&LookUpDefinition> {
+    pub(crate) fn charge_list_by_time(&self) -> Option<&LookupDefinition> {
         let lists = || self.look_ups.iter().filter(|one| one.matched.is_none());
-        let marked = || lists().find(|one| one.usage == LookUpSendCondition::ReconciliationToo);
-        let plain = || lists().find(|one| one.usage == LookUpSendCondition::Always);
+        let marked = || lists().find(|one| one.usage == LookupSendCondition::ReconciliationToo);
+        let plain = || lists().find(|one| one.usage == LookupSendCondition::Always);
         self.reconciliation_list
             .as_ref()
             .or_else(marked)
@@ -163,10 +163,7 @@ impl Adapter {
     }
 
     /// Returns the lookup that lists one kind of object by time.
-    pub(super) fn look_up_listing_objects_by_time(
-        &self,
-        object: &ProviderObjectKind,
-    ) -> Option<&LookUpDefinition> {
+    pub(super) fn list_by_time(&self, object: &ProviderObjectKind) -> Option<&LookupDefinition> {
         let mut look_ups = self.look_ups.iter();
         look_ups.find(|one| one.matched.is_none() && one.object == object.name)
     }
@@ -177,38 +174,35 @@ impl Adapter {
             .map_or(ProviderAuthScheme::Header, |auth| auth.scheme)
     }
 
-    pub(super) fn has_look_up_by_id(&self) -> bool {
+    pub(super) fn has_lookup_by_id(&self) -> bool {
         let mut look_ups = self.look_ups.iter();
-        look_ups.any(|one| one.matched == Some(LookUpIdKind::ProviderRef))
+        look_ups.any(|one| one.matched == Some(LookupIdKind::ProviderRef))
     }
 
     /// Whether a lookup applies to a payment that stores this id.
-    pub(super) fn should_send_look_up(
+    pub(super) fn should_send(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         stored: Option<&ProviderRef>,
     ) -> bool {
         let is_other_kind = stored.is_some_and(|id| self.unsupported_object_kind(id).is_some());
         let stored = stored.map_or("", |id| self.object_kind_for_id(id).name.as_str());
-        match (look_up.matched, look_up.usage) {
-            (Some(LookUpIdKind::ProviderRef), _) if is_other_kind => false,
+        match (lookup.matched, lookup.usage) {
+            (Some(LookupIdKind::ProviderRef), _) if is_other_kind => false,
             // Objects without prefixes cannot be told apart by their ids, so each is tried.
-            (Some(LookUpIdKind::ProviderRef), _) => {
-                look_up.object == stored
+            (Some(LookupIdKind::ProviderRef), _) => {
+                lookup.object == stored
                     || (stored.is_empty()
-                        && self
-                            .object_kind_by_name(&look_up.object)
-                            .prefixes
-                            .is_empty())
+                        && self.object_kind_by_name(&lookup.object).prefixes.is_empty())
             }
-            (_, LookUpSendCondition::IfUsed) => {
-                look_up.object == stored || self.used_objects.contains(&look_up.object)
+            (_, LookupSendCondition::IfUsed) => {
+                lookup.object == stored || self.used_objects.contains(&lookup.object)
             }
             (
                 _,
-                LookUpSendCondition::Always
-                | LookUpSendCondition::ReconciliationToo
-                | LookUpSendCondition::LookUpsOnly,
+                LookupSendCondition::Always
+                | LookupSendCondition::ReconciliationToo
+                | LookupSendCondition::LookupsOnly,
             ) => true,
         }
     }
@@ -317,15 +311,15 @@ impl KeyEncoding {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LookUpDefinition {
+pub struct LookupDefinition {
     /// The lookup's name in request traces and explanations, such as "by key".
     pub name: String,
     /// The kind of provider object that the lookup returns; empty for the main kind, which represents a charge.
     pub object: String,
-    pub usage: LookUpSendCondition,
+    pub usage: LookupSendCondition,
     pub path: RequestPathTemplate,
     pub values: AllowedIdCharacters,
-    pub shape: LookUpResponseShape,
+    pub shape: LookupResponseShape,
     /// The pointer to the charge in a response that holds a single object.
     pub item: JsonPointer,
     /// The condition that an item in a list response must meet to count as a charge. Other items are left out.
@@ -340,9 +334,9 @@ pub struct LookUpDefinition {
     pub detail: ListedChargeDetail,
     /// The kind of id by which each charge in the response is matched to our payment. With `None`, the provider lists
     /// all charges of a period, and a charge matches if it carries any of the payment's ids.
-    pub matched: Option<LookUpIdKind>,
+    pub matched: Option<LookupIdKind>,
     /// Whether this lookup always returns an existing charge, or uses a search index that may lag behind.
-    pub consistency: LookUpConsistency,
+    pub consistency: LookupConsistency,
     pub support: ProviderFilterSupport,
     /// The responses that mean "no such object". Any other 404 may be a missing route.
     pub absent: Vec<NotFoundPattern>,
@@ -355,14 +349,14 @@ pub struct LookUpDefinition {
     pub headers: HeaderMap,
 }
 
-impl LookUpDefinition {
+impl LookupDefinition {
     /// Whether a complete response holds all charges of a payment. A lookup by provider id or by
     /// order does not.
     pub(crate) fn returns_all_payment_charges(&self) -> bool {
-        self.consistency == LookUpConsistency::Strong
+        self.consistency == LookupConsistency::Strong
             && matches!(
                 self.matched,
-                None | Some(LookUpIdKind::ProviderKey | LookUpIdKind::Payment)
+                None | Some(LookupIdKind::ProviderKey | LookupIdKind::Payment)
             )
     }
 
@@ -384,7 +378,7 @@ impl LookUpDefinition {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum LookUpResponseShape {
+pub enum LookupResponseShape {
     One,
     List {
         items: JsonPointer,
@@ -456,7 +450,7 @@ pub enum CustomerFeeHandling {
 
 /// The condition under which a lookup is sent.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum LookUpSendCondition {
+pub enum LookupSendCondition {
     #[default]
     Always,
     /// The lookup is sent only if the shop uses the kind of provider object that the lookup returns. The shop does so
@@ -465,7 +459,7 @@ pub enum LookUpSendCondition {
     /// The lookup is always sent, and live reconciliation also uses it to list the provider's charges.
     ReconciliationToo,
     /// The request is sent whenever an individual payment is looked up, but never by live reconciliation.
-    LookUpsOnly,
+    LookupsOnly,
 }
 
 /// Whether the provider is known to support the query filter that a lookup request uses.
@@ -480,7 +474,7 @@ pub enum ProviderFilterSupport {
 
 /// Whether a lookup can miss a charge that exists.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum LookUpConsistency {
+pub enum LookupConsistency {
     Strong,
     /// The lookup uses the provider's search index, which may lag behind.
     #[default]

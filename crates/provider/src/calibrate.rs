@@ -23,12 +23,12 @@ use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use payments::query::ProviderLookUpQuery;
 
 use crate::adapter::object::PARENT_JSON_FIELD;
-use crate::adapter::template::LookUpIdKind;
-use crate::adapter::{Adapter, LookUpDefinition, LookUpResponseShape};
+use crate::adapter::template::LookupIdKind;
+use crate::adapter::{Adapter, LookupDefinition, LookupResponseShape};
 use crate::clock;
 use crate::http::HttpProvider;
 use crate::inspect::WrapperObjectsToFetch;
-use crate::lookup::ask::LookUpRequestLog;
+use crate::lookup::ask::LookupRequestLog;
 
 /// The number of sampled paid payments that calibration also looks up without their stored charge id.
 const SAMPLES_CHECKED_WITHOUT_CHARGE_ID: usize = 2;
@@ -225,7 +225,7 @@ impl HttpProvider {
         let stored = row
             .provider_ref
             .as_ref()
-            .filter(|_| adapter.has_look_up_by_id());
+            .filter(|_| adapter.has_lookup_by_id());
         if let Some(id) = stored {
             let answer = self.look_up_sample_by_charge_id(row, id, steps).await;
             if answer != PaidRowLookupOutcome::Missing {
@@ -237,37 +237,41 @@ impl HttpProvider {
         if stored.is_some() && other_kind.is_none() && adapter.main.fields.checkout.is_empty() {
             return PaidRowLookupOutcome::Missing;
         }
-        let hits = match self.look_up_using_adapter(&blind, adapter).await {
+        let charges = match self.look_up_using_adapter(&blind, adapter).await {
             LookupOutcome::Found { observed, .. } => observed,
             LookupOutcome::Unreachable { why, .. } if stored.is_none() => {
                 return PaidRowLookupOutcome::Unanswered(why);
             }
             LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => Vec::new(),
         };
-        let is_stored = |hit: &&ObservedCharge| {
+        let is_stored = |charge: &&ObservedCharge| {
             row.provider_ref
                 .as_ref()
-                .is_some_and(|id| hit.is_known_by_id(id))
+                .is_some_and(|id| charge.is_known_by_id(id))
         };
-        let fits = |hit: &ObservedCharge| {
-            is_stored(&hit) || row.money.as_ref().is_none_or(|ours| *ours == hit.money())
+        let fits = |charge: &ObservedCharge| {
+            is_stored(&charge)
+                || row
+                    .money
+                    .as_ref()
+                    .is_none_or(|ours| *ours == charge.money())
         };
         let is_linked =
-            |hit: &ObservedCharge| !hit.is_matched_only_by_amount_and_time() && fits(hit);
-        match (stored, hits.iter().find(is_stored), other_kind) {
-            (None, ..) if hits.is_empty() => PaidRowLookupOutcome::Missing,
-            (None, ..) if hits.iter().any(is_linked) => PaidRowLookupOutcome::FoundWithoutId,
-            (None, ..) if hits.iter().any(fits) => PaidRowLookupOutcome::FoundOnlyByAmount,
+            |charge: &ObservedCharge| !charge.is_matched_only_by_amount_and_time() && fits(charge);
+        match (stored, charges.iter().find(is_stored), other_kind) {
+            (None, ..) if charges.is_empty() => PaidRowLookupOutcome::Missing,
+            (None, ..) if charges.iter().any(is_linked) => PaidRowLookupOutcome::FoundWithoutId,
+            (None, ..) if charges.iter().any(fits) => PaidRowLookupOutcome::FoundOnlyByAmount,
             (None, ..) => PaidRowLookupOutcome::AnotherCharge,
             // The checkout cannot be read, but its payment names it.
-            (Some(_), Some(hit), _) => {
-                self.look_up_sample_by_charge_id(row, &hit.provider_ref, steps)
+            (Some(_), Some(charge), _) => {
+                self.look_up_sample_by_charge_id(row, &charge.provider_ref, steps)
                     .await
             }
             (Some(_), None, None) => PaidRowLookupOutcome::Missing,
-            (Some(_), None, Some(why)) => match hits.iter().find(|hit| is_linked(hit)) {
-                Some(hit) => {
-                    self.look_up_sample_by_charge_id(row, &hit.provider_ref, steps)
+            (Some(_), None, Some(why)) => match charges.iter().find(|charge| is_linked(charge)) {
+                Some(charge) => {
+                    self.look_up_sample_by_charge_id(row, &charge.provider_ref, steps)
                         .await
                 }
                 None => PaidRowLookupOutcome::OtherKindOfId(why),
@@ -302,22 +306,20 @@ impl HttpProvider {
         };
         let blind = probe.row.provider_query_without_charge_id(&adapter.links);
         let mut by_our_ids = adapter.clone();
-        let can_be_sent = |look_up: &LookUpDefinition| {
-            let mut ids = look_up.path.id_placeholders();
+        let can_be_sent = |lookup: &LookupDefinition| {
+            let mut ids = lookup.path.id_placeholders();
             ids.all(|id| {
                 id.id_value_of_payment(&blind, adapter.key_encoding)
                     .is_some()
             })
         };
-        by_our_ids.look_ups.retain(|look_up| {
-            look_up.matched.is_some()
-                && look_up.returns_all_payment_charges()
-                && can_be_sent(look_up)
+        by_our_ids.look_ups.retain(|lookup| {
+            lookup.matched.is_some() && lookup.returns_all_payment_charges() && can_be_sent(lookup)
         });
         if by_our_ids.look_ups.is_empty() {
             return;
         }
-        let is_same = |hit: &ObservedCharge| hit.is_same_charge(&inspected.charge);
+        let is_same = |charge: &ObservedCharge| charge.is_same_charge(&inspected.charge);
         probe.answer = match self.look_up_using_adapter(&blind, &by_our_ids).await {
             LookupOutcome::Found { observed, .. } if observed.iter().any(is_same) => return,
             LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
@@ -348,9 +350,9 @@ impl HttpProvider {
             )
         };
         let has_id = |one: &KnownPaidPaymentLookup<'_>| {
-            declared.has_look_up_by_id() && one.row.provider_ref.is_some()
+            declared.has_lookup_by_id() && one.row.provider_ref.is_some()
         };
-        let is_by_payment = |one: &LookUpDefinition| one.matched == Some(LookUpIdKind::Payment);
+        let is_by_payment = |one: &LookupDefinition| one.matched == Some(LookupIdKind::Payment);
         let missed = probes.iter().find(|one| is_missed(one))?.row;
         if probes.iter().any(has_id)
             || !declared.links.is_empty()
@@ -381,9 +383,9 @@ impl HttpProvider {
         query: &ProviderLookUpQuery,
         adapter: &Adapter,
     ) -> LookupOutcome {
-        let mut asking = self.new_look_up_runner(std::slice::from_ref(query), adapter);
-        asking
-            .look_up_payment(query, &mut LookUpRequestLog::new())
+        let mut runner = self.runner(std::slice::from_ref(query), adapter);
+        runner
+            .look_up_payment(query, &mut LookupRequestLog::new())
             .await
     }
 }
@@ -421,8 +423,8 @@ fn reference_setting_advice(
             PaidRowLookupOutcome::Missing | PaidRowLookupOutcome::FoundOnlyByStoredId(_)
         )
     };
-    let is_by_reference = |one: &LookUpDefinition| {
-        one.shape == LookUpResponseShape::One && one.matched != Some(LookUpIdKind::ProviderRef)
+    let is_by_reference = |one: &LookupDefinition| {
+        one.shape == LookupResponseShape::One && one.matched != Some(LookupIdKind::ProviderRef)
     };
     (probes.iter().any(is_missed) && adapter.look_ups.iter().any(is_by_reference)).then(|| {
         let name = &adapter.name;

@@ -7,7 +7,7 @@ use payments::query::TimeWindow;
 use crate::adapter::template::{AllowedIdCharacters, percent_encoded};
 use crate::events::ListNotRead;
 use crate::http::HttpProvider;
-use crate::lookup::ask::LookUpCompleteness;
+use crate::lookup::ask::Completeness;
 use crate::response::json::{Json, JsonPointer};
 
 /// The most pages that are read for one customer and period.
@@ -70,13 +70,13 @@ impl HttpProvider {
         let mut list = lists.find(|one| one.customer_parameter.is_some())?.clone();
         let parameter = list.customer_parameter.take()?;
         list.path.add_parameter(&parameter, customer);
-        let mut asking = self.new_look_up_runner(&[], &adapter);
-        asking.account = account.cloned();
-        let mut rest = LookUpCompleteness::Unpaged;
+        let mut runner = self.runner(&[], &adapter);
+        runner.account = account.cloned();
+        let mut rest = Completeness::Unpaged;
         for period in periods {
-            let listed = Box::pin(asking.list_of_time(&list, *period, None, MAX_PAGES)).await;
-            rest = listed.rest;
-            if rest == LookUpCompleteness::Complete {
+            let listed = Box::pin(runner.list_of_time(&list, *period, None, MAX_PAGES)).await;
+            rest = listed.completeness;
+            if rest == Completeness::Complete {
                 // A provider that ignores the parameter lists other customers too.
                 let is_own = |charge: &Result<ObservedCharge, String>| {
                     (charge.as_ref().ok())
@@ -85,7 +85,7 @@ impl HttpProvider {
                 let charges = listed.charges.into_iter().map(|one| one.whole);
                 return Some(charges.filter(is_own).collect());
             }
-            if !matches!(rest, LookUpCompleteness::TooLong(_)) {
+            if !matches!(rest, Completeness::TooLong(_)) {
                 break;
             }
         }

@@ -13,7 +13,7 @@ use crate::adapter::template::{RequestPathTemplate, percent_encoded};
 use crate::http::HttpProvider;
 use crate::response::answer::classify_response;
 use crate::response::json::{Json, JsonPointer};
-use crate::transport::get_only::{LookUpRequestKind, OnRateLimit, PacedRequest};
+use crate::transport::get_only::{LookupRequestKind, OnRateLimit, PacedRequest};
 
 pub(crate) use endpoints::STRIPE_ENDPOINTS_PATH;
 pub use search::{EventQuery, EventsWanted};
@@ -113,7 +113,7 @@ impl HttpProvider {
     ) -> Result<Json, ListNotRead> {
         let header = self.declared.account_header.as_ref();
         let request = PacedRequest {
-            call: LookUpRequestKind::Get,
+            call: LookupRequestKind::Get,
             target,
             account: header.zip(account.map(ProviderAccount::as_str)),
             headers: None,

@@ -20,8 +20,8 @@ use crate::adapter::fingerprint::account_fingerprint;
 use crate::adapter::{Adapter, ChargeListTimeFilter, address};
 use crate::calibrate::ProviderCalibrationCache;
 use crate::lookup::ask::{
-    ChargeListCursor, ChargePageBatch, LookUpCompleteness, LookUpRequestLog, LookUpRunner,
-    MAX_CONCURRENT_LOOK_UPS, RefundAndDisputeListResult,
+    ChargeListCursor, ChargePageBatch, Completeness, LookupRequestLog, LookupRunner,
+    MAX_CONCURRENT_LOOKUPS, RefundAndDisputeListResult,
 };
 use crate::lookup::reply::{AttemptPeriodListing, LookUpReply};
 use crate::transport::breaker::Outage;
@@ -174,13 +174,13 @@ impl HttpProvider {
         period: AttemptPeriodListing,
     ) -> Vec<LookUpReply> {
         let adapter = self.adapter_with_detected_id_fields();
-        let mut asking = self.new_look_up_runner(queries, &adapter);
-        asking.attempt_period = period;
+        let mut runner = self.runner(queries, &adapter);
+        runner.attempt_period = period;
         if let [only] = queries {
-            return vec![self.look_up_payment(only, &mut asking).await];
+            return vec![self.look_up_payment(only, &mut runner).await];
         }
-        Box::pin(asking.prefetch_shared_lists()).await;
-        self.look_up_concurrently(queries, &asking).await
+        Box::pin(runner.prefetch_shared_lists()).await;
+        self.look_up_concurrently(queries, &runner).await
     }
 
     /// Reads charges as they are now. Each query comes from [`ProviderLookUpQuery::for_single_charge`].
@@ -189,25 +189,25 @@ impl HttpProvider {
         queries: &[ProviderLookUpQuery],
     ) -> Vec<Evidence> {
         let adapter = self.adapter_with_detected_id_fields();
-        let mut asking = self.new_look_up_runner(queries, &adapter);
-        asking.attempt_period = AttemptPeriodListing::Skip;
-        Box::pin(asking.prefetch_known_charges()).await;
-        let replies = self.look_up_concurrently(queries, &asking).await;
+        let mut runner = self.runner(queries, &adapter);
+        runner.attempt_period = AttemptPeriodListing::Skip;
+        Box::pin(runner.prefetch_known_charges()).await;
+        let replies = self.look_up_concurrently(queries, &runner).await;
         replies.into_iter().map(|reply| reply.evidence).collect()
     }
 
     async fn look_up_concurrently(
         &self,
         queries: &[ProviderLookUpQuery],
-        asking: &LookUpRunner<'_>,
+        runner: &LookupRunner<'_>,
     ) -> Vec<LookUpReply> {
         let mut look_ups = Vec::with_capacity(queries.len());
         for query in queries {
-            let mut own = asking.new_runner_for_account(query.account.clone());
+            let mut own = runner.for_account(query.account.clone());
             look_ups.push(async move { self.look_up_payment(query, &mut own).await });
         }
         stream::iter(look_ups)
-            .buffered(MAX_CONCURRENT_LOOK_UPS)
+            .buffered(MAX_CONCURRENT_LOOKUPS)
             .collect()
             .await
     }
@@ -233,12 +233,12 @@ impl HttpProvider {
         join_length_prefixed(&self.declared.definition)
     }
 
-    pub(super) fn new_look_up_runner<'a>(
+    pub(super) fn runner<'a>(
         &'a self,
         queries: &'a [ProviderLookUpQuery],
         adapter: &'a Adapter,
-    ) -> LookUpRunner<'a> {
-        LookUpRunner::for_queries(queries, adapter, &self.client, self.limits)
+    ) -> LookupRunner<'a> {
+        LookupRunner::for_queries(queries, adapter, &self.client, self.limits)
     }
 
     /// Returns the failures since the provider's last answer, if there are any.
@@ -249,10 +249,10 @@ impl HttpProvider {
     async fn look_up_payment(
         &self,
         query: &ProviderLookUpQuery,
-        asking: &mut LookUpRunner<'_>,
+        runner: &mut LookupRunner<'_>,
     ) -> LookUpReply {
-        let mut trace = LookUpRequestLog::new();
-        let outcome = Box::pin(asking.look_up_payment(query, &mut trace)).await;
+        let mut trace = LookupRequestLog::new();
+        let outcome = Box::pin(runner.look_up_payment(query, &mut trace)).await;
         let evidence = Evidence {
             id: None,
             operator: query.operator.clone(),
@@ -271,13 +271,13 @@ impl HttpProvider {
 
     /// Whether the provider lists its charges by time.
     pub fn can_list_charges_by_time(&self) -> bool {
-        self.declared.look_up_listing_charges_by_time().is_some()
+        self.declared.charge_list_by_time().is_some()
     }
 
     /// Whether a part of a period can be listed without reading all newer charges first.
     pub fn can_filter_charge_list_by_time(&self) -> bool {
         self.declared
-            .look_up_listing_charges_by_time()
+            .charge_list_by_time()
             .is_some_and(|list| list.sorting == ChargeListTimeFilter::Filtered)
     }
 
@@ -287,19 +287,19 @@ impl HttpProvider {
         list: ChargeListCursor,
     ) -> Result<ChargePageBatch, ListFailure> {
         let adapter = self.adapter_with_detected_id_fields();
-        let look_up = adapter.look_up_listing_charges_by_time().ok_or_else(|| {
+        let lookup = adapter.charge_list_by_time().ok_or_else(|| {
             ListFailure::unavailable("the provider does not list charges by time")
         })?;
         let pages = Box::pin(
-            self.new_look_up_runner(&[], &adapter)
-                .new_runner_for_account(None)
-                .read_next_pages(look_up, list),
+            self.runner(&[], &adapter)
+                .for_account(None)
+                .read_next_pages(lookup, list),
         )
         .await;
         pages.map_err(|rest| {
             let kind = if matches!(
                 rest,
-                LookUpCompleteness::NoResponse {
+                Completeness::NoResponse {
                     status: Some(400),
                     ..
                 }
@@ -324,10 +324,10 @@ impl HttpProvider {
         if adapter.changes.is_empty() {
             return Ok(RefundAndDisputeListResult::default());
         }
-        let mut asking = self.new_look_up_runner(&[], &adapter);
-        asking.account = account.cloned();
-        let changes = asking.list_refunds_and_disputes(window).await;
-        changes.map_err(LookUpCompleteness::into_reason)
+        let mut runner = self.runner(&[], &adapter);
+        runner.account = account.cloned();
+        let changes = runner.list_refunds_and_disputes(window).await;
+        changes.map_err(Completeness::into_reason)
     }
 
     pub fn change_list_names(&self) -> Vec<String> {
@@ -348,15 +348,15 @@ impl HttpProvider {
         request: &ChangeListRequest,
     ) -> Result<ChangeListPage, String> {
         let adapter = self.adapter_with_detected_id_fields();
-        let look_up = (adapter.changes.iter().chain(&adapter.failure_list))
+        let lookup = (adapter.changes.iter().chain(&adapter.failure_list))
             .find(|list| list.name == request.list);
-        let look_up = look_up.ok_or("the adapter has no such list")?;
-        let asking = self.new_look_up_runner(&[], &adapter);
-        let asking = asking.new_runner_for_account(request.account.clone());
-        let page = asking
-            .read_changes(look_up, request.window, request.cursor.clone())
+        let lookup = lookup.ok_or("the adapter has no such list")?;
+        let runner = self.runner(&[], &adapter);
+        let runner = runner.for_account(request.account.clone());
+        let page = runner
+            .read_changes(lookup, request.window, request.cursor.clone())
             .await;
-        page.map_err(LookUpCompleteness::into_reason)
+        page.map_err(Completeness::into_reason)
     }
 
     /// Returns the provider's name, as the service writes it.
@@ -367,7 +367,7 @@ impl HttpProvider {
     /// Runs every provider lookup that applies to a payment. A failure is reported as `Unreachable`.
     pub async fn lookup(&self, query: &ProviderLookUpQuery) -> Evidence {
         let adapter = self.adapter_with_detected_id_fields();
-        let mut asking = self.new_look_up_runner(std::slice::from_ref(query), &adapter);
-        self.look_up_payment(query, &mut asking).await.evidence
+        let mut runner = self.runner(std::slice::from_ref(query), &adapter);
+        self.look_up_payment(query, &mut runner).await.evidence
     }
 }

@@ -11,7 +11,7 @@ use payments::query::TimeWindow;
 use crate::adapter::object::ProviderObjectKind;
 use crate::clock;
 use crate::http::HttpProvider;
-use crate::lookup::ask::{LookUpCompleteness, LookUpRunner};
+use crate::lookup::ask::{Completeness, LookupRunner};
 use crate::response::checkout;
 
 /// Whether the API key may read one kind of provider object.
@@ -75,19 +75,19 @@ impl HttpProvider {
             } else {
                 adapter.wrapper_object_kinds_in_use().collect()
             };
-        let mut asking = self.new_look_up_runner(&[], &adapter);
-        asking.account = account.cloned();
-        let found = read_charge_and_enclosing_objects(&mut asking, id, &wrappers, steps)
+        let mut runner = self.runner(&[], &adapter);
+        runner.account = account.cloned();
+        let found = read_charge_and_enclosing_objects(&mut runner, id, &wrappers, steps)
             .boxed()
             .await;
-        found.map_err(LookUpCompleteness::into_reason)
+        found.map_err(Completeness::into_reason)
     }
 
     /// Finds out what the API key may read, by sending one request to each of the provider's endpoints that list
     /// objects by time.
     pub async fn probe_key_permissions(&self) -> Vec<KeyReadPermission> {
         let adapter = self.adapter_with_detected_id_fields();
-        let asking = self.new_look_up_runner(&[], &adapter);
+        let runner = self.runner(&[], &adapter);
         let now = clock::now();
         let window = TimeWindow { from: now, to: now };
         let lists = adapter.look_ups.iter().chain(&adapter.changes);
@@ -95,21 +95,25 @@ impl HttpProvider {
             .chain(&adapter.failure_list)
             .chain(adapter.reconciliation_list.iter());
         let mut rights = Vec::new();
-        for look_up in lists.filter(|look_up| look_up.matched.is_none()) {
-            let is_of_failures = adapter.failure_list.as_ref() == Some(look_up);
-            let refusal = match asking.list_of_time(look_up, window, None, 1).await.rest {
-                LookUpCompleteness::NoResponse { why, .. } => Some(why),
-                LookUpCompleteness::Unsupported(why) if is_of_failures => Some(why),
-                LookUpCompleteness::Complete
-                | LookUpCompleteness::Unpaged
-                | LookUpCompleteness::TooLong(_)
-                | LookUpCompleteness::FilterIgnored
-                | LookUpCompleteness::NotAsked(_)
-                | LookUpCompleteness::Unsupported(_) => None,
+        for lookup in lists.filter(|lookup| lookup.matched.is_none()) {
+            let is_of_failures = adapter.failure_list.as_ref() == Some(lookup);
+            let refusal = match runner
+                .list_of_time(lookup, window, None, 1)
+                .await
+                .completeness
+            {
+                Completeness::NoResponse { why, .. } => Some(why),
+                Completeness::Unsupported(why) if is_of_failures => Some(why),
+                Completeness::Complete
+                | Completeness::Unpaged
+                | Completeness::TooLong(_)
+                | Completeness::FilterIgnored
+                | Completeness::NotAsked(_)
+                | Completeness::Unsupported(_) => None,
             };
             rights.push(KeyReadPermission {
-                list: look_up.name.clone(),
-                is_needed: adapter.should_send_look_up(look_up, None) && !is_of_failures,
+                list: lookup.name.clone(),
+                is_needed: adapter.should_send(lookup, None) && !is_of_failures,
                 refusal,
             });
         }
@@ -119,7 +123,7 @@ impl HttpProvider {
             .as_ref()
             .filter(|one| one.list.is_none())
         {
-            rights.extend(asking.probe_permission_by_id(&parent.path).await);
+            rights.extend(runner.probe_permission_by_id(&parent.path).await);
         }
         rights
     }
@@ -134,28 +138,25 @@ pub(super) enum WrapperObjectsToFetch {
 }
 
 async fn read_charge_and_enclosing_objects(
-    asking: &mut LookUpRunner<'_>,
+    runner: &mut LookupRunner<'_>,
     id: &ProviderRef,
     wrappers: &[&ProviderObjectKind],
     steps: &mut Vec<LookupTraceEntry>,
-) -> Result<Option<InspectedCharge>, LookUpCompleteness> {
-    let Some(first) = asking.fetch_object_by_provider_id(id, steps).await? else {
+) -> Result<Option<InspectedCharge>, Completeness> {
+    let Some(first) = runner.fetch_by_id(id, steps).await? else {
         return Ok(None);
     };
     let object = first.object.clone();
     let mut priced_by = None;
-    let payments = asking.with_payments(first, steps).await?;
+    let payments = runner.with_payments(first, steps).await?;
     let Some(first) = checkout::representative_charge(payments) else {
         return Ok(None);
     };
-    let charge = asking.resolve_referenced_object(first, steps).await?;
-    let mut charge = asking.with_parent(charge, steps).await;
+    let charge = runner.resolve_referenced_object(first, steps).await?;
+    let mut charge = runner.with_parent(charge, steps).await;
     for wrapper in wrappers.iter().filter(|wrapper| wrapper.name != object) {
         // A key without the right to read wrappers still finds the charge.
-        if let Ok(Some(found)) = asking
-            .fetch_checkout_or_invoice_of_charge(&charge, wrapper, steps)
-            .await
-        {
+        if let Ok(Some(found)) = runner.fetch_wrapper(&charge, wrapper, steps).await {
             if found
                 .whole
                 .as_ref()
@@ -166,11 +167,9 @@ async fn read_charge_and_enclosing_objects(
             charge = charge.merge_ids_from_related_object(&found);
         }
     }
-    let charge = asking.add_dispute_outcome(charge, steps).await;
+    let charge = runner.add_dispute_outcome(charge, steps).await;
     Ok(Some(InspectedCharge {
-        charge: charge
-            .whole
-            .map_err(crate::lookup::ask::no_response_outcome)?,
+        charge: charge.whole.map_err(crate::lookup::ask::no_response)?,
         fields: charge.link_fields,
         wrapper_fields: charge.wrapper_fields,
         location: charge.location,

@@ -7,10 +7,10 @@ use reconcile::{
 };
 
 use super::object::{DISPUTE_OBJECT_NAME, REFUND_OBJECT_NAME};
-use super::template::LookUpIdKind;
+use super::template::LookupIdKind;
 use super::{
-    ChargeListTimeFilter, ListedChargeDetail, LookUpConsistency, LookUpDefinition,
-    LookUpResponseShape,
+    ChargeListTimeFilter, ListedChargeDetail, LookupConsistency, LookupDefinition,
+    LookupResponseShape,
 };
 use crate::http::HttpProvider;
 
@@ -21,11 +21,11 @@ const MAX_LIST_HISTORY_AGE: Seconds = Seconds(360 * 86_400);
 impl HttpProvider {
     pub fn listing_capabilities(&self) -> ListingCapabilities {
         let adapter = &self.declared;
-        let terms = |list: &LookUpDefinition| ChargeListProperties {
+        let terms = |list: &LookupDefinition| ChargeListProperties {
             lag: list.lag,
             index_delay: match list.consistency {
-                LookUpConsistency::Strong => Seconds(0),
-                LookUpConsistency::Search => adapter.terms.settle,
+                LookupConsistency::Strong => Seconds(0),
+                LookupConsistency::Search => adapter.terms.settle,
             },
             history: list.longest_period.map(|_| MAX_LIST_HISTORY_AGE),
             items: match list.detail {
@@ -38,7 +38,7 @@ impl HttpProvider {
             },
         };
         ListingCapabilities {
-            list: adapter.look_up_listing_charges_by_time().map(terms),
+            list: adapter.charge_list_by_time().map(terms),
             lists_changes: !adapter.changes.is_empty(),
             settle: adapter.terms.settle,
         }
@@ -53,40 +53,40 @@ impl HttpProvider {
 
     /// Whether new charges, refunds and disputes all appear in lists without any delay.
     pub fn lists_every_change_at_once(&self) -> bool {
-        let is_immediate = |list: &LookUpDefinition| {
-            list.consistency == LookUpConsistency::Strong
+        let is_immediate = |list: &LookupDefinition| {
+            list.consistency == LookupConsistency::Strong
                 && list.lag == Seconds(0)
                 && list.sorting == ChargeListTimeFilter::Filtered
         };
         let lists = |object| {
             (self.declared.changes.iter()).any(|list| list.object == object && is_immediate(list))
         };
-        (self.declared.look_up_listing_charges_by_time()).is_some_and(is_immediate)
+        (self.declared.charge_list_by_time()).is_some_and(is_immediate)
             && lists(REFUND_OBJECT_NAME)
             && lists(DISPUTE_OBJECT_NAME)
     }
 
     /// Whether a charge can be read by the provider's own id.
     pub fn can_fetch_charge_by_id(&self) -> bool {
-        self.declared.has_look_up_by_id()
+        self.declared.has_lookup_by_id()
     }
 
     /// Whether the provider's charge list for a period includes the kind of object that this id names. It has no
     /// payouts, for example.
     pub fn charge_list_includes_kind_of_id(&self, id: &ProviderRef) -> bool {
         let kind = &self.declared.object_kind_for_id(id).name;
-        let list = self.declared.look_up_listing_charges_by_time();
+        let list = self.declared.charge_list_by_time();
         list.is_some_and(|list| kind.is_empty() || *kind == list.object)
     }
 
     /// Whether the provider returns nothing for an id of this kind, such as a checkout's, until somebody has tried to
     /// pay it.
     pub fn hides_unattempted_payments(&self, id: &ProviderRef) -> bool {
-        self.declared.look_ups.iter().any(|look_up| {
-            look_up.matched == Some(LookUpIdKind::ProviderRef)
-                && self.declared.should_send_look_up(look_up, Some(id))
-                && (look_up.may_falsely_report_not_found()
-                    || look_up.shape != LookUpResponseShape::One)
+        self.declared.look_ups.iter().any(|lookup| {
+            lookup.matched == Some(LookupIdKind::ProviderRef)
+                && self.declared.should_send(lookup, Some(id))
+                && (lookup.may_falsely_report_not_found()
+                    || lookup.shape != LookupResponseShape::One)
         })
     }
 }

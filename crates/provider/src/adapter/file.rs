@@ -7,7 +7,7 @@ mod auth;
 pub mod capacity;
 mod events;
 pub mod headers;
-mod look_up;
+mod lookup;
 mod object;
 mod state;
 
@@ -29,7 +29,7 @@ use crate::declared;
 use crate::declared::{TomlFileError, TomlReader, TomlSection};
 use crate::lookup::caveats::ProviderLimitationWarnings;
 use crate::response::json::JsonPointer;
-use look_up::LookUpPurpose;
+use lookup::LookupPurpose;
 
 pub fn parse_adapter_file(text: &str) -> Result<Adapter, Vec<TomlFileError>> {
     let reading = TomlReader::new(text);
@@ -50,7 +50,7 @@ fn parse_adapter_sections(mut top: TomlSection<'_>) -> Adapter {
         .read_subtable("headers")
         .map(|section| headers::parse_headers(section, own_header))
         .unwrap_or_default();
-    let absent = look_up::parse_not_found_patterns(&mut top);
+    let absent = lookup::parse_not_found_patterns(&mut top);
     let look_ups = top.read_table_list("lookup");
     if look_ups.is_empty() {
         top.report_error(&top.source_span(), "at least one [[lookup]] is needed");
@@ -66,26 +66,25 @@ fn parse_adapter_sections(mut top: TomlSection<'_>) -> Adapter {
     for object in &mut objects {
         object.map_id_fields_to_main_object(&main.fields);
     }
-    let read_look_up = |section| {
-        look_up::parse_look_up(
+    let read_lookup = |section| {
+        lookup::parse_lookup(
             section,
             &absent,
             &objects,
             auth.as_ref(),
-            LookUpPurpose::Charges,
+            LookupPurpose::Charges,
         )
     };
-    let read_list = |section, purpose| {
-        look_up::parse_look_up(section, &absent, &objects, auth.as_ref(), purpose)
-    };
-    let read_changes = |section| read_list(section, LookUpPurpose::Changes);
-    let look_ups = look_ups.into_iter().map(read_look_up).collect();
-    let reconciliation_list = top.read_subtable("sweep").map(read_look_up);
+    let read_list =
+        |section, purpose| lookup::parse_lookup(section, &absent, &objects, auth.as_ref(), purpose);
+    let read_changes = |section| read_list(section, LookupPurpose::Changes);
+    let look_ups = look_ups.into_iter().map(read_lookup).collect();
+    let reconciliation_list = top.read_subtable("sweep").map(read_lookup);
     let changes = top.read_table_list("changes").into_iter().map(read_changes);
     let changes = changes.collect();
     let failure_list = top
         .read_subtable("failures")
-        .map(|section| read_list(section, LookUpPurpose::Failures));
+        .map(|section| read_list(section, LookupPurpose::Failures));
     let kind = parse_required_value(&mut top, "name", parse_plain_text);
     let adapter = Adapter {
         name: ProviderName::new(&kind),

@@ -7,9 +7,9 @@ use payments::links::{ChargeFieldLinks, ChargeLinkColumn, FurtherLinks, LinkedId
 
 use super::file::{headers, optional_duration, parse_timeout};
 use super::object::PARENT_JSON_FIELD;
-use super::template::LookUpIdKind;
+use super::template::LookupIdKind;
 use super::{
-    Adapter, LookUpConsistency, LookUpDefinition, LookUpResponseShape, WhoRetriesDeclinedIntent,
+    Adapter, LookupConsistency, LookupDefinition, LookupResponseShape, WhoRetriesDeclinedIntent,
 };
 use crate::declared::TomlSection;
 use crate::response::json::JsonPointer;
@@ -96,9 +96,9 @@ impl Adapter {
                 .look_ups
                 .iter_mut()
                 .chain(&mut self.reconciliation_list);
-            let is_list = |one: &&mut LookUpDefinition| {
-                one.shape != LookUpResponseShape::One
-                    && one.matched != Some(LookUpIdKind::ProviderRef)
+            let is_list = |one: &&mut LookupDefinition| {
+                one.shape != LookupResponseShape::One
+                    && one.matched != Some(LookupIdKind::ProviderRef)
             };
             for list in all.chain(&mut self.changes).filter(is_list) {
                 list.path.add_parameter(name.get_ref(), &value);
@@ -134,18 +134,18 @@ impl Adapter {
     fn use_id_as_merchant_reference(&mut self, target: LinkedIdKind) {
         let id = match target {
             LinkedIdKind::Payment => return,
-            LinkedIdKind::Order => LookUpIdKind::Order,
-            LinkedIdKind::Key => LookUpIdKind::ProviderKey,
+            LinkedIdKind::Order => LookupIdKind::Order,
+            LinkedIdKind::Key => LookupIdKind::ProviderKey,
         };
         if self.main.fields.reference == self.reference_field {
             self.set_id_field_for_all_object_kinds(LinkedIdKind::Payment, None);
         }
-        for look_up in &mut self.look_ups {
-            if look_up.matched == Some(LookUpIdKind::Payment)
-                && let Some(path) = look_up.path.replace_payment_placeholder(id)
+        for lookup in &mut self.look_ups {
+            if lookup.matched == Some(LookupIdKind::Payment)
+                && let Some(path) = lookup.path.replace_payment_placeholder(id)
             {
-                look_up.path = path;
-                look_up.matched = Some(id);
+                lookup.path = path;
+                lookup.matched = Some(id);
             }
         }
     }
@@ -191,8 +191,8 @@ impl Adapter {
         let is_listed = self.look_ups.iter().any(|one| one.matched.is_none());
         if is_listed && self.main.fields.reference.is_none() {
             self.look_ups.retain(|one| {
-                one.matched != Some(LookUpIdKind::Payment)
-                    || one.consistency == LookUpConsistency::Strong
+                one.matched != Some(LookupIdKind::Payment)
+                    || one.consistency == LookupConsistency::Strong
             });
         }
     }
@@ -231,14 +231,13 @@ impl Adapter {
         }
         // Often only the first search is sent, so the searches by a known link go first. Other lookups keep their places.
         let links = &self.links;
-        let is_search =
-            |look_up: &LookUpDefinition| look_up.consistency == LookUpConsistency::Search;
+        let is_search = |lookup: &LookupDefinition| lookup.consistency == LookupConsistency::Search;
         for searches in self
             .look_ups
             .chunk_by_mut(|one, next| is_search(one) && is_search(next))
         {
             searches.sort_by_key(|search| {
-                let target = search.matched.and_then(LookUpIdKind::merchant_id_kind);
+                let target = search.matched.and_then(LookupIdKind::merchant_id_kind);
                 target
                     .and_then(|target| links.link_for_id_kind(target))
                     .is_none()

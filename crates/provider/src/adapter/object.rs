@@ -45,11 +45,11 @@ pub struct ProviderObjectKind {
     pub of_charge: Option<RelatedObjectsRequest>,
     /// The request that lists the disputes of a provider object of this kind.
     pub disputes: Option<RelatedObjectsRequest>,
-    pub follow_up: Option<RefundOrDisputeLookUp>,
+    pub follow_up: Option<RefundOrDisputeLookup>,
     pub refund_list: Option<RefundListSettings>,
     /// The ways to get the payments of a hosted checkout. The first that gives a usable response is used.
     pub payments: Vec<CheckoutPaymentsSource>,
-    pub parent: Option<ParentObjectLookUp>,
+    pub parent: Option<ParentObjectLookup>,
     pub dashboard: Option<DashboardUrls>,
     /// The fields that hold our ids, as pairs. Each pair has a field of the provider's main object, and the field that
     /// holds the same id in this kind of object.
@@ -83,7 +83,7 @@ pub enum CheckoutPaymentListFormat {
 
 /// The request for a charge's parent object, which is fetched only if the charge itself does not show enough.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ParentObjectLookUp {
+pub struct ParentObjectLookup {
     /// The JSON field of the charge that holds the id of its parent object.
     pub id: JsonPointer,
     pub path: RequestPathTemplate,
@@ -108,7 +108,7 @@ pub struct RefundOrDisputeDetailRequest {
 
 /// A second request that lists refunds or disputes, without which a successful charge is not fully known.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RefundOrDisputeLookUp {
+pub struct RefundOrDisputeLookup {
     pub path: RequestPathTemplate,
     /// The field of the charge that holds the id to send in this request, if that is not the charge object's own id.
     pub id: Option<JsonPointer>,
@@ -124,7 +124,7 @@ pub struct RefundOrDisputeLookUp {
     pub lost: Option<JsonFieldCondition>,
 }
 
-impl RefundOrDisputeLookUp {
+impl RefundOrDisputeLookup {
     /// Returns the id of the charge that a listed refund or dispute belongs to.
     pub(crate) fn charge_id_of_refund_or_dispute<'j>(&self, entry: &'j Json) -> Option<&'j str> {
         entry.value_at(self.refers_to.as_ref()?)?.scalar_text()

@@ -1,7 +1,7 @@
 //! Lets a team declare how its provider answers the optional lookups of an adapter.
 
-use super::template::LookUpIdKind;
-use super::{Adapter, LookUpConsistency, ProviderFilterSupport};
+use super::template::LookupIdKind;
+use super::{Adapter, LookupConsistency, ProviderFilterSupport};
 
 /// The id, idempotency key or order id, by which an optional lookup of an adapter filters the provider's charges.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
@@ -40,25 +40,25 @@ impl Adapter {
         guarantee: LookUpFilterConsistency,
     ) -> Result<(), MissingOptionalLookUpError> {
         let id = match filter {
-            OptionalChargeSearchFilter::Key => LookUpIdKind::ProviderKey,
-            OptionalChargeSearchFilter::Order => LookUpIdKind::Order,
+            OptionalChargeSearchFilter::Key => LookupIdKind::ProviderKey,
+            OptionalChargeSearchFilter::Order => LookupIdKind::Order,
         };
         let consistency = match guarantee {
-            LookUpFilterConsistency::Strong => Some(LookUpConsistency::Strong),
-            LookUpFilterConsistency::Search => Some(LookUpConsistency::Search),
+            LookUpFilterConsistency::Strong => Some(LookupConsistency::Strong),
+            LookUpFilterConsistency::Search => Some(LookupConsistency::Search),
             LookUpFilterConsistency::Off => None,
         };
         let mut result = Err(MissingOptionalLookUpError(filter));
-        self.look_ups.retain_mut(|look_up| {
-            if look_up.support != ProviderFilterSupport::Optional || look_up.matched != Some(id) {
+        self.look_ups.retain_mut(|lookup| {
+            if lookup.support != ProviderFilterSupport::Optional || lookup.matched != Some(id) {
                 return true;
             }
             result = Ok(());
             let Some(consistency) = consistency else {
                 return false;
             };
-            look_up.consistency = consistency;
-            look_up.support = ProviderFilterSupport::Declared;
+            lookup.consistency = consistency;
+            lookup.support = ProviderFilterSupport::Declared;
             true
         });
         result

@@ -12,7 +12,7 @@ impl Adapter {
         let mut requests = Vec::new();
         match self.auth_scheme() {
             ProviderAuthScheme::Signed(query) => {
-                let ids = self.look_ups.iter().map(|look_up| &look_up.path);
+                let ids = self.look_ups.iter().map(|lookup| &lookup.path);
                 return ids.map(|id| describe_status_query(query, id)).collect();
             }
             ProviderAuthScheme::Login(login) => {

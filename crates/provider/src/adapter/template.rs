@@ -14,7 +14,7 @@ use crate::transport::fixed::InjectionSafeId;
 /// The kind of id by which a payment can be looked up at the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub enum LookUpIdKind {
+pub enum LookupIdKind {
     /// The provider's own id for the charge.
     ProviderRef,
     ProviderKey,
@@ -22,7 +22,7 @@ pub enum LookUpIdKind {
     Order,
 }
 
-impl LookUpIdKind {
+impl LookupIdKind {
     pub const ALL: [Self; 4] = [
         Self::ProviderRef,
         Self::ProviderKey,
@@ -96,7 +96,7 @@ impl AllowedIdCharacters {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum TemplatePiece {
     Literal(String),
-    Id(LookUpIdKind),
+    Id(LookupIdKind),
     Time(PeriodBoundary, ProviderTimeFormat),
     /// The placeholder for the name of the provider's metadata entry that holds the id being searched for.
     MetadataName,
@@ -152,12 +152,12 @@ pub struct RequestPathTemplate(Vec<TemplatePiece>);
 
 /// The reason why a lookup is not sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum LookUpSkipReason {
+pub enum LookupSkipReason {
     /// The payment has no id of the kind that the lookup needs.
-    Absent(LookUpIdKind),
+    Absent(LookupIdKind),
     /// The payment's id of this kind cannot be inserted into the provider request without changing what the request
     /// means.
-    Unfit(LookUpIdKind),
+    Unfit(LookupIdKind),
     /// The lookup needs the time at which the charge was requested, and that time is not known.
     NoTime,
     /// The id that the lookup would search by is not stored in any searchable field at the provider.
@@ -199,7 +199,7 @@ impl RequestPathTemplate {
             let Some((word, tail)) = after.split_once('}') else {
                 return Err("the path has a { without a closing }".to_owned());
             };
-            let id = LookUpIdKind::ALL
+            let id = LookupIdKind::ALL
                 .into_iter()
                 .find(|id| id.as_str() == word)
                 .map(TemplatePiece::Id)
@@ -209,7 +209,7 @@ impl RequestPathTemplate {
                 .find(|(known, ..)| *known == word);
             let Some(piece) = id.or(time.map(|(_, edge, form)| TemplatePiece::Time(edge, form)))
             else {
-                let ids = LookUpIdKind::ALL.into_iter().map(LookUpIdKind::as_str);
+                let ids = LookupIdKind::ALL.into_iter().map(LookupIdKind::as_str);
                 let known: Vec<&str> = ids
                     .chain(TIME_PLACEHOLDERS.into_iter().map(|(known, ..)| known))
                     .collect();
@@ -236,16 +236,16 @@ impl RequestPathTemplate {
     }
 
     /// Creates a path template that consists of nothing but one id, as a signed status query needs.
-    pub(crate) fn from_single_id(id: LookUpIdKind) -> Self {
+    pub(crate) fn from_single_id(id: LookupIdKind) -> Self {
         Self(vec![TemplatePiece::Id(id)])
     }
 
     /// Returns the path template with the placeholder for our payment id replaced by the one for `other`. Returns
     /// `None` for a search of metadata, because such a search already names the metadata field for each kind of id.
-    pub(crate) fn replace_payment_placeholder(&self, other: LookUpIdKind) -> Option<Self> {
+    pub(crate) fn replace_payment_placeholder(&self, other: LookupIdKind) -> Option<Self> {
         let replace = |piece: &TemplatePiece| match piece {
             TemplatePiece::MetadataName => None,
-            TemplatePiece::Id(LookUpIdKind::Payment) => Some(TemplatePiece::Id(other)),
+            TemplatePiece::Id(LookupIdKind::Payment) => Some(TemplatePiece::Id(other)),
             TemplatePiece::Id(_) | TemplatePiece::Literal(_) | TemplatePiece::Time(..) => {
                 Some(piece.clone())
             }
@@ -268,7 +268,7 @@ impl RequestPathTemplate {
         self.0.push(TemplatePiece::Literal(parameter));
     }
 
-    pub(crate) fn id_placeholders(&self) -> impl Iterator<Item = LookUpIdKind> + '_ {
+    pub(crate) fn id_placeholders(&self) -> impl Iterator<Item = LookupIdKind> + '_ {
         self.0.iter().filter_map(|piece| match piece {
             TemplatePiece::Id(id) => Some(*id),
             TemplatePiece::Literal(_) | TemplatePiece::Time(..) | TemplatePiece::MetadataName => {
@@ -292,7 +292,7 @@ impl RequestPathTemplate {
     }
 
     /// Returns the path and query string of the request that lists the charges of a time period.
-    pub(crate) fn fill_for_period(&self, window: TimeWindow) -> Result<String, LookUpSkipReason> {
+    pub(crate) fn fill_for_period(&self, window: TimeWindow) -> Result<String, LookupSkipReason> {
         self.fill_placeholders(|_| None, Some(window), AllowedIdCharacters::Any)
     }
 
@@ -300,17 +300,17 @@ impl RequestPathTemplate {
     /// in the provider's time.
     pub fn fill_placeholders(
         &self,
-        ids: impl Fn(LookUpIdKind) -> Option<String>,
+        ids: impl Fn(LookupIdKind) -> Option<String>,
         window: Option<TimeWindow>,
         values: AllowedIdCharacters,
-    ) -> Result<String, LookUpSkipReason> {
+    ) -> Result<String, LookupSkipReason> {
         let mut target = String::new();
         for piece in &self.0 {
             match piece {
                 TemplatePiece::Literal(text) => target.push_str(text),
-                TemplatePiece::MetadataName => return Err(LookUpSkipReason::NoLink),
+                TemplatePiece::MetadataName => return Err(LookupSkipReason::NoLink),
                 TemplatePiece::Time(edge, form) => {
-                    let window = window.ok_or(LookUpSkipReason::NoTime)?;
+                    let window = window.ok_or(LookupSkipReason::NoTime)?;
                     let at = match edge {
                         PeriodBoundary::From => window.from,
                         PeriodBoundary::To => window.to,
@@ -334,12 +334,12 @@ impl RequestPathTemplate {
                 TemplatePiece::Id(id) => {
                     let value = ids(*id)
                         .filter(|value| !value.is_empty())
-                        .ok_or(LookUpSkipReason::Absent(*id))?;
+                        .ok_or(LookupSkipReason::Absent(*id))?;
                     // URL parsers treat these as relative path segments, even when they are
                     // encoded.
                     let walks = value == "." || value == "..";
                     if walks || !values.accepts_value(&value) || value.chars().count() > 512 {
-                        return Err(LookUpSkipReason::Unfit(*id));
+                        return Err(LookupSkipReason::Unfit(*id));
                     }
                     target.extend(percent_encoded(&value));
                 }
@@ -402,7 +402,7 @@ mod tests {
         text: &str,
         encoding: KeyEncoding,
         values: AllowedIdCharacters,
-    ) -> Result<String, LookUpSkipReason> {
+    ) -> Result<String, LookupSkipReason> {
         RequestPathTemplate::parse(path).unwrap().fill_placeholders(
             |id| id.id_value_of_payment(&query_with_all_ids_set_to(text), encoding),
             None,
@@ -428,12 +428,12 @@ mod tests {
         for walks in [".", ".."] {
             assert_eq!(
                 at(walks),
-                Err(LookUpSkipReason::Unfit(LookUpIdKind::ProviderRef))
+                Err(LookupSkipReason::Unfit(LookupIdKind::ProviderRef))
             );
         }
         assert_eq!(
             at(""),
-            Err(LookUpSkipReason::Absent(LookUpIdKind::ProviderRef))
+            Err(LookupSkipReason::Absent(LookupIdKind::ProviderRef))
         );
     }
 
@@ -465,7 +465,7 @@ mod tests {
         assert_eq!(at("pay_1").unwrap(), "/s?q='pay_1'");
         assert_eq!(
             at("x' OR status:'succeeded"),
-            Err(LookUpSkipReason::Unfit(LookUpIdKind::Payment))
+            Err(LookupSkipReason::Unfit(LookupIdKind::Payment))
         );
     }
 
@@ -482,11 +482,11 @@ mod tests {
         ] {
             assert!(RequestPathTemplate::parse(bad).is_err(), "{bad}");
         }
-        let ids: Vec<LookUpIdKind> = RequestPathTemplate::parse("/{order}/{payment}")
+        let ids: Vec<LookupIdKind> = RequestPathTemplate::parse("/{order}/{payment}")
             .unwrap()
             .id_placeholders()
             .collect();
-        assert_eq!(ids, [LookUpIdKind::Order, LookUpIdKind::Payment]);
+        assert_eq!(ids, [LookupIdKind::Order, LookupIdKind::Payment]);
     }
 
     #[test]
@@ -514,7 +514,7 @@ mod tests {
         );
         assert_eq!(
             fill("/c?a={from}&b={to}", None),
-            Err(LookUpSkipReason::NoTime)
+            Err(LookupSkipReason::NoTime)
         );
     }
 }

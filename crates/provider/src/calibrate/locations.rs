@@ -13,7 +13,7 @@ use payments::time::Seconds;
 use crate::adapter::Adapter;
 use crate::http::HttpProvider;
 use crate::inspect::WrapperObjectsToFetch;
-use crate::response::read::ParsedProviderCharge;
+use crate::response::read::ParsedCharge;
 
 /// The maximum number of payments whose charge is fetched by id because it is missing from the charge lists of the
 /// known merchant locations.
@@ -70,20 +70,18 @@ impl HttpProvider {
         &self,
         adapter: &Adapter,
         rows: &[&PaidPaymentSample],
-    ) -> Vec<ParsedProviderCharge> {
+    ) -> Vec<ParsedCharge> {
         let from = rows.iter().map(|row| row.created_at).min();
         let to = rows.iter().map(|row| row.changed_at).max();
-        let (Some(list), Some(from), Some(to)) =
-            (adapter.look_up_listing_charges_by_time(), from, to)
-        else {
+        let (Some(list), Some(from), Some(to)) = (adapter.charge_list_by_time(), from, to) else {
             return Vec::new();
         };
         let window = TimeWindow {
             from: MAX_CHARGE_TO_ROW_TIME_GAP.before(from),
             to: MAX_CHARGE_TO_ROW_TIME_GAP.after(to),
         };
-        let asking = self.new_look_up_runner(&[], adapter);
-        asking
+        let runner = self.runner(&[], adapter);
+        runner
             .list_of_time(list, window, None, MAX_PAGES_PER_LOCATION)
             .await
             .charges

@@ -33,33 +33,33 @@ use super::reply::{self, AttemptPeriodListing};
 use super::window::MergedListPeriods;
 use super::{caveats, stored_id};
 use crate::adapter::auth::ProviderAuthScheme;
-use crate::adapter::template::{LookUpIdKind, LookUpSkipReason};
-use crate::adapter::{Adapter, LookUpConsistency, LookUpDefinition, LookUpResponseShape};
+use crate::adapter::template::{LookupIdKind, LookupSkipReason};
+use crate::adapter::{Adapter, LookupConsistency, LookupDefinition, LookupResponseShape};
 use crate::clock;
 use crate::response::checkout;
 use crate::response::json::Json;
-use crate::response::read::{self, ParsedProviderCharge};
+use crate::response::read::{self, ParsedCharge};
 use crate::transport::get_only::{
-    LookUpRequestKind, OnRateLimit, ProviderRequestLimits, ReadOnlyHttpClient,
+    LookupRequestKind, OnRateLimit, ProviderRequestLimits, ReadOnlyHttpClient,
 };
-use account_list::RefundOrDisputeListCache;
-use request::ProviderRequestOptions;
+use account_list::AccountListCache;
+use request::RequestOptions;
 use together::ChargeListCache;
 
 pub use account_list::MAX_REFUND_OR_DISPUTE_LIST_PAGES;
 pub use listing::{ChargeListCursor, ChargePageBatch, RefundAndDisputeListResult};
-pub use response::{LookUpCompleteness, LookUpResponse, no_response_outcome};
-pub use together::MAX_CONCURRENT_LOOK_UPS;
+pub use response::{Completeness, LookupResponse, no_response};
+pub use together::MAX_CONCURRENT_LOOKUPS;
 
 /// Runs one adapter's provider lookups for a batch of payments, and holds their shared state.
 #[derive(Debug)]
-pub struct LookUpRunner<'a> {
+pub struct LookupRunner<'a> {
     queries: &'a [ProviderLookUpQuery],
     adapter: &'a Adapter,
     client: &'a ReadOnlyHttpClient,
     on_rate_limit: OnRateLimit,
     limits: ProviderRequestLimits,
-    spans: Arc<MergedListPeriods>,
+    periods: Arc<MergedListPeriods>,
     pub attempt_period: AttemptPeriodListing,
     deadline: Moment,
     /// The provider account on whose behalf the next requests are sent.
@@ -68,15 +68,15 @@ pub struct LookUpRunner<'a> {
     lists: ChargeListCache,
     /// The lists of charges that were fetched in advance and are shared by all payments of the batch.
     shared: Arc<ChargeListCache>,
-    account_lists: Arc<RefundOrDisputeListCache>,
+    account_lists: Arc<AccountListCache>,
     /// The periods whose list of charges was not read to its end, because every wanted charge had already been found by
     /// its id. Each period is identified by its provider account and start time.
     cut_short: BTreeSet<(Option<ProviderAccount>, Instant)>,
     /// The provider objects that strongly consistent requests have returned, keyed by each object's own id.
-    known: BTreeMap<ProviderRef, ParsedProviderCharge>,
+    known: BTreeMap<ProviderRef, ParsedCharge>,
     /// The cache of the provider objects that wrap a charge, such as Stripe's Checkout Sessions, by object kind and
     /// charge id.
-    wrappers: BTreeMap<(String, ProviderRef), Option<ParsedProviderCharge>>,
+    wrappers: BTreeMap<(String, ProviderRef), Option<ParsedCharge>>,
     /// The merchant locations at the provider that the charges fetched by id belong to. Charges are listed for these
     /// locations as well as for those that the adapter names.
     pub locations: BTreeSet<String>,
@@ -84,7 +84,7 @@ pub struct LookUpRunner<'a> {
 
 /// The provider requests that were sent to look up one payment.
 #[derive(Debug)]
-pub struct LookUpRequestLog {
+pub struct LookupRequestLog {
     /// The time at which the earliest of these provider requests was started.
     pub started_at: Instant,
     pub steps: Vec<LookupTraceEntry>,
@@ -94,7 +94,7 @@ pub struct LookUpRequestLog {
     pub unconfirmed: Vec<ProviderRef>,
 }
 
-impl LookUpRequestLog {
+impl LookupRequestLog {
     pub fn new() -> Self {
         Self {
             started_at: clock::now(),
@@ -105,7 +105,7 @@ impl LookUpRequestLog {
     }
 }
 
-impl<'a> LookUpRunner<'a> {
+impl<'a> LookupRunner<'a> {
     /// Prepares the provider lookups for these payments.
     pub fn for_queries(
         queries: &'a [ProviderLookUpQuery],
@@ -121,7 +121,7 @@ impl<'a> LookUpRunner<'a> {
             limits,
             queries,
             on_rate_limit: OnRateLimit::Report,
-            spans: Arc::new(MergedListPeriods::from_payment_queries(
+            periods: Arc::new(MergedListPeriods::for_queries(
                 queries,
                 adapter.terms.settle,
             )),
@@ -144,24 +144,24 @@ impl<'a> LookUpRunner<'a> {
     pub async fn look_up_payment(
         &mut self,
         query: &ProviderLookUpQuery,
-        trace: &mut LookUpRequestLog,
+        trace: &mut LookupRequestLog,
     ) -> LookupOutcome {
         self.account.clone_from(&query.account);
         let adapter = self.adapter;
         let mut responses = Vec::new();
         let mut searched = false;
-        for look_up in &adapter.look_ups {
-            let lags = look_up.consistency == LookUpConsistency::Search;
+        for lookup in &adapter.look_ups {
+            let lags = lookup.consistency == LookupConsistency::Search;
             // Once a search was made and the payment's charges are known, only the search by the
             // order adds anything. It finds the order's charges of other times.
             let is_redundant = lags
-                && look_up.matched != Some(LookUpIdKind::Order)
+                && lookup.matched != Some(LookupIdKind::Order)
                 && searched
                 && (responses_hold_all_payment_charges(&responses)
                     || reply::has_search_found_paid_charge(query, &responses));
             let is_skipped =
-                look_up.matched.is_none() && self.attempt_period == AttemptPeriodListing::Skip;
-            if !adapter.should_send_look_up(look_up, query.provider_ref.as_ref())
+                lookup.matched.is_none() && self.attempt_period == AttemptPeriodListing::Skip;
+            if !adapter.should_send(lookup, query.provider_ref.as_ref())
                 || is_redundant
                 || is_skipped
             {
@@ -169,20 +169,20 @@ impl<'a> LookUpRunner<'a> {
             }
             // A stored id names one object, so the other kinds are not tried once it is found.
             let is_by_id =
-                |look_up: &LookUpDefinition| look_up.matched == Some(LookUpIdKind::ProviderRef);
-            let has_found = |(one, part): &(&LookUpDefinition, LookUpResponse)| {
-                is_by_id(one) && !part.hits.is_empty()
+                |lookup: &LookupDefinition| lookup.matched == Some(LookupIdKind::ProviderRef);
+            let has_found = |(one, part): &(&LookupDefinition, LookupResponse)| {
+                is_by_id(one) && !part.charges.is_empty()
             };
-            if is_by_id(look_up) && responses.iter().any(has_found) {
+            if is_by_id(lookup) && responses.iter().any(has_found) {
                 continue;
             }
-            let part = self.run_look_up(look_up, query, trace).await;
+            let part = self.run_lookup(lookup, query, trace).await;
             searched |= lags
                 && !matches!(
-                    part.rest,
-                    LookUpCompleteness::NotAsked(_) | LookUpCompleteness::Unsupported(_)
+                    part.completeness,
+                    Completeness::NotAsked(_) | Completeness::Unsupported(_)
                 );
-            responses.push((look_up, part));
+            responses.push((lookup, part));
         }
         trace.search =
             reply::result_of_search_by_order(adapter, query, &responses, trace.started_at);
@@ -208,119 +208,115 @@ impl<'a> LookUpRunner<'a> {
     }
 
     /// Runs one provider lookup for one payment. Every returned charge is checked again on our side.
-    async fn run_look_up(
+    async fn run_lookup(
         &mut self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         query: &ProviderLookUpQuery,
-        trace: &mut LookUpRequestLog,
-    ) -> LookUpResponse {
-        let (charges, rest) = match look_up.shape {
-            LookUpResponseShape::One => match self
-                .fetch_single_charge(look_up, query, &mut trace.steps)
+        trace: &mut LookupRequestLog,
+    ) -> LookupResponse {
+        let (charges, rest) = match lookup.shape {
+            LookupResponseShape::One => match self
+                .fetch_single_charge(lookup, query, &mut trace.steps)
                 .await
             {
                 Ok(Some(found)) => {
                     match self.with_payments(found, &mut trace.steps).boxed().await {
-                        Ok(charges) => (charges, LookUpCompleteness::Complete),
+                        Ok(charges) => (charges, Completeness::Complete),
                         Err(rest) => (Vec::new(), rest),
                     }
                 }
-                Ok(None) => (Vec::new(), LookUpCompleteness::Complete),
+                Ok(None) => (Vec::new(), Completeness::Complete),
                 Err(rest) => (Vec::new(), rest),
             },
-            LookUpResponseShape::List { .. } => {
-                match self.fetch_list_cached(look_up, query, trace).await {
+            LookupResponseShape::List { .. } => {
+                match self.fetch_list_cached(lookup, query, trace).await {
                     // Discard an unfiltered list. Our charge would be on its first page only by chance,
                     // and repeated lookups must agree.
-                    Ok(list) if matches!(list.rest, LookUpCompleteness::Unsupported(_)) => {
-                        (Vec::new(), list.rest.clone())
+                    Ok(list) if matches!(list.completeness, Completeness::Unsupported(_)) => {
+                        (Vec::new(), list.completeness.clone())
                     }
                     Ok(list) => {
-                        let is_wanted = |charge: &&ParsedProviderCharge| {
-                            look_up.matched.is_some() || charge.may_belong_to_payment(query, None)
+                        let is_wanted = |charge: &&ParsedCharge| {
+                            lookup.matched.is_some() || charge.may_belong_to_payment(query, None)
                         };
                         (
                             list.charges.iter().filter(is_wanted).cloned().collect(),
-                            list.rest.clone(),
+                            list.completeness.clone(),
                         )
                     }
-                    Err(why) => (Vec::new(), LookUpCompleteness::NotAsked(why)),
+                    Err(why) => (Vec::new(), Completeness::NotAsked(why)),
                 }
             }
         };
-        let mut response = LookUpResponse {
-            hits: Vec::new(),
-            rest,
+        let mut response = LookupResponse {
+            charges: Vec::new(),
+            completeness: rest,
         };
         for charge in charges {
-            let worse = if charge.may_belong_to_payment(query, look_up.matched) {
-                match self
-                    .fetch_full_candidate_charge(charge, look_up, query, trace)
-                    .await
-                {
-                    Ok(hit) => {
-                        response.hits.extend(hit);
+            let worse = if charge.may_belong_to_payment(query, lookup.matched) {
+                match self.complete_candidate(charge, lookup, query, trace).await {
+                    Ok(charge) => {
+                        response.charges.extend(charge);
                         continue;
                     }
                     Err(rest) => rest,
                 }
-            } else if look_up.matched.is_none() {
+            } else if lookup.matched.is_none() {
                 // A list by time is expected to include other payments' charges.
                 continue;
             } else {
-                LookUpCompleteness::FilterIgnored
+                Completeness::FilterIgnored
             };
-            response.rest = response.rest.max(worse);
+            response.completeness = response.completeness.max(worse);
         }
         response
     }
 
     async fn fetch_single_charge(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         query: &ProviderLookUpQuery,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<Option<ParsedProviderCharge>, LookUpCompleteness> {
-        let target =
-            self.build_request_path(look_up, query, self.spans.period_covering_payment(query));
-        let target = target.map_err(LookUpCompleteness::NotAsked)?;
+    ) -> Result<Option<ParsedCharge>, Completeness> {
+        let target = self.request_path(lookup, query, self.periods.covering(query));
+        let target = target.map_err(Completeness::NotAsked)?;
         if let Some(page) = self.cached_list(&(self.account.clone(), target.clone())) {
             steps.extend(page.steps.iter().cloned());
             return Ok(page.charges.first().cloned());
         }
-        let mut expected = ProviderRequestOptions::from(look_up);
+        let mut expected = RequestOptions::from(lookup);
         if let ProviderAuthScheme::Signed(status) = self.adapter.auth_scheme() {
             let window = query
                 .window
-                .ok_or(LookUpCompleteness::NotAsked(LookUpSkipReason::NoTime))?;
-            expected.call = LookUpRequestKind::Status(status, window.from);
+                .ok_or(Completeness::NotAsked(LookupSkipReason::NoTime))?;
+            expected.call = LookupRequestKind::Status(status, window.from);
         }
         let Some(mut json) = self.send_request(expected, &target, steps).await? else {
             return Ok(None);
         };
-        if expected.call != LookUpRequestKind::Get {
+        if expected.call != LookupRequestKind::Get {
             // ZaloPay's response does not repeat the id that it is about.
             json = json.with_object_member("reference", Json::Text(target));
         }
-        let item = look_up
+        let item = lookup
             .extract_charge_from_response(&json)
-            .map_err(no_response_outcome)?;
+            .map_err(no_response)?;
         let charge = read::parse_charge(
             self.adapter,
-            self.adapter.object_kind_by_name(&look_up.object),
+            self.adapter.object_kind_by_name(&lookup.object),
             item,
         );
         // A different charge is the wrong response, even if it carries our key.
-        let is_asked_for = match (look_up.matched, &query.provider_ref) {
-            (Some(LookUpIdKind::ProviderRef), Some(wanted)) => charge.refs.contains(wanted),
+        let is_asked_for = match (lookup.matched, &query.provider_ref) {
+            (Some(LookupIdKind::ProviderRef), Some(wanted)) => charge.refs.contains(wanted),
             (matched, _) => charge.may_belong_to_payment(query, matched),
         };
         match &charge.whole {
             _ if is_asked_for => Ok(Some(charge)),
-            Ok(_) => Err(no_response_outcome(
+            Ok(_) => Err(no_response(
                 "the provider returned another charge than the requested one",
             )),
-            Err(why) => Err(no_response_outcome(why)),
+            Err(why) => Err(no_response(why)),
         }
     }
 }

@@ -6,8 +6,8 @@ use payments::evidence::{
 use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, Seconds};
 
-use super::ask::LookUpCompleteness;
-use super::conclude::LookUpWithResponse;
+use super::ask::Completeness;
+use super::conclude::LookupWithResponse;
 use crate::adapter::Adapter;
 
 /// The `[limits]` section of an adapter: what the provider does not show, and the warnings about that.
@@ -27,7 +27,7 @@ pub struct ProviderLimitationWarnings {
 pub fn apply_provider_limitations(
     adapter: &Adapter,
     query: &ProviderLookUpQuery,
-    responses: &[LookUpWithResponse<'_>],
+    responses: &[LookupWithResponse<'_>],
     mut outcome: LookupOutcome,
     now: Instant,
 ) -> LookupOutcome {
@@ -35,27 +35,31 @@ pub fn apply_provider_limitations(
         LookupOutcome::Found {
             observed, others, ..
         } => {
-            let is_paid = |hit: &&mut ObservedCharge| hit.class == ChargeStatusClass::Succeeded;
-            for hit in observed.iter_mut().filter(is_paid) {
-                hit.details.caveats.extend(adapter.caveats.paid.clone());
-                hit.details.refund_visibility = adapter.caveats.refunds;
+            let is_paid =
+                |charge: &&mut ObservedCharge| charge.class == ChargeStatusClass::Succeeded;
+            for charge in observed.iter_mut().filter(is_paid) {
+                charge.details.caveats.extend(adapter.caveats.paid.clone());
+                charge.details.refund_visibility = adapter.caveats.refunds;
             }
-            for hit in observed
+            for charge in observed
                 .iter_mut()
-                .filter(|hit| lacks_refund_or_chargeback_amount(hit))
+                .filter(|charge| lacks_refund_or_chargeback_amount(charge))
             {
-                hit.details.caveats.extend(adapter.caveats.returned.clone());
+                charge
+                    .details
+                    .caveats
+                    .extend(adapter.caveats.returned.clone());
             }
             let Some(delay) = adapter.decline_final_after else {
                 return outcome;
             };
             treat_recent_declines_as_pending(observed, query, delay, now);
-            let is_read = |(_, part): &LookUpWithResponse<'_>| {
+            let is_read = |(_, part): &LookupWithResponse<'_>| {
                 matches!(
-                    part.rest,
-                    LookUpCompleteness::Complete
-                        | LookUpCompleteness::NotAsked(_)
-                        | LookUpCompleteness::Unsupported(_)
+                    part.completeness,
+                    Completeness::Complete
+                        | Completeness::NotAsked(_)
+                        | Completeness::Unsupported(_)
                 )
             };
             if responses.iter().all(is_read)
@@ -74,14 +78,14 @@ pub fn apply_provider_limitations(
     outcome
 }
 
-fn lacks_refund_or_chargeback_amount(hit: &ObservedCharge) -> bool {
-    hit.class == ChargeStatusClass::ChargedBack
-        || (hit.class == ChargeStatusClass::Reversed && hit.money.refunded.is_none())
+fn lacks_refund_or_chargeback_amount(charge: &ObservedCharge) -> bool {
+    charge.class == ChargeStatusClass::ChargedBack
+        || (charge.class == ChargeStatusClass::Reversed && charge.money.refunded.is_none())
 }
 
 /// Returns the creation time of a charge, or the time of our request if the provider reports none.
-fn charge_or_request_time(hit: &ObservedCharge, query: &ProviderLookUpQuery) -> Option<Instant> {
-    hit.created_at.or(query.window.map(|window| window.from))
+fn charge_or_request_time(charge: &ObservedCharge, query: &ProviderLookUpQuery) -> Option<Instant> {
+    charge.created_at.or(query.window.map(|window| window.from))
 }
 
 /// Treats a decline that the bank may still overturn as pending. If the payment also has a successful charge, the
@@ -95,15 +99,15 @@ fn treat_recent_declines_as_pending(
     if delay == Seconds(0) {
         return;
     }
-    let is_paid = |hit: &ObservedCharge| {
-        hit.class == ChargeStatusClass::Succeeded && !hit.is_matched_only_by_amount_and_time()
+    let is_paid = |charge: &ObservedCharge| {
+        charge.class == ChargeStatusClass::Succeeded && !charge.is_matched_only_by_amount_and_time()
     };
     let has_paid = observed.iter().any(is_paid);
     let mut mentions = Vec::new();
-    for hit in observed.iter_mut() {
-        let until = delay.after(charge_or_request_time(hit, query).unwrap_or(now));
-        if hit.class != ChargeStatusClass::Failed
-            || hit.is_matched_only_by_amount_and_time()
+    for charge in observed.iter_mut() {
+        let until = delay.after(charge_or_request_time(charge, query).unwrap_or(now));
+        if charge.class != ChargeStatusClass::Failed
+            || charge.is_matched_only_by_amount_and_time()
             || until <= now
         {
             continue;
@@ -111,13 +115,13 @@ fn treat_recent_declines_as_pending(
         let until = until.format("%Y-%m-%d at %H:%M UTC");
         let limit = format!("declined, but the bank may still authorise it until {until}");
         if has_paid {
-            mentions.push(format!("{} was {limit}.", hit.provider_ref));
+            mentions.push(format!("{} was {limit}.", charge.provider_ref));
         } else {
-            hit.class = ChargeStatusClass::Pending;
-            hit.raw = format!("{}: {limit}", hit.raw);
+            charge.class = ChargeStatusClass::Pending;
+            charge.raw = format!("{}: {limit}", charge.raw);
         }
     }
-    if let Some(paid) = observed.iter_mut().find(|hit| is_paid(hit)) {
+    if let Some(paid) = observed.iter_mut().find(|charge| is_paid(charge)) {
         paid.details.caveats.extend(mentions);
     }
 }
@@ -130,14 +134,14 @@ fn are_all_declines_final(
     settle: Seconds,
     now: Instant,
 ) -> bool {
-    let is_over = |hit: &ObservedCharge| {
-        hit.class == ChargeStatusClass::Failed
-            && charge_or_request_time(hit, query).is_some_and(|at| settle.after(at) < now)
+    let is_over = |charge: &ObservedCharge| {
+        charge.class == ChargeStatusClass::Failed
+            && charge_or_request_time(charge, query).is_some_and(|at| settle.after(at) < now)
     };
     let own = || {
         observed
             .iter()
-            .filter(|hit| hit.has_any_id_from_query(query))
+            .filter(|charge| charge.has_any_id_from_query(query))
     };
     own().next().is_some() && own().all(is_over)
 }

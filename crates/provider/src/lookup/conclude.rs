@@ -12,17 +12,17 @@ use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
-use super::ask::{LookUpCompleteness, LookUpResponse};
+use super::ask::{Completeness, LookupResponse};
 use super::reply::AttemptPeriodListing;
-use crate::adapter::template::{LookUpIdKind, LookUpSkipReason};
-use crate::adapter::{LookUpConsistency, LookUpDefinition, ProviderFilterSupport};
+use crate::adapter::template::{LookupIdKind, LookupSkipReason};
+use crate::adapter::{LookupConsistency, LookupDefinition, ProviderFilterSupport};
 
-pub type LookUpWithResponse<'a> = (&'a LookUpDefinition, LookUpResponse);
+pub type LookupWithResponse<'a> = (&'a LookupDefinition, LookupResponse);
 
 /// Combines the responses to several provider lookups for one payment into one outcome.
 pub fn combine_look_up_results(
     query: &ProviderLookUpQuery,
-    responses: &[LookUpWithResponse<'_>],
+    responses: &[LookupWithResponse<'_>],
     period: AttemptPeriodListing,
 ) -> LookupOutcome {
     let Some(observed) = merge_charges(query, responses) else {
@@ -34,11 +34,11 @@ pub fn combine_look_up_results(
     );
     // A declined charge of another payment took no money. If all charges are known, this payment
     // has none.
-    let declined = |hit: &ObservedCharge| hit.class == ChargeStatusClass::Failed;
+    let declined = |charge: &ObservedCharge| charge.class == ChargeStatusClass::Failed;
     let none_of_it = complete
         && observed
             .iter()
-            .all(|hit| declined(hit) && !belongs_to_payment(hit, query));
+            .all(|charge| declined(charge) && !belongs_to_payment(charge, query));
     if !observed.is_empty() && !none_of_it {
         return LookupOutcome::Found {
             observed,
@@ -51,7 +51,7 @@ pub fn combine_look_up_results(
     }
     if responses
         .iter()
-        .all(|(_, part)| matches!(part.rest, LookUpCompleteness::NotAsked(_)))
+        .all(|(_, part)| matches!(part.completeness, Completeness::NotAsked(_)))
     {
         return match period {
             AttemptPeriodListing::List => {
@@ -65,7 +65,7 @@ pub fn combine_look_up_results(
     }
     let mut why: Vec<String> = responses
         .iter()
-        .map(|(look_up, part)| describe_look_up_result(look_up, part))
+        .map(|(lookup, part)| describe_look_up_result(lookup, part))
         .collect();
     if !responses
         .iter()
@@ -73,10 +73,10 @@ pub fn combine_look_up_results(
     {
         return unreachable_outcome(&why.join("; "));
     }
-    why.extend(observed.iter().map(|hit| {
+    why.extend(observed.iter().map(|charge| {
         format!(
             "{} was declined and belongs to another payment",
-            hit.provider_ref
+            charge.provider_ref
         )
     }));
     LookupOutcome::NotFound {
@@ -85,10 +85,10 @@ pub fn combine_look_up_results(
     }
 }
 
-fn was_look_up_sent_and_supported(part: &LookUpResponse) -> bool {
+fn was_look_up_sent_and_supported(part: &LookupResponse) -> bool {
     !matches!(
-        part.rest,
-        LookUpCompleteness::NotAsked(_) | LookUpCompleteness::Unsupported(_)
+        part.completeness,
+        Completeness::NotAsked(_) | Completeness::Unsupported(_)
     )
 }
 
@@ -101,57 +101,56 @@ fn unreachable_outcome(why: &str) -> LookupOutcome {
 
 /// Whether the provider's responses certainly contain all charges of the payment. That requires one complete list
 /// filtered by our id, or a complete list by time for every kind of provider object.
-pub fn responses_hold_all_payment_charges(responses: &[LookUpWithResponse<'_>]) -> bool {
-    let is_whole = |(look_up, part): &&LookUpWithResponse<'_>| {
-        look_up.returns_all_payment_charges()
-            && part.rest == LookUpCompleteness::Complete
-            && !(part.hits.is_empty() && look_up.may_falsely_report_not_found())
+pub fn responses_hold_all_payment_charges(responses: &[LookupWithResponse<'_>]) -> bool {
+    let is_whole = |(lookup, part): &&LookupWithResponse<'_>| {
+        lookup.returns_all_payment_charges()
+            && part.completeness == Completeness::Complete
+            && !(part.charges.is_empty() && lookup.may_falsely_report_not_found())
     };
     let by_time = || {
         responses
             .iter()
-            .filter(|(look_up, _)| look_up.matched.is_none())
+            .filter(|(lookup, _)| lookup.matched.is_none())
     };
-    let is_listed = |(wanted, _): &LookUpWithResponse<'_>| {
+    let is_listed = |(wanted, _): &LookupWithResponse<'_>| {
         let mut lists = by_time().filter(is_whole);
-        lists.any(|(look_up, _)| look_up.object == wanted.object)
+        lists.any(|(lookup, _)| lookup.object == wanted.object)
     };
     let mut whole = responses.iter().filter(is_whole);
-    whole.any(|(look_up, _)| look_up.matched.is_some() || by_time().all(is_listed))
+    whole.any(|(lookup, _)| lookup.matched.is_some() || by_time().all(is_listed))
 }
 
 /// Merges the charges from several provider responses so that each appears once. Returns `None` if two equally reliable
 /// responses describe the same charge differently.
 fn merge_charges(
     query: &ProviderLookUpQuery,
-    responses: &[LookUpWithResponse<'_>],
+    responses: &[LookupWithResponse<'_>],
 ) -> Option<Vec<ObservedCharge>> {
-    let mut hits: BTreeMap<&ProviderRef, (&LookUpDefinition, ObservedCharge)> = BTreeMap::new();
-    for (look_up, part) in responses {
-        for hit in &part.hits {
-            let mut newer = hit.clone();
-            if look_up.matched.is_none()
-                && !belongs_to_payment(hit, query)
-                && !belongs_to_order(hit, query)
+    let mut charges: BTreeMap<&ProviderRef, (&LookupDefinition, ObservedCharge)> = BTreeMap::new();
+    for (lookup, part) in responses {
+        for charge in &part.charges {
+            let mut newer = charge.clone();
+            if lookup.matched.is_none()
+                && !belongs_to_payment(charge, query)
+                && !belongs_to_order(charge, query)
             {
                 newer.details.found_by = ChargeMatchBasis::AmountAndTime;
             }
-            let Some((first, known)) = hits.get_mut(&hit.provider_ref) else {
-                hits.insert(&hit.provider_ref, (look_up, newer));
+            let Some((first, known)) = charges.get_mut(&charge.provider_ref) else {
+                charges.insert(&charge.provider_ref, (lookup, newer));
                 continue;
             };
             merge_charge_ids(&mut newer, known);
             merge_charge_ids(known, &newer);
-            match (first.consistency, look_up.consistency) {
-                (LookUpConsistency::Search, LookUpConsistency::Strong) => {
-                    *first = look_up;
+            match (first.consistency, lookup.consistency) {
+                (LookupConsistency::Search, LookupConsistency::Strong) => {
+                    *first = lookup;
                     *known = newer;
                 }
-                (LookUpConsistency::Strong, LookUpConsistency::Search) => {}
+                (LookupConsistency::Strong, LookupConsistency::Search) => {}
                 // An attempt whose payment intent could not be read again does not contradict that intent.
-                _ if first.object != look_up.object && newer.class == ChargeStatusClass::Failed => {
-                }
-                _ if first.object != look_up.object && known.class == ChargeStatusClass::Failed => {
+                _ if first.object != lookup.object && newer.class == ChargeStatusClass::Failed => {}
+                _ if first.object != lookup.object && known.class == ChargeStatusClass::Failed => {
                     *known = newer;
                 }
                 _ if observations_disagree(known, &newer) => return None,
@@ -159,31 +158,31 @@ fn merge_charges(
             }
         }
     }
-    Some(hits.into_values().map(|(_, hit)| hit).collect())
+    Some(charges.into_values().map(|(_, charge)| charge).collect())
 }
 
 /// Adds the ids that another response has for the same charge. One response may have come through a wrapper object,
 /// such as a Checkout Session.
-fn merge_charge_ids(hit: &mut ObservedCharge, other: &ObservedCharge) {
+fn merge_charge_ids(charge: &mut ObservedCharge, other: &ObservedCharge) {
     for alias in &other.aliases {
-        if !hit.is_known_by_id(alias) {
-            hit.aliases.push(alias.clone());
+        if !charge.is_known_by_id(alias) {
+            charge.aliases.push(alias.clone());
         }
     }
-    hit.details.subtotal = hit.details.subtotal.or(other
+    charge.details.subtotal = charge.details.subtotal.or(other
         .details
         .subtotal
-        .filter(|_| other.money() == hit.money()));
-    hit.details.mentions_order |= other.details.mentions_order;
-    (hit.details.further_ids).extend(other.details.further_ids.clone());
-    hit.reference = hit.reference.take().or_else(|| other.reference.clone());
-    hit.order = hit.order.take().or_else(|| other.order.clone());
-    hit.provider_key = hit
+        .filter(|_| other.money() == charge.money()));
+    charge.details.mentions_order |= other.details.mentions_order;
+    (charge.details.further_ids).extend(other.details.further_ids.clone());
+    charge.reference = charge.reference.take().or_else(|| other.reference.clone());
+    charge.order = charge.order.take().or_else(|| other.order.clone());
+    charge.provider_key = charge
         .provider_key
         .take()
         .or_else(|| other.provider_key.clone());
     if other.details.found_by == ChargeMatchBasis::Id {
-        hit.details.found_by = ChargeMatchBasis::Id;
+        charge.details.found_by = ChargeMatchBasis::Id;
     }
 }
 
@@ -196,86 +195,91 @@ fn observations_disagree(one: &ObservedCharge, other: &ObservedCharge) -> bool {
         || one.provider_key != other.provider_key
 }
 
-fn belongs_to_order(hit: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
-    let orders = hit.order.as_ref().zip(query.order.as_ref());
+fn belongs_to_order(charge: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
+    let orders = charge.order.as_ref().zip(query.order.as_ref());
     orders.is_some_and(|(theirs, ours)| {
         compare_order_ids(theirs.as_str(), ours.as_str()) != OrderIdSimilarity::Other
     })
 }
 
-fn belongs_to_payment(hit: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
-    (query.provider_key.is_some() && hit.provider_key == query.provider_key)
-        || (query.payment.is_some() && hit.reference == query.payment)
+fn belongs_to_payment(charge: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
+    (query.provider_key.is_some() && charge.provider_key == query.provider_key)
+        || (query.payment.is_some() && charge.reference == query.payment)
         || query
             .provider_ref
             .as_ref()
-            .is_some_and(|wanted| has_provider_ref(hit, wanted))
+            .is_some_and(|wanted| has_provider_ref(charge, wanted))
 }
 
-fn has_provider_ref(hit: &ObservedCharge, wanted: &ProviderRef) -> bool {
-    hit.provider_ref == *wanted || hit.aliases.contains(wanted)
+fn has_provider_ref(charge: &ObservedCharge, wanted: &ProviderRef) -> bool {
+    charge.provider_ref == *wanted || charge.aliases.contains(wanted)
 }
 
 /// Describes the failed lookups that could have found more charges.
 fn describe_failed_look_ups(
     query: &ProviderLookUpQuery,
-    responses: &[LookUpWithResponse<'_>],
+    responses: &[LookupWithResponse<'_>],
     observed: &[ObservedCharge],
 ) -> Option<(String, Option<u64>)> {
     let complete = responses_hold_all_payment_charges(responses);
     let stored_is_there = || {
         let stored = query.provider_ref.as_ref();
-        stored.is_some_and(|stored| observed.iter().any(|hit| has_provider_ref(hit, stored)))
+        stored.is_some_and(|stored| {
+            observed
+                .iter()
+                .any(|charge| has_provider_ref(charge, stored))
+        })
     };
     // Some providers answer an unknown parameter with a server error. That must not block what the others found.
-    let found_by_declared = responses.iter().any(|(look_up, part)| {
-        look_up.support == ProviderFilterSupport::Declared && !part.hits.is_empty()
+    let found_by_declared = responses.iter().any(|(lookup, part)| {
+        lookup.support == ProviderFilterSupport::Declared && !part.charges.is_empty()
     });
-    let needed = |look_up: &LookUpDefinition| match (look_up.matched, look_up.consistency) {
-        _ if look_up.support == ProviderFilterSupport::Optional && found_by_declared => false,
+    let needed = |lookup: &LookupDefinition| match (lookup.matched, lookup.consistency) {
+        _ if lookup.support == ProviderFilterSupport::Optional && found_by_declared => false,
         _ if !complete => true,
-        (_, LookUpConsistency::Search)
+        (_, LookupConsistency::Search)
         | (
-            None | Some(LookUpIdKind::ProviderKey | LookUpIdKind::Payment),
-            LookUpConsistency::Strong,
+            None | Some(LookupIdKind::ProviderKey | LookupIdKind::Payment),
+            LookupConsistency::Strong,
         ) => false,
-        (Some(LookUpIdKind::ProviderRef), LookUpConsistency::Strong) => !stored_is_there(),
-        (Some(LookUpIdKind::Order), LookUpConsistency::Strong) => true,
+        (Some(LookupIdKind::ProviderRef), LookupConsistency::Strong) => !stored_is_there(),
+        (Some(LookupIdKind::Order), LookupConsistency::Strong) => true,
     };
     // A list that is too long stays too long, so a lookup by id has to be enough in that case.
-    let by_id = responses.iter().any(|(look_up, part)| {
-        !matches!(look_up.matched, None | Some(LookUpIdKind::ProviderRef))
-            && part.rest < LookUpCompleteness::TooLong(0)
+    let by_id = responses.iter().any(|(lookup, part)| {
+        !matches!(lookup.matched, None | Some(LookupIdKind::ProviderRef))
+            && part.completeness < Completeness::TooLong(0)
     });
-    let is_paid =
-        |hit: &ObservedCharge| hit.class.has_ever_moved_money() && belongs_to_payment(hit, query);
+    let is_paid = |charge: &ObservedCharge| {
+        charge.class.has_ever_moved_money() && belongs_to_payment(charge, query)
+    };
     let by_id = by_id || observed.iter().any(is_paid);
     // A reason that several lookups share is reported once.
     let mut reasons: Vec<(Vec<&str>, String)> = Vec::new();
     let mut longest = None;
-    for (look_up, part) in responses.iter().filter(|(look_up, _)| needed(look_up)) {
-        let why = match &part.rest {
-            LookUpCompleteness::NoResponse {
+    for (lookup, part) in responses.iter().filter(|(lookup, _)| needed(lookup)) {
+        let why = match &part.completeness {
+            Completeness::NoResponse {
                 why, retry_after_s, ..
             } => {
                 longest = longest.max(*retry_after_s);
                 why.clone()
             }
-            LookUpCompleteness::TooLong(pages) if !by_id => {
+            Completeness::TooLong(pages) if !by_id => {
                 format!("the list was cut off after {pages} pages")
             }
-            LookUpCompleteness::TooLong(_)
-            | LookUpCompleteness::Complete
-            | LookUpCompleteness::Unpaged
-            | LookUpCompleteness::FilterIgnored
-            | LookUpCompleteness::NotAsked(_)
-            | LookUpCompleteness::Unsupported(_) => {
+            Completeness::TooLong(_)
+            | Completeness::Complete
+            | Completeness::Unpaged
+            | Completeness::FilterIgnored
+            | Completeness::NotAsked(_)
+            | Completeness::Unsupported(_) => {
                 continue;
             }
         };
         match reasons.iter_mut().find(|(_, known)| *known == why) {
-            Some((names, _)) => names.push(&look_up.name),
-            None => reasons.push((vec![&look_up.name], why)),
+            Some((names, _)) => names.push(&lookup.name),
+            None => reasons.push((vec![&lookup.name], why)),
         }
     }
     let message: Vec<String> = reasons
@@ -288,10 +292,10 @@ fn describe_failed_look_ups(
 /// Returns how certain it is that no charge exists. It is certain only if a strongly consistent lookup by idempotency
 /// key, by our reference or by time was read to its last page. A charge id that the provider does not know says nothing
 /// about other charges, and a lookup by order covers more than this payment.
-fn certainty_that_no_charge_exists(responses: &[LookUpWithResponse<'_>]) -> AbsenceCertainty {
+fn certainty_that_no_charge_exists(responses: &[LookupWithResponse<'_>]) -> AbsenceCertainty {
     let foreign = responses
         .iter()
-        .any(|(_, part)| part.rest == LookUpCompleteness::FilterIgnored);
+        .any(|(_, part)| part.completeness == Completeness::FilterIgnored);
     if responses_hold_all_payment_charges(responses) && !foreign {
         AbsenceCertainty::Consistent
     } else {
@@ -299,43 +303,43 @@ fn certainty_that_no_charge_exists(responses: &[LookUpWithResponse<'_>]) -> Abse
     }
 }
 
-fn describe_look_up_result(look_up: &LookUpDefinition, part: &LookUpResponse) -> String {
-    let name = &look_up.name;
-    match &part.rest {
-        LookUpCompleteness::NotAsked(LookUpSkipReason::Absent(id)) => {
+fn describe_look_up_result(lookup: &LookupDefinition, part: &LookupResponse) -> String {
+    let name = &lookup.name;
+    match &part.completeness {
+        Completeness::NotAsked(LookupSkipReason::Absent(id)) => {
             format!("{name}: not asked, because no {} is stored", id.as_str())
         }
-        LookUpCompleteness::NotAsked(LookUpSkipReason::Unfit(id)) => {
+        Completeness::NotAsked(LookupSkipReason::Unfit(id)) => {
             format!(
                 "{name}: not asked, because the {} contains characters that this request \
                  cannot carry",
                 id.as_str()
             )
         }
-        LookUpCompleteness::NotAsked(LookUpSkipReason::NoLink) => {
+        Completeness::NotAsked(LookupSkipReason::NoLink) => {
             format!("{name}: not asked, because no metadata field holds that id")
         }
-        LookUpCompleteness::NotAsked(LookUpSkipReason::NoTime) => {
+        Completeness::NotAsked(LookupSkipReason::NoTime) => {
             format!("{name}: not asked, because the time of the charge request is not known")
         }
-        LookUpCompleteness::NoResponse { why, .. } | LookUpCompleteness::Unsupported(why) => {
+        Completeness::NoResponse { why, .. } | Completeness::Unsupported(why) => {
             format!("{name}: {why}")
         }
-        LookUpCompleteness::FilterIgnored => {
+        Completeness::FilterIgnored => {
             format!(
                 "{name}: the provider returned unrelated charges, so its filter cannot be trusted"
             )
         }
-        LookUpCompleteness::TooLong(pages) => {
+        Completeness::TooLong(pages) => {
             format!("{name}: none on the first {pages} pages, and the list has more")
         }
-        LookUpCompleteness::Unpaged => format!("{name}: none, but the list may be incomplete"),
-        LookUpCompleteness::Complete if !part.hits.is_empty() => {
+        Completeness::Unpaged => format!("{name}: none, but the list may be incomplete"),
+        Completeness::Complete if !part.charges.is_empty() => {
             format!("{name}: none for this payment")
         }
-        LookUpCompleteness::Complete => match look_up.consistency {
-            LookUpConsistency::Strong => format!("{name}: none"),
-            LookUpConsistency::Search => {
+        Completeness::Complete => match lookup.consistency {
+            LookupConsistency::Strong => format!("{name}: none"),
+            LookupConsistency::Search => {
                 format!("{name}: none yet (the search index may lag behind)")
             }
         },

@@ -7,10 +7,10 @@ use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, Seconds};
 use reconcile::OrderSearchResult;
 
-use super::ask::LookUpCompleteness;
-use super::conclude::LookUpWithResponse;
-use crate::adapter::template::LookUpIdKind;
-use crate::adapter::{Adapter, LookUpConsistency, LookUpResponseShape};
+use super::ask::Completeness;
+use super::conclude::LookupWithResponse;
+use crate::adapter::template::LookupIdKind;
+use crate::adapter::{Adapter, LookupConsistency, LookupResponseShape};
 
 /// Selects whether a lookup lists all charges from the time of the payment's attempts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,35 +31,36 @@ pub struct LookUpReply {
     pub unconfirmed: Vec<ProviderRef>,
 }
 
-fn is_search_index_look_up((look_up, _): &LookUpWithResponse<'_>) -> bool {
-    look_up.consistency == LookUpConsistency::Search && look_up.matched.is_some()
+fn is_search_index_look_up((lookup, _): &LookupWithResponse<'_>) -> bool {
+    lookup.consistency == LookupConsistency::Search && lookup.matched.is_some()
 }
 
 pub(crate) fn has_search_found_paid_charge(
     query: &ProviderLookUpQuery,
-    responses: &[LookUpWithResponse<'_>],
+    responses: &[LookupWithResponse<'_>],
 ) -> bool {
-    let mut hits = responses
+    let mut charges = responses
         .iter()
         .filter(|part| is_search_index_look_up(part))
-        .flat_map(|(_, part)| &part.hits);
-    hits.any(|hit| hit.class.has_ever_moved_money() && hit.has_any_id_from_query(query))
+        .flat_map(|(_, part)| &part.charges);
+    charges.any(|charge| charge.class.has_ever_moved_money() && charge.has_any_id_from_query(query))
 }
 
 pub(crate) fn charges_found_only_in_search_index(
-    responses: &[LookUpWithResponse<'_>],
+    responses: &[LookupWithResponse<'_>],
 ) -> Vec<ProviderRef> {
-    let (searches, others): (Vec<&LookUpWithResponse<'_>>, Vec<&LookUpWithResponse<'_>>) =
+    let (searches, others): (Vec<&LookupWithResponse<'_>>, Vec<&LookupWithResponse<'_>>) =
         responses
             .iter()
             .partition(|part| is_search_index_look_up(part));
-    let is_confirmed = |hit: &ObservedCharge| {
-        let mut confirmed = others.iter().flat_map(|(_, part)| &part.hits);
-        confirmed.any(|other| other.provider_ref == hit.provider_ref)
+    let is_confirmed = |charge: &ObservedCharge| {
+        let mut confirmed = others.iter().flat_map(|(_, part)| &part.charges);
+        confirmed.any(|other| other.provider_ref == charge.provider_ref)
     };
-    let hits = searches.iter().flat_map(|(_, part)| &part.hits);
-    hits.filter(|hit| !is_confirmed(hit))
-        .map(|hit| hit.provider_ref.clone())
+    let charges = searches.iter().flat_map(|(_, part)| &part.charges);
+    charges
+        .filter(|charge| !is_confirmed(charge))
+        .map(|charge| charge.provider_ref.clone())
         .collect()
 }
 
@@ -68,34 +69,38 @@ pub(crate) fn charges_found_only_in_search_index(
 pub(crate) fn result_of_search_by_order(
     adapter: &Adapter,
     query: &ProviderLookUpQuery,
-    responses: &[LookUpWithResponse<'_>],
+    responses: &[LookupWithResponse<'_>],
     now: Instant,
 ) -> Option<OrderSearchResult> {
-    let ids: &[LookUpIdKind] = match query.order {
-        Some(_) => &[LookUpIdKind::Order],
-        None => &[LookUpIdKind::Payment, LookUpIdKind::ProviderKey],
+    let ids: &[LookupIdKind] = match query.order {
+        Some(_) => &[LookupIdKind::Order],
+        None => &[LookupIdKind::Payment, LookupIdKind::ProviderKey],
     };
-    let is_ours = |hit: &&ObservedCharge| {
-        hit.has_any_id_from_query(query) || (query.order.is_some() && hit.order == query.order)
+    let is_ours = |charge: &&ObservedCharge| {
+        charge.has_any_id_from_query(query)
+            || (query.order.is_some() && charge.order == query.order)
     };
-    responses.iter().find_map(|(look_up, search)| {
-        let is_whole = look_up.matched.is_some_and(|id| ids.contains(&id))
-            && matches!(look_up.shape, LookUpResponseShape::List { .. })
-            && search.rest == LookUpCompleteness::Complete;
-        let lag = match look_up.consistency {
-            LookUpConsistency::Strong => Seconds(0),
-            LookUpConsistency::Search => adapter.terms.settle,
+    responses.iter().find_map(|(lookup, search)| {
+        let is_whole = lookup.matched.is_some_and(|id| ids.contains(&id))
+            && matches!(lookup.shape, LookupResponseShape::List { .. })
+            && search.completeness == Completeness::Complete;
+        let lag = match lookup.consistency {
+            LookupConsistency::Strong => Seconds(0),
+            LookupConsistency::Search => adapter.terms.settle,
         };
         let is_missed = |known: &ObservedCharge| {
             known.class.has_ever_moved_money()
                 && known.created_at.is_none_or(|at| lag.after(at) < now)
-                && !search.hits.iter().any(|hit| hit.is_same_charge(known))
+                && !search
+                    .charges
+                    .iter()
+                    .any(|charge| charge.is_same_charge(known))
         };
-        let known = responses.iter().flat_map(|(_, part)| &part.hits);
+        let known = responses.iter().flat_map(|(_, part)| &part.charges);
         let is_paid = search
-            .hits
+            .charges
             .iter()
-            .any(|hit| hit.class.has_ever_moved_money());
+            .any(|charge| charge.class.has_ever_moved_money());
         let result = if is_paid {
             OrderSearchResult::Paid { lag }
         } else {

@@ -4,8 +4,8 @@ use payments::evidence::{LookupOutcome, LookupTraceEntry, UnknownIdReason};
 use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 
-use crate::adapter::template::LookUpIdKind;
-use crate::adapter::{Adapter, LookUpDefinition};
+use crate::adapter::template::LookupIdKind;
+use crate::adapter::{Adapter, LookupDefinition};
 
 impl Adapter {
     /// Returns the kind of object that an id names, if `[other_ids]` has its prefix.
@@ -15,12 +15,12 @@ impl Adapter {
         self.object_kind_for_id(id).name.is_empty().then_some(kind)
     }
 
-    /// Whether `look_up` fetches by provider id and accepts ids of this format.
-    fn look_up_accepts_id(&self, look_up: &LookUpDefinition, id: &ProviderRef) -> bool {
-        let object = self.object_kind_by_name(&look_up.object);
-        look_up.matched == Some(LookUpIdKind::ProviderRef)
+    /// Whether `lookup` fetches by provider id and accepts ids of this format.
+    fn lookup_accepts_id(&self, lookup: &LookupDefinition, id: &ProviderRef) -> bool {
+        let object = self.object_kind_by_name(&lookup.object);
+        lookup.matched == Some(LookupIdKind::ProviderRef)
             && (object.prefixes.is_empty() || object.is_identified_by_id_prefix(id))
-            && look_up.values.accepts_value(id.as_str())
+            && lookup.values.accepts_value(id.as_str())
     }
 
     /// Returns sentences that name the kind of an id, if no lookup is meant for that kind.
@@ -29,10 +29,10 @@ impl Adapter {
         let fits = self
             .look_ups
             .iter()
-            .any(|look_up| self.look_up_accepts_id(look_up, id));
+            .any(|lookup| self.lookup_accepts_id(lookup, id));
         let what = match self.unsupported_object_kind(id) {
             Some(kind) => format!("is the id of {kind}, which unstuck cannot look up at {name}"),
-            None if fits || !self.has_look_up_by_id() => return None,
+            None if fits || !self.has_lookup_by_id() => return None,
             None => format!("is not a kind of id that unstuck can look up at {name}"),
         };
         Some(format!(
@@ -56,13 +56,13 @@ pub fn explain_unknown_stored_id(
         LookupOutcome::Found { observed, .. } => {
             if adapter.unsupported_object_kind(id).is_some() {
                 // Our own id on a charge shows that the stored id stands for that charge.
-                for hit in observed.iter_mut() {
-                    if hit.has_any_id_from_query(query) && !hit.is_known_by_id(id) {
-                        hit.aliases.push(id.clone());
+                for charge in observed.iter_mut() {
+                    if charge.has_any_id_from_query(query) && !charge.is_known_by_id(id) {
+                        charge.aliases.push(id.clone());
                     }
                 }
             }
-            if observed.iter().any(|hit| hit.is_known_by_id(id)) {
+            if observed.iter().any(|charge| charge.is_known_by_id(id)) {
                 return;
             }
         }

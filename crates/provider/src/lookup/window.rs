@@ -21,15 +21,15 @@ pub struct MergedListPeriods(Vec<ChargeListPeriod>);
 impl MergedListPeriods {
     /// Returns the periods for which charges must be listed to cover these payments. `settle` is how long after its
     /// request a charge may still appear at the provider.
-    pub fn from_payment_queries(queries: &[ProviderLookUpQuery], settle: Seconds) -> Self {
+    pub fn for_queries(queries: &[ProviderLookUpQuery], settle: Seconds) -> Self {
         let mut windows: Vec<TimeWindow> = queries
             .iter()
             .filter_map(|query| padded_query_window(query, settle))
             .collect();
         windows.sort_by_key(|window| window.from);
-        let mut spans: Vec<ChargeListPeriod> = Vec::new();
+        let mut periods: Vec<ChargeListPeriod> = Vec::new();
         for window in windows {
-            match spans
+            match periods
                 .last_mut()
                 .filter(|last| window.from <= last.window.to)
             {
@@ -37,14 +37,14 @@ impl MergedListPeriods {
                     last.window.to = last.window.to.max(window.to);
                     last.records = last.records.saturating_add(1);
                 }
-                None => spans.push(ChargeListPeriod { window, records: 1 }),
+                None => periods.push(ChargeListPeriod { window, records: 1 }),
             }
         }
-        Self(spans)
+        Self(periods)
     }
 
     /// Returns the period that covers a payment, or `None` if the payment's time is not known.
-    pub fn period_covering_payment(&self, query: &ProviderLookUpQuery) -> Option<ChargeListPeriod> {
+    pub fn covering(&self, query: &ProviderLookUpQuery) -> Option<ChargeListPeriod> {
         let from = query.window?.from;
         self.0
             .iter()

@@ -11,7 +11,7 @@ use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 
-use super::read::ParsedProviderCharge;
+use super::read::ParsedCharge;
 use crate::adapter::Adapter;
 
 /// Removes duplicates from the outcome of a provider lookup: it keeps either a hosted checkout or the payments made in
@@ -30,22 +30,22 @@ pub fn deduplicate_checkouts_and_payments(
     };
     for mut checkout in observed.clone() {
         let id = checkout.provider_ref.clone();
-        let is_within = |hit: &ObservedCharge| hit.aliases.contains(&id);
-        let attempts = || observed.iter().filter(|hit| is_within(hit));
-        let Some(last) = attempts().max_by_key(|hit| hit.created_at) else {
+        let is_within = |charge: &ObservedCharge| charge.aliases.contains(&id);
+        let attempts = || observed.iter().filter(|charge| is_within(charge));
+        let Some(last) = attempts().max_by_key(|charge| charge.created_at) else {
             continue;
         };
         let stands = checkout.class != ChargeStatusClass::Failed
             && !(is_over && checkout.class == ChargeStatusClass::Open)
-            && attempts().all(|hit| hit.class == ChargeStatusClass::Failed);
+            && attempts().all(|charge| charge.class == ChargeStatusClass::Failed);
         checkout.details.declined_because = Some(last.raw.clone());
-        observed.retain(|hit| hit.provider_ref != id && !(stands && is_within(hit)));
+        observed.retain(|charge| charge.provider_ref != id && !(stands && is_within(charge)));
         observed.extend(stands.then_some(checkout));
     }
 }
 
 /// Given a hosted checkout and its payments, returns the one that best shows the checkout's state.
-pub fn representative_charge(charges: Vec<ParsedProviderCharge>) -> Option<ParsedProviderCharge> {
+pub fn representative_charge(charges: Vec<ParsedCharge>) -> Option<ParsedCharge> {
     charges.into_iter().min_by_key(|charge| {
         let rank = match charge.class {
             ChargeStatusClass::Succeeded
@@ -64,8 +64,8 @@ pub fn representative_charge(charges: Vec<ParsedProviderCharge>) -> Option<Parse
 /// Keeps each checkout's id only on the one listed charge that pays the checkout, and removes it from the other
 /// attempts. A paid payment row that stores the checkout's id is then not compared with an earlier attempt, and does
 /// not count as recording a second charge.
-pub fn assign_checkout_to_paying_charge(charges: &mut [ParsedProviderCharge]) {
-    let mut sharing: Vec<&mut ParsedProviderCharge> = charges
+pub fn assign_checkout_to_paying_charge(charges: &mut [ParsedCharge]) {
+    let mut sharing: Vec<&mut ParsedCharge> = charges
         .iter_mut()
         .filter(|charge| !charge.checkout_ids().is_empty())
         .collect();

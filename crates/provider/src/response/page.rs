@@ -5,11 +5,11 @@ use reqwest::Url;
 use payments::query::TimeWindow;
 
 use super::json::{Json, JsonPointer};
-use super::read::{self, ParsedProviderCharge};
+use super::read::{self, ParsedCharge};
 use crate::adapter::object::PARENT_JSON_FIELD;
 use crate::adapter::template::percent_encoded;
 use crate::adapter::{
-    Adapter, ChargeListTimeFilter, LookUpDefinition, LookUpResponseShape, PaginationCursorSource,
+    Adapter, ChargeListTimeFilter, LookupDefinition, LookupResponseShape, PaginationCursorSource,
     Paging,
 };
 
@@ -17,7 +17,7 @@ const MISSING_LIST_MESSAGE: &str = "the response has no list where the adapter e
 
 #[derive(Debug, Default)]
 pub struct ParsedChargePage {
-    pub charges: Vec<ParsedProviderCharge>,
+    pub charges: Vec<ParsedCharge>,
     /// The number of items that the provider returned on this page, including those that we left out.
     count: usize,
     last_id: Option<String>,
@@ -30,14 +30,14 @@ impl ParsedChargePage {
     /// listed by time.
     pub fn from_response(
         adapter: &Adapter,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         json: &Json,
         window: Option<TimeWindow>,
     ) -> Result<Self, String> {
-        let LookUpResponseShape::List { items, .. } = &look_up.shape else {
+        let LookupResponseShape::List { items, .. } = &lookup.shape else {
             return Err("this lookup returns one charge, not a list".to_owned());
         };
-        let object = adapter.object_kind_by_name(&look_up.object);
+        let object = adapter.object_kind_by_name(&lookup.object);
         let (outer, inner) = items.split_at_wildcard();
         let entries = json_list_at(json, &outer)?;
         let mut page = Self {
@@ -47,11 +47,11 @@ impl ParsedChargePage {
         let mut add = |item: &Json| {
             let charge = read::parse_charge(adapter, object, item);
             page.last_id = charge.own_id.as_ref().map(ToString::to_string);
-            let is_left_out = look_up
+            let is_left_out = lookup
                 .except
                 .as_ref()
                 .is_some_and(|except| except.holds(item));
-            if !is_left_out && look_up.only.as_ref().is_none_or(|only| only.holds(item)) {
+            if !is_left_out && lookup.only.as_ref().is_none_or(|only| only.holds(item)) {
                 page.charges.push(charge);
             }
         };
@@ -66,8 +66,8 @@ impl ParsedChargePage {
                     .with_object_member(PARENT_JSON_FIELD, entry.clone()));
             }
         }
-        if let Some(window) = window.filter(|_| look_up.sorting != ChargeListTimeFilter::Filtered) {
-            page.retain_charges_in_period(window, look_up.sorting)?;
+        if let Some(window) = window.filter(|_| lookup.sorting != ChargeListTimeFilter::Filtered) {
+            page.retain_charges_in_period(window, lookup.sorting)?;
         }
         Ok(page)
     }
@@ -87,7 +87,7 @@ impl ParsedChargePage {
         window: TimeWindow,
         sorting: ChargeListTimeFilter,
     ) -> Result<(), String> {
-        let second = |charge: &ParsedProviderCharge| charge.created_at.map(|at| at.timestamp());
+        let second = |charge: &ParsedCharge| charge.created_at.map(|at| at.timestamp());
         let newest = self.charges.first().and_then(second);
         let oldest = self.charges.last().and_then(second);
         let is_sorted = sorting == ChargeListTimeFilter::NewestFirst;

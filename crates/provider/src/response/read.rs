@@ -25,8 +25,8 @@ use crate::adapter::object::{
     REFUND_OBJECT_NAME,
 };
 use crate::adapter::{Adapter, MultiFieldStatusRule};
-use release::ReleasedHoldInRefundedAmount;
-use value::{parse_live_or_test_mode, read_id_or_status, timestamp_at_pointer};
+use release::HoldRelease;
+use value::{parse_live_or_test_mode, read_id_or_status, time_at};
 
 pub use value::{parse_json_time, parse_time};
 
@@ -42,7 +42,7 @@ const PAYOUT_OBJECT_NAME: &str = "payout";
 
 /// A charge in a provider's response, as far as it could be parsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ParsedProviderCharge {
+pub struct ParsedCharge {
     /// The provider's ids for the charge, with the main id first.
     pub refs: Vec<ProviderRef>,
     /// The id of the provider object that was parsed. It differs from the charge's main id if that object only refers
@@ -76,7 +76,7 @@ pub struct ParsedProviderCharge {
     pub whole: Result<ObservedCharge, String>,
 }
 
-impl ParsedProviderCharge {
+impl ParsedCharge {
     /// The id of the object that this one refers to, such as the payment intent of a Checkout Session.
     pub fn referenced_object_id(&self) -> Option<&ProviderRef> {
         self.refs
@@ -114,11 +114,7 @@ impl ParsedProviderCharge {
     }
 }
 
-pub fn parse_charge(
-    adapter: &Adapter,
-    object: &ProviderObjectKind,
-    json: &Json,
-) -> ParsedProviderCharge {
+pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json) -> ParsedCharge {
     let fields = &object.fields;
     let read = |at: Option<&JsonPointer>| read_id_or_status(json, at, "").ok().flatten();
     let link_fields = parse_merchant_id_fields(adapter, object, json);
@@ -139,15 +135,15 @@ pub fn parse_charge(
     {
         charge.details.further_ids = further_ids(&adapter.further_links, &link_fields);
     }
-    let needs_capture_time = matches!(whole, Ok((_, ReleasedHoldInRefundedAmount::Assumed)));
+    let needs_capture_time = matches!(whole, Ok((_, HoldRelease::Assumed)));
     let is_incomplete = (object.follow_up.is_some() && class == ChargeStatusClass::Succeeded)
         || !object.payments.is_empty()
         || (object.parent.is_some() && (needs_capture_time || adapter.reads_parents(object)));
-    ParsedProviderCharge {
+    ParsedCharge {
         refs: parse_charge_ids(fields, json),
         own_id: parse_provider_object_id(fields, json).ok().flatten(),
         object: object.name.clone(),
-        checkouts: provider_ids_at_pointers(&fields.checkout, json).collect(),
+        checkouts: ids_at(&fields.checkout, json).collect(),
         class,
         location: read(fields.location.as_ref()),
         needs_capture_time,
@@ -159,8 +155,8 @@ pub fn parse_charge(
         reference: read(fields.reference.as_ref()).map(PaymentId::new),
         order: read(fields.order.as_ref()).and_then(order_id),
         money: money::parse_requested_charge_amount(adapter, fields, json).ok(),
-        created_at: timestamp_at_pointer(adapter, json, fields.created.as_ref()),
-        updated_at: timestamp_at_pointer(adapter, json, fields.updated.as_ref()),
+        created_at: time_at(adapter, json, fields.created.as_ref()),
+        updated_at: time_at(adapter, json, fields.updated.as_ref()),
         whole: whole.map(|(whole, _)| whole),
     }
 }
@@ -176,7 +172,7 @@ fn parse_provider_object_id(
     })
 }
 
-pub fn matching_multi_field_status_rule<'o>(
+pub fn status_rule<'o>(
     object: &'o ProviderObjectKind,
     json: &Json,
 ) -> Option<&'o MultiFieldStatusRule> {
@@ -184,7 +180,7 @@ pub fn matching_multi_field_status_rule<'o>(
 }
 
 fn classify_status(object: &ProviderObjectKind, json: &Json) -> ChargeStatusClass {
-    let state = matching_multi_field_status_rule(object, json);
+    let state = status_rule(object, json);
     let by_word = || {
         let word = read_id_or_status(json, object.fields.status.as_ref(), "").ok()??;
         object.words.get(&word).copied()
@@ -197,7 +193,7 @@ fn parse_observed_charge(
     adapter: &Adapter,
     object: &ProviderObjectKind,
     json: &Json,
-) -> Result<(ObservedCharge, ReleasedHoldInRefundedAmount), String> {
+) -> Result<(ObservedCharge, HoldRelease), String> {
     let fields = &object.fields;
     parse_provider_object_id(fields, json)?.ok_or("the response has a charge without its id")?;
     let mut refs = parse_charge_ids(fields, json).into_iter();
@@ -205,8 +201,7 @@ fn parse_observed_charge(
         .next()
         .ok_or("the response has a charge without its id")?;
     let raw = read_id_or_status(json, fields.status.as_ref(), "status")?.unwrap_or_default();
-    let label =
-        matching_multi_field_status_rule(object, json).and_then(|state| state.label.clone());
+    let label = status_rule(object, json).and_then(|state| state.label.clone());
     let raw = label.unwrap_or(raw);
     let mut class = classify_status(object, json);
     let mut money = money::read_observed_money(adapter, object, json, class)?;
@@ -240,12 +235,12 @@ fn parse_observed_charge(
         .clone()
         .filter(|_| class == ChargeStatusClass::Failed)
         .unwrap_or(raw);
-    let created_at = timestamp_at_pointer(adapter, json, fields.created.as_ref());
+    let created_at = time_at(adapter, json, fields.created.as_ref());
     let mode = fields.live.as_ref().map_or(adapter.mode, |at| {
         parse_live_or_test_mode(json.value_at(at)?)
     });
     let by_life = || Some(adapter.hold_life?.after(created_at?));
-    let hold_expires_at = timestamp_at_pointer(adapter, json, fields.hold_expires.as_ref())
+    let hold_expires_at = time_at(adapter, json, fields.hold_expires.as_ref())
         .or_else(|| by_life().filter(|_| class == ChargeStatusClass::Authorised));
     let dashboard = object.dashboard.as_ref();
     let dashboard = dashboard.and_then(|one| one.charge_url(&provider_ref, json, mode));
@@ -296,7 +291,7 @@ fn parse_observed_charge(
                         .ok()
                 })
                 .filter(|subtotal| *subtotal != money.amount),
-            paid_at: timestamp_at_pointer(adapter, json, fields.paid_at.as_ref()),
+            paid_at: time_at(adapter, json, fields.paid_at.as_ref()),
             hold_expires_at: hold_expires_at.filter(|_| !class.has_ever_moved_money()),
             declined_because: reason
                 .filter(|_| matches!(class, ChargeStatusClass::Open | ChargeStatusClass::Failed)),
@@ -310,7 +305,7 @@ fn parse_observed_charge(
             subscription: optional(&fields.subscription).map(ProviderRef::new),
             is_payout: object.name == PAYOUT_OBJECT_NAME,
             dashboard,
-            checkouts: provider_ids_at_pointers(&fields.checkout, json).collect(),
+            checkouts: ids_at(&fields.checkout, json).collect(),
             ..ChargeDetails::default()
         },
         money,
@@ -354,16 +349,13 @@ fn parse_charge_ids(fields: &ObjectFieldPointers, json: &Json) -> Vec<ProviderRe
     let main = main.filter(|id| Some(id) != fields.placeholder_id.as_ref());
     let mut refs = Vec::new();
     add_missing_ids(&mut refs, main.map(ProviderRef::new));
-    add_missing_ids(&mut refs, provider_ids_at_pointers(&fields.aliases, json));
-    add_missing_ids(&mut refs, provider_ids_at_pointers(&fields.checkout, json));
+    add_missing_ids(&mut refs, ids_at(&fields.aliases, json));
+    add_missing_ids(&mut refs, ids_at(&fields.checkout, json));
     refs
 }
 
 /// Returns all provider ids that `json` has at these JSON pointers. A `*` in a pointer stands for each item of a list.
-pub fn provider_ids_at_pointers(
-    pointers: &[JsonPointer],
-    json: &Json,
-) -> impl Iterator<Item = ProviderRef> {
+pub fn ids_at(pointers: &[JsonPointer], json: &Json) -> impl Iterator<Item = ProviderRef> {
     let values = pointers.iter().flat_map(|at| json.all_values_at(at));
     let ids = values
         .filter_map(|value| read_id_or_status(value, Some(&JsonPointer::default()), "").ok()?);
@@ -445,7 +437,7 @@ fn parse_refunds(
             | ChargeStatusClass::Settled
             | ChargeStatusClass::Unrecognised => RefundState::Pending,
         },
-        created_at: timestamp_at_pointer(adapter, item, object.fields.created.as_ref()),
+        created_at: time_at(adapter, item, object.fields.created.as_ref()),
     };
     items.iter().map(refund).collect()
 }

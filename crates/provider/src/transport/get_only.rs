@@ -68,7 +68,7 @@ pub struct ProviderHttpResponse {
 
 /// The kind of HTTP request that a provider lookup sends.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum LookUpRequestKind {
+pub enum LookupRequestKind {
     /// A GET request, whose target is a path with its query string.
     #[default]
     Get,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use crate::adapter::LookUpConsistency;
+use crate::adapter::LookupConsistency;
 use failpoint::step;
 use payments::environment::LiveOrTestMode;
 
@@ -76,9 +76,9 @@ impl ProviderRateLimiters {
     pub fn narrower_for(
         &self,
         target: &str,
-        consistency: Option<LookUpConsistency>,
+        consistency: Option<LookupConsistency>,
     ) -> Option<Arc<RequestRateLimiter>> {
-        if consistency == Some(LookUpConsistency::Search) && self.searches.is_some() {
+        if consistency == Some(LookupConsistency::Search) && self.searches.is_some() {
             return self.searches.clone();
         }
         let rate = self.per_endpoint?;

@@ -1,7 +1,7 @@
 //! Parses the description of one kind of object: the top level of an adapter file, or one
 //! `[objects.NAME]`.
 
-use super::look_up::{parse_not_found_patterns, parse_paging};
+use super::lookup::{parse_not_found_patterns, parse_paging};
 use super::{
     optional_json_pointer, optional_text, parse_keyword, parse_optional_value, parse_plain_text,
     parse_required_value, required_section, state,
@@ -9,8 +9,8 @@ use super::{
 use crate::adapter::dashboard::{DashboardUrlTemplate, DashboardUrls};
 use crate::adapter::object::{
     CheckoutPaymentListFormat, CheckoutPaymentsSource, ObjectFieldPointers,
-    ParentObjectListRequest, ParentObjectLookUp, ProviderObjectKind, ProviderObjectRole,
-    RefundOrDisputeDetailRequest, RefundOrDisputeListScope, RefundOrDisputeLookUp,
+    ParentObjectListRequest, ParentObjectLookup, ProviderObjectKind, ProviderObjectRole,
+    RefundOrDisputeDetailRequest, RefundOrDisputeListScope, RefundOrDisputeLookup,
     RefundsOrDisputes, RelatedObjectsRequest,
 };
 use crate::adapter::template::RequestPathTemplate;
@@ -50,7 +50,7 @@ fn parse_common_object_keys(
             .map(parse_related_objects_request),
         follow_up: section
             .read_subtable("follow_up")
-            .map(parse_refund_or_dispute_look_up),
+            .map(parse_refund_or_dispute_lookup),
         refund_list: section.read_subtable("refund_list").map(parse_refund_list),
         ..ProviderObjectKind::default()
     }
@@ -135,8 +135,8 @@ fn parse_checkout_payments_source(mut section: TomlSection<'_>) -> Option<Checko
     })
 }
 
-fn parse_parent_section(mut section: TomlSection<'_>) -> ParentObjectLookUp {
-    let parent = ParentObjectLookUp {
+fn parse_parent_section(mut section: TomlSection<'_>) -> ParentObjectLookup {
+    let parent = ParentObjectLookup {
         id: parse_required_value(&mut section, "id", JsonPointer::parse),
         path: parse_required_value(&mut section, "path", RequestPathTemplate::parse),
         list: section
@@ -180,7 +180,7 @@ fn parse_related_objects_request(mut section: TomlSection<'_>) -> RelatedObjects
     list
 }
 
-fn parse_refund_or_dispute_look_up(mut section: TomlSection<'_>) -> RefundOrDisputeLookUp {
+fn parse_refund_or_dispute_lookup(mut section: TomlSection<'_>) -> RefundOrDisputeLookup {
     const REFUNDS_OR_DISPUTES_KEYWORDS: [(&str, RefundsOrDisputes); 2] = [
         ("refunds", RefundsOrDisputes::Refunds),
         ("disputes", RefundsOrDisputes::Disputes),
@@ -192,7 +192,7 @@ fn parse_refund_or_dispute_look_up(mut section: TomlSection<'_>) -> RefundOrDisp
             RequestPathTemplate::parse_with_optional_placeholders
         }
     };
-    let follow_up = RefundOrDisputeLookUp {
+    let follow_up = RefundOrDisputeLookup {
         path: parse_required_value(&mut section, "path", parse_path),
         id: optional_json_pointer(&mut section, "id"),
         items: parse_required_value(&mut section, "items", JsonPointer::parse),

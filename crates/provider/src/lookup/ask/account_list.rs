@@ -10,10 +10,10 @@ use tokio::sync::Mutex;
 use payments::evidence::LookupTraceEntry;
 use payments::ids::ProviderRef;
 
-use super::LookUpRunner;
-use super::request::ProviderRequestOptions;
+use super::LookupRunner;
+use super::request::RequestOptions;
 use super::together::ListCacheKey;
-use crate::adapter::object::{RefundOrDisputeLookUp, RefundsOrDisputes};
+use crate::adapter::object::{RefundOrDisputeLookup, RefundsOrDisputes};
 use crate::adapter::{NotFoundPattern, Paging};
 use crate::response::json::{Json, JsonPointer};
 use crate::response::page::{self, ParsedChargePage, request_path_with_cursor};
@@ -22,11 +22,10 @@ use crate::response::page::{self, ParsedChargePage, request_path_with_cursor};
 /// operator is waiting for the result.
 pub const MAX_REFUND_OR_DISPUTE_LIST_PAGES: usize = 10;
 
-pub(super) type RefundOrDisputeListCache =
-    Mutex<BTreeMap<ListCacheKey, Arc<AccountRefundOrDisputeList>>>;
+pub(super) type AccountListCache = Mutex<BTreeMap<ListCacheKey, Arc<AccountList>>>;
 
 /// The request for all refunds or disputes of a provider account, and how to read its responses.
-pub(super) struct RefundOrDisputeListRequest<'r> {
+pub(super) struct AccountListRequest<'r> {
     pub target: &'r str,
     pub items: &'r JsonPointer,
     pub paging: &'r Paging,
@@ -34,19 +33,19 @@ pub(super) struct RefundOrDisputeListRequest<'r> {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct AccountRefundOrDisputeList {
+pub(super) struct AccountList {
     pub items: Vec<Json>,
     /// The reason why the list may lack some refunds or disputes.
     gap: Option<String>,
     steps: Vec<LookupTraceEntry>,
 }
 
-impl AccountRefundOrDisputeList {
+impl AccountList {
     /// Returns the refunds or disputes of one charge, or the reason why they are not known.
     pub fn refunds_or_disputes_of_charge(
         &self,
         id: &ProviderRef,
-        follow_up: &RefundOrDisputeLookUp,
+        follow_up: &RefundOrDisputeLookup,
     ) -> Result<Vec<Json>, String> {
         let mut gap = self.gap.clone();
         let mut own = Vec::new();
@@ -65,25 +64,22 @@ impl AccountRefundOrDisputeList {
     }
 }
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Returns the refunds or disputes of the whole provider account, fetching the list only if it is not cached. The
     /// requests that fetched it are added to the request trace `steps`, unless they are there already.
-    pub(super) async fn cached_account_refunds_or_disputes(
+    pub(super) async fn account_list(
         &self,
-        request: &RefundOrDisputeListRequest<'_>,
+        request: &AccountListRequest<'_>,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Arc<AccountRefundOrDisputeList> {
+    ) -> Arc<AccountList> {
         let key = (self.account.clone(), request.target.to_owned());
         // The lock is held during the requests, so that parallel lookups wait for them.
         let mut lists = self.account_lists.lock().await;
         let list = if let Some(known) = lists.get(&key) {
             Arc::clone(known)
         } else {
-            let mut list = AccountRefundOrDisputeList::default();
-            list.gap = self
-                .fetch_account_refunds_or_disputes(request, &mut list)
-                .await
-                .err();
+            let mut list = AccountList::default();
+            list.gap = self.fetch_account_list(request, &mut list).await.err();
             Arc::clone(lists.entry(key).or_insert(Arc::new(list)))
         };
         if !list.steps.first().is_some_and(|one| steps.contains(one)) {
@@ -92,14 +88,14 @@ impl LookUpRunner<'_> {
         list
     }
 
-    async fn fetch_account_refunds_or_disputes(
+    async fn fetch_account_list(
         &self,
-        request: &RefundOrDisputeListRequest<'_>,
-        list: &mut AccountRefundOrDisputeList,
+        request: &AccountListRequest<'_>,
+        list: &mut AccountList,
     ) -> Result<(), String> {
-        let expected = ProviderRequestOptions {
+        let expected = RequestOptions {
             absent: request.empty,
-            ..ProviderRequestOptions::default()
+            ..RequestOptions::default()
         };
         let mut cursor: Option<String> = None;
         for _ in 0..MAX_REFUND_OR_DISPUTE_LIST_PAGES {

@@ -5,22 +5,22 @@ use futures_util::FutureExt as _;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::query::ProviderLookUpQuery;
 
-use super::{LookUpCompleteness, LookUpRequestLog, LookUpRunner, no_response_outcome};
-use crate::adapter::template::LookUpIdKind;
-use crate::adapter::{ListedChargeDetail, LookUpConsistency, LookUpDefinition};
-use crate::response::read::ParsedProviderCharge;
+use super::{Completeness, LookupRequestLog, LookupRunner, no_response};
+use crate::adapter::template::LookupIdKind;
+use crate::adapter::{ListedChargeDetail, LookupConsistency, LookupDefinition};
+use crate::response::read::ParsedCharge;
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Reads a candidate charge in full. Returns `None` if it turns out to belong to another
     /// payment.
-    pub(super) async fn fetch_full_candidate_charge(
+    pub(super) async fn complete_candidate(
         &mut self,
-        charge: ParsedProviderCharge,
-        look_up: &LookUpDefinition,
+        charge: ParsedCharge,
+        lookup: &LookupDefinition,
         query: &ProviderLookUpQuery,
-        trace: &mut LookUpRequestLog,
-    ) -> Result<Option<ObservedCharge>, LookUpCompleteness> {
-        let charge = match look_up.detail {
+        trace: &mut LookupRequestLog,
+    ) -> Result<Option<ObservedCharge>, Completeness> {
+        let charge = match lookup.detail {
             ListedChargeDetail::Whole => charge,
             ListedChargeDetail::Abridged => {
                 self.fetch_full_object(charge, query, &mut trace.steps)
@@ -28,11 +28,11 @@ impl LookUpRunner<'_> {
             }
         };
         if let Some(id) = &charge.own_id
-            && look_up.consistency == LookUpConsistency::Strong
+            && lookup.consistency == LookupConsistency::Strong
         {
             self.known.insert(id.clone(), charge.clone());
         }
-        if look_up.matched == Some(LookUpIdKind::ProviderRef) {
+        if lookup.matched == Some(LookupIdKind::ProviderRef) {
             self.locations.extend(charge.location.clone());
         }
         let charge = self
@@ -53,7 +53,7 @@ impl LookUpRunner<'_> {
             let adapter = self.adapter;
             for object in &adapter.objects {
                 let checkout = self
-                    .fetch_checkout_or_invoice_of_charge(&charge, object, &mut trace.steps)
+                    .fetch_wrapper(&charge, object, &mut trace.steps)
                     .boxed()
                     .await;
                 if let Ok(Some(checkout)) = checkout {
@@ -61,7 +61,7 @@ impl LookUpRunner<'_> {
                 }
             }
         }
-        if look_up.matched.is_none() && !charge.has_any_id_of_payment(query) {
+        if lookup.matched.is_none() && !charge.has_any_id_of_payment(query) {
             charge = self
                 .add_ids_from_wrapper_objects(charge, query, trace)
                 .await;
@@ -76,22 +76,22 @@ impl LookUpRunner<'_> {
         }
         let charge = self.add_dispute_outcome(charge, &mut trace.steps).await;
         let charge = Box::pin(self.mark_final_decline_failed(charge, &mut trace.steps)).await;
-        charge.whole.map(Some).map_err(no_response_outcome)
+        charge.whole.map(Some).map_err(no_response)
     }
 
     /// Adds the ids and links of a charge's wrapper objects, such as its Checkout Session, which may show which payment
     /// it belongs to. Without them the charge stays unattributed.
     async fn add_ids_from_wrapper_objects(
         &mut self,
-        mut charge: ParsedProviderCharge,
+        mut charge: ParsedCharge,
         query: &ProviderLookUpQuery,
-        trace: &mut LookUpRequestLog,
-    ) -> ParsedProviderCharge {
+        trace: &mut LookupRequestLog,
+    ) -> ParsedCharge {
         let adapter = self.adapter;
         for object in adapter.objects.iter().filter(|one| one.of_charge.is_some()) {
-            let list = adapter.look_up_listing_objects_by_time(object);
+            let list = adapter.list_by_time(object);
             let Some(list) =
-                list.filter(|list| adapter.should_send_look_up(list, query.provider_ref.as_ref()))
+                list.filter(|list| adapter.should_send(list, query.provider_ref.as_ref()))
             else {
                 continue;
             };
@@ -106,9 +106,7 @@ impl LookUpRunner<'_> {
             let mut listed = listed.into_iter().flat_map(|list| &list.charges);
             let mut wrapper = listed.find(|one| one.shares_id_with(&charge)).cloned();
             if wrapper.is_none() {
-                let asked = self
-                    .fetch_checkout_or_invoice_of_charge(&charge, object, &mut trace.steps)
-                    .await;
+                let asked = self.fetch_wrapper(&charge, object, &mut trace.steps).await;
                 wrapper = asked.ok().flatten();
             }
             if let Some(wrapper) = wrapper {

@@ -3,47 +3,43 @@
 use payments::evidence::{ChargeStatusClass, DisputeState, LookupTraceEntry};
 use payments::ids::ProviderRef;
 
-use super::request::{ProviderRequestOptions, request_path_for_provider_id};
-use super::{LookUpCompleteness, LookUpRunner, no_response_outcome};
+use super::request::{RequestOptions, path_for_id};
+use super::{Completeness, LookupRunner, no_response};
 use crate::adapter::object::{
     DISPUTE_OBJECT_NAME, ProviderObjectKind, ProviderObjectRole, RelatedObjectsRequest,
 };
-use crate::adapter::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
-use crate::adapter::{LookUpDefinition, LookUpResponseShape};
+use crate::adapter::template::{AllowedIdCharacters, LookupIdKind, RequestPathTemplate};
+use crate::adapter::{LookupDefinition, LookupResponseShape};
 use crate::inspect::KeyReadPermission;
 use crate::response::json::Json;
 use crate::response::page::ParsedChargePage;
-use crate::response::read::{self, ParsedProviderCharge};
+use crate::response::read::{self, ParsedCharge};
 
 /// The most references that are followed from one object. The longest chain is a Checkout Session, its invoice, that
 /// invoice's charge and its payment intent.
 const MAX_REFERENCE_HOPS: usize = 3;
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Fetches one object from the provider by its id. Returns `None` if the provider says that there is no such
     /// object.
-    pub async fn fetch_object_by_provider_id(
+    pub async fn fetch_by_id(
         &self,
         id: &ProviderRef,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<Option<ParsedProviderCharge>, LookUpCompleteness> {
-        let mut outcome = Err(no_response_outcome(
-            "this provider has no lookup by charge id",
-        ));
+    ) -> Result<Option<ParsedCharge>, Completeness> {
+        let mut outcome = Err(no_response("this provider has no lookup by charge id"));
         if self.adapter.explain_unsupported_id(id).is_some() {
             outcome = Ok(None);
         }
-        for look_up in &self.adapter.look_ups {
-            if look_up.matched != Some(LookUpIdKind::ProviderRef)
-                || !self.adapter.should_send_look_up(look_up, Some(id))
+        for lookup in &self.adapter.look_ups {
+            if lookup.matched != Some(LookupIdKind::ProviderRef)
+                || !self.adapter.should_send(lookup, Some(id))
             {
                 continue;
             }
-            match self.fetch_charge_by_provider_id(look_up, id, steps).await {
+            match self.fetch_charge_by_provider_id(lookup, id, steps).await {
                 Ok(None) => outcome = Ok(None),
-                Err(
-                    unfit @ (LookUpCompleteness::NotAsked(_) | LookUpCompleteness::Unsupported(_)),
-                ) => {
+                Err(unfit @ (Completeness::NotAsked(_) | Completeness::Unsupported(_))) => {
                     outcome = outcome.or(Err(unfit));
                 }
                 found => return found,
@@ -54,25 +50,25 @@ impl LookUpRunner<'_> {
 
     async fn fetch_charge_by_provider_id(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         id: &ProviderRef,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<Option<ParsedProviderCharge>, LookUpCompleteness> {
-        let target = request_path_for_provider_id(&look_up.path, id, look_up.values)?;
-        let Some(json) = self.send_request(look_up.into(), &target, steps).await? else {
+    ) -> Result<Option<ParsedCharge>, Completeness> {
+        let target = path_for_id(&lookup.path, id, lookup.values)?;
+        let Some(json) = self.send_request(lookup.into(), &target, steps).await? else {
             return Ok(None);
         };
-        let mut charges = match &look_up.shape {
-            LookUpResponseShape::One => {
-                let object = self.adapter.object_kind_by_name(&look_up.object);
-                let item = look_up
+        let mut charges = match &lookup.shape {
+            LookupResponseShape::One => {
+                let object = self.adapter.object_kind_by_name(&lookup.object);
+                let item = lookup
                     .extract_charge_from_response(&json)
-                    .map_err(no_response_outcome)?;
+                    .map_err(no_response)?;
                 vec![read::parse_charge(self.adapter, object, item)]
             }
-            LookUpResponseShape::List { .. } => {
-                let page = ParsedChargePage::from_response(self.adapter, look_up, &json, None);
-                page.map_err(no_response_outcome)?.charges
+            LookupResponseShape::List { .. } => {
+                let page = ParsedChargePage::from_response(self.adapter, lookup, &json, None);
+                page.map_err(no_response)?.charges
             }
         };
         let is_empty = charges.is_empty();
@@ -80,7 +76,7 @@ impl LookUpRunner<'_> {
         // If several attempts share the id, use the one that moved money.
         charges.sort_by_key(|charge| charge.class.has_ever_moved_money());
         match charges.pop() {
-            None if !is_empty => Err(no_response_outcome(
+            None if !is_empty => Err(no_response(
                 "the provider returned another charge than the requested one",
             )),
             found => Ok(found),
@@ -91,16 +87,16 @@ impl LookUpRunner<'_> {
     /// the first object's ids and its links to our payment.
     pub async fn resolve_referenced_object(
         &mut self,
-        mut charge: ParsedProviderCharge,
+        mut charge: ParsedCharge,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<ParsedProviderCharge, LookUpCompleteness> {
+    ) -> Result<ParsedCharge, Completeness> {
         for _ in 0..MAX_REFERENCE_HOPS {
             let Some(id) = charge.referenced_object_id().cloned() else {
                 break;
             };
             let next = match self.known.get(&id) {
                 Some(known) => Ok(Some(known.clone())),
-                None => self.fetch_object_by_provider_id(&id, steps).await,
+                None => self.fetch_by_id(&id, steps).await,
             };
             charge = match (next, self.adapter.object_kind_by_name(&charge.object).role) {
                 (Ok(Some(next)), _) => {
@@ -110,7 +106,7 @@ impl LookUpRunner<'_> {
                 // A charge that was found is not lost because its payment intent could not be read.
                 (Ok(None) | Err(_), ProviderObjectRole::Charge) => break,
                 (Ok(None), ProviderObjectRole::Wrapper) => {
-                    return Err(no_response_outcome(format!(
+                    return Err(no_response(format!(
                         "the response refers to {id}, which the provider does not know"
                     )));
                 }
@@ -121,12 +117,12 @@ impl LookUpRunner<'_> {
     }
 
     /// Fetches the provider's object of the given kind that refers to a charge, such as the charge's Checkout Session.
-    pub async fn fetch_checkout_or_invoice_of_charge(
+    pub async fn fetch_wrapper(
         &mut self,
-        charge: &ParsedProviderCharge,
+        charge: &ParsedCharge,
         object: &ProviderObjectKind,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<Option<ParsedProviderCharge>, LookUpCompleteness> {
+    ) -> Result<Option<ParsedCharge>, Completeness> {
         let (Some(list), Some(id)) = (&object.of_charge, charge.refs.first()) else {
             return Ok(None);
         };
@@ -150,9 +146,9 @@ impl LookUpRunner<'_> {
     /// how the disputes ended. If that request fails, the charge stays disputed.
     pub async fn add_dispute_outcome(
         &self,
-        charge: ParsedProviderCharge,
+        charge: ParsedCharge,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> ParsedProviderCharge {
+    ) -> ParsedCharge {
         let mut charge = self.add_refunds_or_disputes_to_charge(charge, steps).await;
         let list = self
             .adapter
@@ -191,10 +187,10 @@ impl LookUpRunner<'_> {
         object: &ProviderObjectKind,
         id: &ProviderRef,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<Vec<ParsedProviderCharge>, LookUpCompleteness> {
-        let target = request_path_for_provider_id(&list.path, id, AllowedIdCharacters::Any)?;
+    ) -> Result<Vec<ParsedCharge>, Completeness> {
+        let target = path_for_id(&list.path, id, AllowedIdCharacters::Any)?;
         let json = self
-            .send_request(ProviderRequestOptions::default(), &target, steps)
+            .send_request(RequestOptions::default(), &target, steps)
             .await?;
         let items = json.as_ref().and_then(|json| json.value_at(&list.items));
         let mut found = self.parse_list_items(object, items)?;
@@ -207,15 +203,13 @@ impl LookUpRunner<'_> {
         &self,
         path: &RequestPathTemplate,
     ) -> Option<KeyReadPermission> {
-        let target =
-            request_path_for_provider_id(path, &ProviderRef::new("0"), AllowedIdCharacters::Any)
-                .ok()?;
+        let target = path_for_id(path, &ProviderRef::new("0"), AllowedIdCharacters::Any).ok()?;
         let kind = target.rsplit('/').nth(1)?.replace('_', " ");
         let answer = self
-            .send_request(ProviderRequestOptions::default(), &target, &mut Vec::new())
+            .send_request(RequestOptions::default(), &target, &mut Vec::new())
             .await;
         let refusal = match answer {
-            Err(LookUpCompleteness::NoResponse {
+            Err(Completeness::NoResponse {
                 why,
                 status: Some(403),
                 ..
@@ -233,9 +227,9 @@ impl LookUpRunner<'_> {
         &self,
         object: &ProviderObjectKind,
         list: Option<&Json>,
-    ) -> Result<Vec<ParsedProviderCharge>, LookUpCompleteness> {
+    ) -> Result<Vec<ParsedCharge>, Completeness> {
         let Some(Json::List(items)) = list else {
-            return Err(no_response_outcome(
+            return Err(no_response(
                 "the response has no list where the adapter expects one",
             ));
         };

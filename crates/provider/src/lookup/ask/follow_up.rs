@@ -5,14 +5,14 @@ use payments::evidence::{ChargeStatusClass, DisputeState, LookupTraceEntry};
 use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 
-use super::account_list::RefundOrDisputeListRequest;
-use super::request::{ProviderRequestOptions, request_path_for_provider_id};
-use super::{LookUpCompleteness, LookUpRunner, no_response_outcome};
-use crate::adapter::object::{RefundOrDisputeListScope, RefundOrDisputeLookUp, RefundsOrDisputes};
+use super::account_list::AccountListRequest;
+use super::request::{RequestOptions, path_for_id};
+use super::{Completeness, LookupRunner, no_response};
+use crate::adapter::object::{RefundOrDisputeListScope, RefundOrDisputeLookup, RefundsOrDisputes};
 use crate::adapter::template::AllowedIdCharacters;
 use crate::response::json::Json;
 use crate::response::page;
-use crate::response::read::{self, ParsedProviderCharge};
+use crate::response::read::{self, ParsedCharge};
 
 /// The JSON field under which separately fetched refunds or disputes are added to a charge, so that the adapter's
 /// fields and states can refer to them.
@@ -22,25 +22,23 @@ const FOLLOW_UP_JSON_FIELD: &str = "follow_up";
 /// charges.
 const MAX_REQUESTS_BEFORE_SKIPPING_OTHERS: usize = 30;
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Fetches the full object for an abridged item of a charge list. An item that carries none of our ids can never
     /// decide a payment's outcome, so it is fetched only to learn an id that another payment row may store.
     pub(super) async fn fetch_full_object(
         &self,
-        listed: ParsedProviderCharge,
+        listed: ParsedCharge,
         query: &ProviderLookUpQuery,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<ParsedProviderCharge, LookUpCompleteness> {
+    ) -> Result<ParsedCharge, Completeness> {
         let Some(id) = &listed.own_id else {
             return Ok(listed);
         };
         let whole = match self.known.values().find(|one| one.refs.contains(id)) {
             Some(known) => Some(known.clone()),
-            None if listed.has_any_id_of_payment(query) => {
-                self.fetch_object_by_provider_id(id, steps).await?
-            }
+            None if listed.has_any_id_of_payment(query) => self.fetch_by_id(id, steps).await?,
             None if self.needs_full_object_for_matching(&listed, query, steps) => {
-                let Ok(Some(whole)) = self.fetch_object_by_provider_id(id, steps).await else {
+                let Ok(Some(whole)) = self.fetch_by_id(id, steps).await else {
                     return Ok(listed);
                 };
                 Some(whole)
@@ -48,7 +46,7 @@ impl LookUpRunner<'_> {
             None => return Ok(listed),
         };
         let unknown = || {
-            no_response_outcome(format!(
+            no_response(format!(
                 "the provider lists {id}, but does not know that id"
             ))
         };
@@ -62,7 +60,7 @@ impl LookUpRunner<'_> {
     /// lack. For example, PayPal lists captures and not orders.
     fn needs_full_object_for_matching(
         &self,
-        listed: &ParsedProviderCharge,
+        listed: &ParsedCharge,
         query: &ProviderLookUpQuery,
         steps: &[LookupTraceEntry],
     ) -> bool {
@@ -76,9 +74,9 @@ impl LookUpRunner<'_> {
     /// Fetches the refunds or disputes of a successful charge, and parses the charge again with them added.
     pub(super) async fn add_refunds_or_disputes_to_charge(
         &self,
-        mut charge: ParsedProviderCharge,
+        mut charge: ParsedCharge,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> ParsedProviderCharge {
+    ) -> ParsedCharge {
         let object = self.adapter.object_kind_by_name(&charge.object);
         let source = charge.source.take();
         let source = source.filter(|_| charge.class == ChargeStatusClass::Succeeded);
@@ -125,7 +123,7 @@ impl LookUpRunner<'_> {
     /// Replaces each abridged refund or dispute by its full object, where that can be fetched.
     async fn fetch_refund_or_dispute_details(
         &self,
-        follow_up: &RefundOrDisputeLookUp,
+        follow_up: &RefundOrDisputeLookup,
         mut entries: Vec<Json>,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Vec<Json> {
@@ -135,7 +133,7 @@ impl LookUpRunner<'_> {
         for entry in &mut entries {
             let id = entry.value_at(&request.id).and_then(Json::scalar_text);
             let path = id.map(|id| {
-                request_path_for_provider_id(
+                path_for_id(
                     &request.path,
                     &ProviderRef::new(id),
                     AllowedIdCharacters::Any,
@@ -143,7 +141,7 @@ impl LookUpRunner<'_> {
             });
             if let Some(Ok(path)) = path
                 && let Ok(Some(whole)) = self
-                    .send_request(ProviderRequestOptions::default(), &path, steps)
+                    .send_request(RequestOptions::default(), &path, steps)
                     .await
                 && whole.value_at(&request.id) == entry.value_at(&request.id)
             {
@@ -155,18 +153,18 @@ impl LookUpRunner<'_> {
 
     async fn fetch_charge_refunds_or_disputes(
         &self,
-        follow_up: &RefundOrDisputeLookUp,
+        follow_up: &RefundOrDisputeLookup,
         id: Option<ProviderRef>,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Vec<Json>, String> {
         const MISSING_ID_MESSAGE: &str = "the charge has no id that the request can carry";
         let id = id.ok_or(MISSING_ID_MESSAGE)?;
-        let target = request_path_for_provider_id(&follow_up.path, &id, AllowedIdCharacters::Any)
+        let target = path_for_id(&follow_up.path, &id, AllowedIdCharacters::Any)
             .map_err(|_| MISSING_ID_MESSAGE)?;
         match &follow_up.extent {
             RefundOrDisputeListScope::Charge { more } => {
                 let response =
-                    self.send_follow_up_request(ProviderRequestOptions::default(), &target, steps);
+                    self.send_follow_up_request(RequestOptions::default(), &target, steps);
                 let json = response.await?.unwrap_or(Json::Null);
                 let items = page::json_list_at(&json, &follow_up.items)?;
                 if let Some(more) = more
@@ -182,15 +180,13 @@ impl LookUpRunner<'_> {
                 Ok(items.to_vec())
             }
             RefundOrDisputeListScope::Account { paging, empty } => {
-                let request = RefundOrDisputeListRequest {
+                let request = AccountListRequest {
                     target: &target,
                     items: &follow_up.items,
                     paging,
                     empty,
                 };
-                let list = self
-                    .cached_account_refunds_or_disputes(&request, steps)
-                    .await;
+                let list = self.account_list(&request, steps).await;
                 list.refunds_or_disputes_of_charge(&id, follow_up)
             }
         }
@@ -198,20 +194,20 @@ impl LookUpRunner<'_> {
 
     pub(super) async fn send_follow_up_request(
         &self,
-        expected: ProviderRequestOptions<'_>,
+        expected: RequestOptions<'_>,
         target: &str,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Option<Json>, String> {
         match self.send_request(expected, target, steps).await {
             Ok(json) => Ok(json),
-            Err(LookUpCompleteness::NoResponse { why, .. }) => Err(why),
+            Err(Completeness::NoResponse { why, .. }) => Err(why),
             Err(_) => Err("the provider gave no usable response".to_owned()),
         }
     }
 }
 
 /// Returns the state of a charge's disputes, if it has any and the adapter says how they end.
-fn dispute_state(follow_up: &RefundOrDisputeLookUp, disputes: &[Json]) -> Option<DisputeState> {
+fn dispute_state(follow_up: &RefundOrDisputeLookup, disputes: &[Json]) -> Option<DisputeState> {
     if disputes.is_empty() || (follow_up.won.is_none() && follow_up.lost.is_none()) {
         return None;
     }

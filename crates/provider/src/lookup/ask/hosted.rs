@@ -5,15 +5,15 @@ use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
 
-use super::request::{ProviderRequestOptions, request_path_for_provider_id};
-use super::{LookUpCompleteness, LookUpRunner, no_response_outcome};
+use super::request::{RequestOptions, path_for_id};
+use super::{Completeness, LookupRunner, no_response};
 use crate::adapter::object::{
     CheckoutPaymentListFormat, CheckoutPaymentsSource, PARENT_JSON_FIELD, ProviderObjectKind,
 };
 use crate::adapter::template::AllowedIdCharacters;
 use crate::response::json::Json;
 use crate::response::page;
-use crate::response::read::{self, ParsedProviderCharge};
+use crate::response::read::{self, ParsedCharge};
 
 /// The limit on the payments of one checkout. Only their first page is read, and every provider's page holds this many.
 const MAX_PAYMENTS_READ_PER_CHECKOUT: usize = 30;
@@ -24,20 +24,20 @@ const MAX_CHECKOUTS_TO_READ: usize = 10;
 /// How much earlier than its checkout a payment may be dated, because of clock skew, and still belong to that checkout.
 const CLOCK_SKEW_MARGIN: Seconds = Seconds(60);
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Returns the payments of a hosted checkout, and also the checkout itself unless those payments already show its
     /// state. An object that is not a checkout is returned alone.
     pub(crate) async fn with_payments(
         &self,
-        mut checkout: ParsedProviderCharge,
+        mut checkout: ParsedCharge,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<Vec<ParsedProviderCharge>, LookUpCompleteness> {
+    ) -> Result<Vec<ParsedCharge>, Completeness> {
         let object = self.adapter.object_kind_by_name(&checkout.object);
         let Some(json) = checkout.source.take_if(|_| !object.payments.is_empty()) else {
             return Ok(vec![checkout]);
         };
         // The adapter says that this one cannot be judged, such as a link that many customers pay.
-        if read::matching_multi_field_status_rule(object, &json)
+        if read::status_rule(object, &json)
             .is_some_and(|state| state.class == ChargeStatusClass::Unrecognised)
         {
             return Ok(vec![checkout]);
@@ -56,8 +56,8 @@ impl LookUpRunner<'_> {
                 break;
             }
         }
-        let within = |payment: ParsedProviderCharge| payment.attach_to_checkout(&checkout);
-        let mut charges: Vec<ParsedProviderCharge> = found?.into_iter().map(within).collect();
+        let within = |payment: ParsedCharge| payment.attach_to_checkout(&checkout);
+        let mut charges: Vec<ParsedCharge> = found?.into_iter().map(within).collect();
         let has_ended = checkout.class == ChargeStatusClass::Failed && !charges.is_empty();
         if !has_ended
             && charges
@@ -73,10 +73,10 @@ impl LookUpRunner<'_> {
     /// charge itself often has none, and would stay unattributed.
     pub(super) async fn add_merchant_ids_from_checkout(
         &mut self,
-        charge: ParsedProviderCharge,
+        charge: ParsedCharge,
         query: &ProviderLookUpQuery,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> ParsedProviderCharge {
+    ) -> ParsedCharge {
         let adapter = self.adapter;
         let stored = query
             .provider_ref
@@ -94,11 +94,7 @@ impl LookUpRunner<'_> {
         };
         let key = (kind.name.clone(), id.clone());
         if !self.wrappers.contains_key(&key) && self.wrappers.len() < MAX_CHECKOUTS_TO_READ {
-            let checkout = self
-                .fetch_object_by_provider_id(id, steps)
-                .await
-                .ok()
-                .flatten();
+            let checkout = self.fetch_by_id(id, steps).await.ok().flatten();
             self.wrappers.insert(key.clone(), checkout);
         }
         match self.wrappers.get(&key) {
@@ -110,12 +106,11 @@ impl LookUpRunner<'_> {
     async fn fetch_checkout_payments(
         &self,
         route: &CheckoutPaymentsSource,
-        checkout: &ParsedProviderCharge,
+        checkout: &ParsedCharge,
         own: &Json,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<Vec<ParsedProviderCharge>, LookUpCompleteness> {
-        let unusable =
-            || no_response_outcome("the response does not show the payments of the checkout");
+    ) -> Result<Vec<ParsedCharge>, Completeness> {
+        let unusable = || no_response("the response does not show the payments of the checkout");
         let mut response = None;
         if let Some(path) = &route.path {
             let id = match &route.id {
@@ -125,12 +120,10 @@ impl LookUpRunner<'_> {
                     .map(ProviderRef::new),
                 None => checkout.own_id.clone(),
             };
-            let target = id.and_then(|id| {
-                request_path_for_provider_id(path, &id, AllowedIdCharacters::Any).ok()
-            });
+            let target = id.and_then(|id| path_for_id(path, &id, AllowedIdCharacters::Any).ok());
             let target = target.ok_or_else(unusable)?;
             response = self
-                .send_request(ProviderRequestOptions::default(), &target, steps)
+                .send_request(RequestOptions::default(), &target, steps)
                 .await?;
         }
         let json = response.as_ref().unwrap_or(own);
@@ -140,7 +133,7 @@ impl LookUpRunner<'_> {
         let mut payments = match &route.payments {
             CheckoutPaymentListFormat::Whole(at) => {
                 let items = check_checkout_payment_limit(
-                    page::json_list_at(json, at).map_err(no_response_outcome)?,
+                    page::json_list_at(json, at).map_err(no_response)?,
                 )?;
                 let payment = |item: &Json| {
                     let item = item
@@ -151,8 +144,7 @@ impl LookUpRunner<'_> {
                 items.iter().map(payment).collect()
             }
             CheckoutPaymentListFormat::Ids(at) => {
-                let ids: Vec<ProviderRef> =
-                    read::provider_ids_at_pointers(std::slice::from_ref(at), json).collect();
+                let ids: Vec<ProviderRef> = read::ids_at(std::slice::from_ref(at), json).collect();
                 self.fetch_payments_by_ids(check_checkout_payment_limit(&ids)?, steps)
                     .await?
             }
@@ -169,29 +161,25 @@ impl LookUpRunner<'_> {
         &self,
         ids: &[ProviderRef],
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<Vec<ParsedProviderCharge>, LookUpCompleteness> {
+    ) -> Result<Vec<ParsedCharge>, Completeness> {
         let mut payments = Vec::new();
         for id in ids {
             let unknown = || {
-                no_response_outcome(format!(
+                no_response(format!(
                     "the response refers to {id}, which the provider does not know"
                 ))
             };
-            payments.push(
-                self.fetch_object_by_provider_id(id, steps)
-                    .await?
-                    .ok_or_else(unknown)?,
-            );
+            payments.push(self.fetch_by_id(id, steps).await?.ok_or_else(unknown)?);
         }
         Ok(payments)
     }
 }
 
-fn check_checkout_payment_limit<T>(payments: &[T]) -> Result<&[T], LookUpCompleteness> {
+fn check_checkout_payment_limit<T>(payments: &[T]) -> Result<&[T], Completeness> {
     if payments.len() < MAX_PAYMENTS_READ_PER_CHECKOUT {
         Ok(payments)
     } else {
-        Err(no_response_outcome(format!(
+        Err(no_response(format!(
             "the checkout has {MAX_PAYMENTS_READ_PER_CHECKOUT} or more payments, so it is not the checkout of one order"
         )))
     }

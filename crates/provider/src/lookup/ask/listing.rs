@@ -11,14 +11,14 @@ use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
 use reconcile::ChangeListPage;
 
-use super::parts::split_off_newest_request_period;
-use super::{LookUpCompleteness, LookUpRunner};
+use super::parts::split_off_newest;
+use super::{Completeness, LookupRunner};
 use crate::adapter::object::ProviderObjectKind;
 use crate::adapter::{
-    ChargeListTimeFilter, ListedChargeDetail, LookUpDefinition, ProviderFilterSupport,
+    ChargeListTimeFilter, ListedChargeDetail, LookupDefinition, ProviderFilterSupport,
 };
 use crate::response::checkout;
-use crate::response::read::ParsedProviderCharge;
+use crate::response::read::ParsedCharge;
 
 /// The number of pages of a [`ChargeListCursor`] that are in memory at once.
 const MAX_PAGES_IN_MEMORY: usize = 6;
@@ -42,7 +42,7 @@ pub struct ChargeListCursor {
     pages: usize,
     /// The objects that wrap a charge, such as Checkout Sessions, that have been listed and may belong to charges on
     /// later pages.
-    wrappers: Vec<ParsedProviderCharge>,
+    wrappers: Vec<ParsedCharge>,
     wrappers_listed_from: Option<Instant>,
 }
 
@@ -100,31 +100,31 @@ pub struct RefundAndDisputeListResult {
     pub refused: BTreeSet<String>,
 }
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Reads the next pages of a list. Fails if the list cannot be read completely.
     pub async fn read_next_pages(
         &mut self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         mut list: ChargeListCursor,
-    ) -> Result<ChargePageBatch, LookUpCompleteness> {
+    ) -> Result<ChargePageBatch, Completeness> {
         self.account.clone_from(&list.account);
         let cursor = list.cursor.take();
-        let is_one_list = look_up.location_parameter.is_none() && look_up.longest_period.is_none();
+        let is_one_list = lookup.location_parameter.is_none() && lookup.longest_period.is_none();
         let first_page = (cursor.clone())
-            .filter(|_| is_one_list && look_up.sorting == ChargeListTimeFilter::NewestFirst);
-        let (period, older) = split_off_newest_request_period(look_up, list.window);
-        let mut listed = self.list_of_time(look_up, period, cursor, list.pages).await;
-        let has_more = match listed.rest {
-            LookUpCompleteness::Complete => {
+            .filter(|_| is_one_list && lookup.sorting == ChargeListTimeFilter::NewestFirst);
+        let (period, older) = split_off_newest(lookup, list.window);
+        let mut listed = self.list_of_time(lookup, period, cursor, list.pages).await;
+        let has_more = match listed.completeness {
+            Completeness::Complete => {
                 list.window = older.unwrap_or(period);
                 older.is_some()
             }
-            LookUpCompleteness::TooLong(_) => true,
-            rest @ (LookUpCompleteness::Unpaged
-            | LookUpCompleteness::FilterIgnored
-            | LookUpCompleteness::NoResponse { .. }
-            | LookUpCompleteness::NotAsked(_)
-            | LookUpCompleteness::Unsupported(_)) => return Err(rest),
+            Completeness::TooLong(_) => true,
+            rest @ (Completeness::Unpaged
+            | Completeness::FilterIgnored
+            | Completeness::NoResponse { .. }
+            | Completeness::NotAsked(_)
+            | Completeness::Unsupported(_)) => return Err(rest),
         };
         list.cursor = listed.cursor;
         let steps = &mut listed.steps;
@@ -132,7 +132,7 @@ impl LookUpRunner<'_> {
         let charges = listed
             .charges
             .into_iter()
-            .map(ParsedProviderCharge::detach_from_intent_if_declined);
+            .map(ParsedCharge::detach_from_intent_if_declined);
         let mut charges = self.add_parents_to_charges(charges.collect(), steps).await;
         checkout::assign_checkout_to_paying_charge(&mut charges);
         for object in self.adapter.wrapper_object_kinds_in_use() {
@@ -142,12 +142,12 @@ impl LookUpRunner<'_> {
         let mut observed = Vec::with_capacity(charges.len());
         let mut fields = Vec::with_capacity(charges.len());
         for charge in charges {
-            let mut charge = match look_up.detail {
+            let mut charge = match lookup.detail {
                 ListedChargeDetail::Whole => self.add_dispute_outcome(charge, steps).await,
                 ListedChargeDetail::Abridged => charge,
             };
             fields.push(std::mem::take(&mut charge.link_fields));
-            observed.push(charge.into_listed().map_err(super::no_response_outcome)?);
+            observed.push(charge.into_listed().map_err(super::no_response)?);
         }
         Ok(ChargePageBatch {
             charges: observed,
@@ -163,28 +163,26 @@ impl LookUpRunner<'_> {
     async fn copy_enclosing_object_ids_to_charges(
         &mut self,
         object: &ProviderObjectKind,
-        charges: &mut [ParsedProviderCharge],
+        charges: &mut [ParsedCharge],
         list: &mut ChargeListCursor,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<(), LookUpCompleteness> {
+    ) -> Result<(), Completeness> {
         let oldest = charges.iter().filter_map(|one| one.created_at).min();
         let newest = charges.iter().filter_map(|one| one.created_at).max();
-        if let (Some(oldest), Some(newest), Some(look_up)) = (
-            oldest,
-            newest,
-            self.adapter.look_up_listing_objects_by_time(object),
-        ) && charges.len() > MAX_INDIVIDUAL_FETCHES
+        if let (Some(oldest), Some(newest), Some(lookup)) =
+            (oldest, newest, self.adapter.list_by_time(object))
+            && charges.len() > MAX_INDIVIDUAL_FETCHES
         {
             let window = TimeWindow {
                 from: TYPICAL_CHECKOUT_DURATION.before(oldest),
                 to: list.wrappers_listed_from.unwrap_or(newest).min(newest),
             };
             let listed = self
-                .list_of_time(look_up, window, None, self.limits.pages)
+                .list_of_time(lookup, window, None, self.limits.pages)
                 .await;
             steps.extend(listed.steps);
-            if matches!(listed.rest, LookUpCompleteness::NoResponse { .. }) {
-                return Err(listed.rest);
+            if matches!(listed.completeness, Completeness::NoResponse { .. }) {
+                return Err(listed.completeness);
             }
             list.wrappers.extend(listed.charges);
             list.wrappers_listed_from = Some(window.from);
@@ -195,10 +193,7 @@ impl LookUpRunner<'_> {
         {
             let wrapper = match list.wrappers.iter().find(|one| one.shares_id_with(charge)) {
                 Some(listed) => Some(listed.clone()),
-                None => {
-                    self.fetch_checkout_or_invoice_of_charge(charge, object, steps)
-                        .await?
-                }
+                None => self.fetch_wrapper(charge, object, steps).await?,
             };
             if let Some(wrapper) = wrapper {
                 *charge = charge.clone().merge_ids_from_related_object(&wrapper);
@@ -213,27 +208,27 @@ impl LookUpRunner<'_> {
     /// Reads the next pages of one list of refunds or disputes.
     pub async fn read_changes(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         window: TimeWindow,
         cursor: Option<String>,
-    ) -> Result<ChangeListPage, LookUpCompleteness> {
+    ) -> Result<ChangeListPage, Completeness> {
         let listed = self
-            .list_of_time(look_up, window, cursor, self.limits.pages)
+            .list_of_time(lookup, window, cursor, self.limits.pages)
             .await;
-        let has_more = matches!(listed.rest, LookUpCompleteness::TooLong(_));
+        let has_more = matches!(listed.completeness, Completeness::TooLong(_));
         // An unsorted list would have to be read to its end in every round.
-        let is_refused = look_up.support == ProviderFilterSupport::Optional
+        let is_refused = lookup.support == ProviderFilterSupport::Optional
             && (matches!(
-                listed.rest,
-                LookUpCompleteness::Unsupported(_) | LookUpCompleteness::FilterIgnored
-            ) || (has_more && look_up.sorting == ChargeListTimeFilter::Unsorted));
-        if !is_refused && !has_more && listed.rest != LookUpCompleteness::Complete {
-            return Err(listed.rest);
+                listed.completeness,
+                Completeness::Unsupported(_) | Completeness::FilterIgnored
+            ) || (has_more && lookup.sorting == ChargeListTimeFilter::Unsorted));
+        if !is_refused && !has_more && listed.completeness != Completeness::Complete {
+            return Err(listed.completeness);
         }
         let charges = listed.charges.iter();
         Ok(ChangeListPage {
             charges: charges
-                .filter_map(ParsedProviderCharge::referenced_object_id)
+                .filter_map(ParsedCharge::referenced_object_id)
                 .cloned()
                 .collect(),
             rest: listed.cursor.filter(|_| has_more && !is_refused),
@@ -246,14 +241,14 @@ impl LookUpRunner<'_> {
     pub async fn list_refunds_and_disputes(
         &self,
         window: TimeWindow,
-    ) -> Result<RefundAndDisputeListResult, LookUpCompleteness> {
+    ) -> Result<RefundAndDisputeListResult, Completeness> {
         let lists = self.adapter.changes.iter();
         let pages =
-            try_join_all(lists.map(|look_up| self.read_changes(look_up, window, None))).await?;
+            try_join_all(lists.map(|lookup| self.read_changes(lookup, window, None))).await?;
         let mut changes = RefundAndDisputeListResult::default();
-        for (look_up, page) in self.adapter.changes.iter().zip(pages) {
+        for (lookup, page) in self.adapter.changes.iter().zip(pages) {
             if page.is_refused || page.rest.is_some() {
-                changes.refused.insert(look_up.name.clone());
+                changes.refused.insert(lookup.name.clone());
             }
             changes.charges.extend(page.charges);
         }

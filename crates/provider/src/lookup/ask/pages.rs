@@ -4,18 +4,18 @@ use payments::evidence::LookupTraceEntry;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Instant;
 
-use super::{LookUpCompleteness, LookUpRequestLog, LookUpRunner, no_response_outcome};
+use super::{Completeness, LookupRequestLog, LookupRunner, no_response};
 use crate::adapter::object::ProviderObjectRole;
-use crate::adapter::template::{LookUpIdKind, LookUpSkipReason};
-use crate::adapter::{LookUpDefinition, LookUpResponseShape, ProviderFilterSupport};
+use crate::adapter::template::{LookupIdKind, LookupSkipReason};
+use crate::adapter::{LookupDefinition, LookupResponseShape, ProviderFilterSupport};
 use crate::clock;
 use crate::response::page::{ParsedChargePage, request_path_with_cursor};
-use crate::response::read::ParsedProviderCharge;
+use crate::response::read::ParsedCharge;
 
 #[derive(Debug, Clone)]
-pub struct FetchedChargeList {
-    pub charges: Vec<ParsedProviderCharge>,
-    pub rest: LookUpCompleteness,
+pub struct ChargeList {
+    pub charges: Vec<ParsedCharge>,
+    pub completeness: Completeness,
     pub(super) steps: Vec<LookupTraceEntry>,
     pub(super) started_at: Instant,
     /// The page that is read next; `None` for the first.
@@ -24,11 +24,11 @@ pub struct FetchedChargeList {
     pub(super) extent: Option<TimeWindow>,
 }
 
-impl FetchedChargeList {
-    pub(super) fn starting_at_cursor(cursor: Option<String>) -> Self {
+impl ChargeList {
+    pub(super) fn starting_at(cursor: Option<String>) -> Self {
         Self {
             charges: Vec::new(),
-            rest: LookUpCompleteness::Complete,
+            completeness: Completeness::Complete,
             steps: Vec::new(),
             started_at: clock::now(),
             cursor,
@@ -40,19 +40,19 @@ impl FetchedChargeList {
 /// The condition that every charge in a list response is expected to meet. If one charge does not, the rest of the list
 /// is not read.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum ListedChargeRequirement<'q> {
+pub(super) enum ListFilter<'q> {
     Anything,
     MadeIn(Option<TimeWindow>),
-    Carrying(LookUpIdKind, &'q ProviderLookUpQuery),
+    Carrying(LookupIdKind, &'q ProviderLookUpQuery),
 }
 
-impl<'q> ListedChargeRequirement<'q> {
-    pub(super) fn for_look_up(
-        look_up: &LookUpDefinition,
+impl<'q> ListFilter<'q> {
+    pub(super) fn for_lookup(
+        lookup: &LookupDefinition,
         query: &'q ProviderLookUpQuery,
         window: Option<TimeWindow>,
     ) -> Self {
-        match (look_up.matched, look_up.support) {
+        match (lookup.matched, lookup.support) {
             (None, _) => Self::MadeIn(window),
             (Some(id), ProviderFilterSupport::Optional) => Self::Carrying(id, query),
             (Some(_), ProviderFilterSupport::Declared) => Self::Anything,
@@ -66,7 +66,7 @@ impl<'q> ListedChargeRequirement<'q> {
         }
     }
 
-    fn check_charge(self, charge: &ParsedProviderCharge) -> Result<(), LookUpCompleteness> {
+    fn check_charge(self, charge: &ParsedCharge) -> Result<(), Completeness> {
         match self {
             Self::Anything => Ok(()),
             Self::MadeIn(window) => {
@@ -82,41 +82,41 @@ impl<'q> ListedChargeRequirement<'q> {
                 if inside {
                     Ok(())
                 } else {
-                    Err(LookUpCompleteness::FilterIgnored)
+                    Err(Completeness::FilterIgnored)
                 }
             }
             Self::Carrying(id, query) if charge.matches_query_id(query, id) == Some(true) => Ok(()),
-            Self::Carrying(..) => Err(LookUpCompleteness::Unsupported(
+            Self::Carrying(..) => Err(Completeness::Unsupported(
                 "the provider ignores this filter".to_owned(),
             )),
         }
     }
 }
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Fetches a list of charges, or reuses it if it was already fetched for another payment. The list's requests are
     /// added to the lookup's trace only once.
     pub(super) async fn fetch_list_cached(
         &mut self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         query: &ProviderLookUpQuery,
-        trace: &mut LookUpRequestLog,
-    ) -> Result<&FetchedChargeList, LookUpSkipReason> {
-        let span = self.spans.period_covering_payment(query);
+        trace: &mut LookupRequestLog,
+    ) -> Result<&ChargeList, LookupSkipReason> {
+        let span = self.periods.covering(query);
         let key = (
             self.account.clone(),
-            self.build_request_path(look_up, query, span)?,
+            self.request_path(lookup, query, span)?,
         );
         if self.cached_list(&key).is_none() {
-            let list = match (look_up.matched, span) {
-                (None, Some(span)) => Box::pin(self.list_charges_in_period(look_up, span)).await,
+            let list = match (lookup.matched, span) {
+                (None, Some(span)) => Box::pin(self.list_charges_in_period(lookup, span)).await,
                 (Some(_), _) | (_, None) => {
-                    self.list_charges_for_payment(look_up, &key.1, query).await
+                    self.list_charges_for_payment(lookup, &key.1, query).await
                 }
             };
             self.lists.insert(key.clone(), list);
         }
-        let list = self.cached_list(&key).ok_or(LookUpSkipReason::NoTime)?;
+        let list = self.cached_list(&key).ok_or(LookupSkipReason::NoTime)?;
         trace.started_at = trace.started_at.min(list.started_at);
         if !list
             .steps
@@ -131,19 +131,17 @@ impl LookUpRunner<'_> {
     /// Reads a list page by page into `list`. On an error, the pages read so far are kept.
     pub(super) async fn read_list_pages(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         target: &str,
         pages: usize,
-        wanted: ListedChargeRequirement<'_>,
-        list: &mut FetchedChargeList,
-    ) -> Result<LookUpCompleteness, LookUpCompleteness> {
-        let LookUpResponseShape::List { paging, .. } = &look_up.shape else {
-            return Err(no_response_outcome(
-                "this lookup returns one charge, not a list",
-            ));
+        wanted: ListFilter<'_>,
+        list: &mut ChargeList,
+    ) -> Result<Completeness, Completeness> {
+        let LookupResponseShape::List { paging, .. } = &lookup.shape else {
+            return Err(no_response("this lookup returns one charge, not a list"));
         };
         let paging = paging.as_ref();
-        let object = self.adapter.object_kind_by_name(&look_up.object);
+        let object = self.adapter.object_kind_by_name(&lookup.object);
         let mut seen_cursors: Vec<String> = Vec::new();
         for _ in 0..pages {
             let mut page = target.to_owned();
@@ -152,22 +150,21 @@ impl LookUpRunner<'_> {
                 seen_cursors.push(cursor);
             }
             let Some(json) = self
-                .send_request(look_up.into(), &page, &mut list.steps)
+                .send_request(lookup.into(), &page, &mut list.steps)
                 .await?
             else {
-                return Ok(LookUpCompleteness::Complete);
+                return Ok(Completeness::Complete);
             };
             let page = ParsedChargePage::from_response(
                 self.adapter,
-                look_up,
+                lookup,
                 &json,
                 wanted.required_creation_window(),
             );
-            let mut page = page.map_err(no_response_outcome)?;
+            let mut page = page.map_err(no_response)?;
             for charge in std::mem::take(&mut page.charges) {
                 // Every wrapper is kept, because it may show that a charge is somebody else's.
-                let by_time =
-                    look_up.matched.is_none() && object.role == ProviderObjectRole::Charge;
+                let by_time = lookup.matched.is_none() && object.role == ProviderObjectRole::Charge;
                 wanted.check_charge(&charge)?;
                 list.extend_covered_time_range(charge.created_at);
                 // A busy hour has thousands of unrelated charges, which are dropped. Without any
@@ -183,22 +180,22 @@ impl LookUpRunner<'_> {
                 }
             }
             let Some(paging) = paging else {
-                return Ok(LookUpCompleteness::Unpaged);
+                return Ok(Completeness::Unpaged);
             };
             let next = page.next(&json, paging, seen_cursors.last());
-            let Some(cursor) = next.map_err(no_response_outcome)? else {
-                return Ok(LookUpCompleteness::Complete);
+            let Some(cursor) = next.map_err(no_response)? else {
+                return Ok(Completeness::Complete);
             };
             if seen_cursors.contains(&cursor) {
-                return Err(no_response_outcome(
+                return Err(no_response(
                     "the provider returned the same page cursor twice",
                 ));
             }
             list.cursor = Some(cursor);
         }
-        Err(match look_up.matched {
-            None => LookUpCompleteness::TooLong(pages),
-            Some(_) => no_response_outcome(format!("the list was cut off after {pages} pages")),
+        Err(match lookup.matched {
+            None => Completeness::TooLong(pages),
+            Some(_) => no_response(format!("the list was cut off after {pages} pages")),
         })
     }
 }

@@ -6,15 +6,15 @@ use payments::evidence::LookupTraceEntry;
 use payments::ids::ProviderRef;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 
-use super::LookUpRunner;
-use super::account_list::RefundOrDisputeListRequest;
+use super::LookupRunner;
+use super::account_list::AccountListRequest;
 use super::listing::{MAX_INDIVIDUAL_FETCHES, TYPICAL_CHECKOUT_DURATION};
-use super::request::{ProviderRequestOptions, request_path_for_provider_id};
+use super::request::{RequestOptions, path_for_id};
 use crate::adapter::Adapter;
-use crate::adapter::object::{PARENT_JSON_FIELD, ParentObjectLookUp, ProviderObjectKind};
+use crate::adapter::object::{PARENT_JSON_FIELD, ParentObjectLookup, ProviderObjectKind};
 use crate::adapter::template::AllowedIdCharacters;
 use crate::response::json::Json;
-use crate::response::read::{self, ParsedProviderCharge};
+use crate::response::read::{self, ParsedCharge};
 
 impl Adapter {
     /// Whether the parent of this kind of provider object has to be fetched, because it may hold the price or one of
@@ -25,15 +25,15 @@ impl Adapter {
     }
 }
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Adds the provider object that a charge belongs to, its parent. The parent is fetched only if the charge has one
     /// of the payment's ids but another amount, or if the charge's capture time is needed.
     pub(super) async fn add_parent_object_if_needed(
         &self,
-        charge: ParsedProviderCharge,
+        charge: ParsedCharge,
         query: &ProviderLookUpQuery,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> ParsedProviderCharge {
+    ) -> ParsedCharge {
         let differs = charge.has_any_id_of_payment(query) && charge.differs_in_amount(query);
         if differs || charge.needs_capture_time {
             self.with_parent(charge, steps).await
@@ -46,18 +46,17 @@ impl LookUpRunner<'_> {
     /// cannot be read, the charge is returned unchanged.
     pub(crate) async fn with_parent(
         &self,
-        charge: ParsedProviderCharge,
+        charge: ParsedCharge,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> ParsedProviderCharge {
+    ) -> ParsedCharge {
         let Some((parent, id)) = self.parent_object_request_if_needed(&charge) else {
             return charge;
         };
-        let Ok(target) = request_path_for_provider_id(&parent.path, &id, AllowedIdCharacters::Any)
-        else {
+        let Ok(target) = path_for_id(&parent.path, &id, AllowedIdCharacters::Any) else {
             return charge;
         };
         match self
-            .send_request(ProviderRequestOptions::default(), &target, steps)
+            .send_request(RequestOptions::default(), &target, steps)
             .await
         {
             Ok(Some(json)) if json.member_text("id") == Some(id.as_str()) => {
@@ -71,9 +70,9 @@ impl LookUpRunner<'_> {
     /// All are fetched if calibration has shown that this shop's amounts or links to payments depend on them.
     pub(super) async fn add_parents_to_charges(
         &self,
-        charges: Vec<ParsedProviderCharge>,
+        charges: Vec<ParsedCharge>,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Vec<ParsedProviderCharge> {
+    ) -> Vec<ParsedCharge> {
         let is_used = self.adapter.used_objects.contains(PARENT_JSON_FIELD);
         let listed = if is_used && charges.len() > MAX_INDIVIDUAL_FETCHES {
             self.list_parent_objects_of_charges(&charges, steps).await
@@ -100,7 +99,7 @@ impl LookUpRunner<'_> {
     /// shortly before or together with the charges.
     async fn list_parent_objects_of_charges(
         &self,
-        charges: &[ParsedProviderCharge],
+        charges: &[ParsedCharge],
         steps: &mut Vec<LookupTraceEntry>,
     ) -> BTreeMap<ProviderRef, Json> {
         let times = || charges.iter().filter_map(|one| one.created_at);
@@ -121,15 +120,13 @@ impl LookUpRunner<'_> {
         else {
             return BTreeMap::new();
         };
-        let request = RefundOrDisputeListRequest {
+        let request = AccountListRequest {
             target: &target,
             items: &list.items,
             paging: &list.paging,
             empty: &[],
         };
-        let listed = self
-            .cached_account_refunds_or_disputes(&request, steps)
-            .await;
+        let listed = self.account_list(&request, steps).await;
         let by_id = |item: &Json| Some((ProviderRef::new(item.member_text("id")?), item.clone()));
         listed.items.iter().filter_map(by_id).collect()
     }
@@ -138,8 +135,8 @@ impl LookUpRunner<'_> {
     /// charge has no parent or the parent was already added to it.
     fn parent_object_request_if_needed(
         &self,
-        charge: &ParsedProviderCharge,
-    ) -> Option<(&ParentObjectLookUp, ProviderRef)> {
+        charge: &ParsedCharge,
+    ) -> Option<(&ParentObjectLookup, ProviderRef)> {
         let parent = self
             .adapter
             .object_kind_by_name(&charge.object)
@@ -152,11 +149,7 @@ impl LookUpRunner<'_> {
         (!is_there).then(|| (parent, ProviderRef::new(id)))
     }
 
-    fn merge_parent_into_charge(
-        &self,
-        mut charge: ParsedProviderCharge,
-        parent: Json,
-    ) -> ParsedProviderCharge {
+    fn merge_parent_into_charge(&self, mut charge: ParsedCharge, parent: Json) -> ParsedCharge {
         let Some(json) = charge.source.take() else {
             return charge;
         };

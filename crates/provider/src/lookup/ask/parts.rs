@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use payments::query::TimeWindow;
 
-use super::pages::{FetchedChargeList, ListedChargeRequirement};
-use super::{LookUpCompleteness, LookUpRunner};
-use crate::adapter::LookUpDefinition;
-use crate::adapter::template::LookUpSkipReason;
+use super::pages::{ChargeList, ListFilter};
+use super::{Completeness, LookupRunner};
+use crate::adapter::LookupDefinition;
+use crate::adapter::template::LookupSkipReason;
 
 /// Separates the request path from the provider's cursor in the position of a list that takes several requests. A
 /// request never contains this character.
@@ -21,21 +21,21 @@ struct ChargeListSubrequest {
     target: String,
 }
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Lists the charges of a time window, starting at `cursor`. The listing stops at the first sub-period or merchant
     /// location that has more than `pages` pages.
     pub(crate) async fn list_of_time(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         window: TimeWindow,
         cursor: Option<String>,
         pages: usize,
-    ) -> FetchedChargeList {
-        let mut listed = FetchedChargeList::starting_at_cursor(None);
-        let parts = match self.requests_for_period(look_up, window) {
+    ) -> ChargeList {
+        let mut listed = ChargeList::starting_at(None);
+        let parts = match self.requests_for_period(lookup, window) {
             Ok(parts) => parts,
             Err(why) => {
-                listed.rest = LookUpCompleteness::NotAsked(why);
+                listed.completeness = Completeness::NotAsked(why);
                 return listed;
             }
         };
@@ -48,12 +48,12 @@ impl LookUpRunner<'_> {
             Some(nth)
         });
         for ChargeListSubrequest { window, target } in parts.iter().skip(first.unwrap_or(0)) {
-            let wanted = ListedChargeRequirement::MadeIn(Some(*window));
+            let wanted = ListFilter::MadeIn(Some(*window));
             let (Ok(rest) | Err(rest)) = self
-                .read_list_pages(look_up, target, pages, wanted, &mut listed)
+                .read_list_pages(lookup, target, pages, wanted, &mut listed)
                 .await;
-            listed.rest = listed.rest.max(rest);
-            if listed.rest > LookUpCompleteness::Unpaged {
+            listed.completeness = listed.completeness.max(rest);
+            if listed.completeness > Completeness::Unpaged {
                 let cursor = listed.cursor.take();
                 listed.cursor = cursor.map(|cursor| format!("{target}{CURSOR_SEPARATOR}{cursor}"));
                 break;
@@ -72,16 +72,16 @@ impl LookUpRunner<'_> {
     /// newest sub-period first.
     fn requests_for_period(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         window: TimeWindow,
-    ) -> Result<Vec<ChargeListSubrequest>, LookUpSkipReason> {
+    ) -> Result<Vec<ChargeListSubrequest>, LookupSkipReason> {
         let mut paths = Vec::new();
-        if look_up.location_parameter.is_none() || self.adapter.locations.is_empty() {
-            paths.push(look_up.path.clone());
+        if lookup.location_parameter.is_none() || self.adapter.locations.is_empty() {
+            paths.push(lookup.path.clone());
         }
-        if let Some(parameter) = &look_up.location_parameter {
+        if let Some(parameter) = &lookup.location_parameter {
             for location in self.adapter.locations.union(&self.locations) {
-                let mut path = look_up.path.clone();
+                let mut path = lookup.path.clone();
                 path.add_parameter(parameter, location);
                 paths.push(path);
             }
@@ -89,7 +89,7 @@ impl LookUpRunner<'_> {
         let mut parts = Vec::new();
         let mut unread = Some(window);
         while let Some(rest) = unread {
-            let (window, older) = split_off_newest_request_period(look_up, rest);
+            let (window, older) = split_off_newest(lookup, rest);
             unread = older;
             for path in &paths {
                 let target = path.fill_for_period(window)?;
@@ -102,11 +102,11 @@ impl LookUpRunner<'_> {
 
 /// Splits a period into its newest part that is short enough for one provider request, and the older remainder if there
 /// is one.
-pub(super) fn split_off_newest_request_period(
-    look_up: &LookUpDefinition,
+pub(super) fn split_off_newest(
+    lookup: &LookupDefinition,
     window: TimeWindow,
 ) -> (TimeWindow, Option<TimeWindow>) {
-    let cut = look_up
+    let cut = lookup
         .longest_period
         .map(|longest| longest.before(window.to));
     match cut.filter(|cut| *cut > window.from) {

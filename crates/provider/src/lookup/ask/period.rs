@@ -11,10 +11,10 @@ use payments::evidence::{LookupSubject, LookupTraceEntry, ResponseUse};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::{Instant, Seconds, age};
 
-use super::pages::FetchedChargeList;
-use super::together::{MAX_CONCURRENT_LOOK_UPS, SearchesToPrefetch};
-use super::{LookUpCompleteness, LookUpRunner};
-use crate::adapter::{ChargeListTimeFilter, LookUpDefinition};
+use super::pages::ChargeList;
+use super::together::{MAX_CONCURRENT_LOOKUPS, SearchesToPrefetch};
+use super::{Completeness, LookupRunner};
+use crate::adapter::{ChargeListTimeFilter, LookupDefinition};
 use crate::clock;
 use crate::lookup::reply::AttemptPeriodListing;
 use crate::lookup::window::ChargeListPeriod;
@@ -31,10 +31,10 @@ const MAX_PAGES_PER_LIST: usize = 2_000;
 /// One time slice of a period, and the charges that have been listed for it so far.
 struct PeriodSlice {
     window: TimeWindow,
-    listed: FetchedChargeList,
+    listed: ChargeList,
 }
 
-impl FetchedChargeList {
+impl ChargeList {
     pub(super) fn extend_covered_time_range(&mut self, at: Option<Instant>) {
         let Some(at) = at else { return };
         let extent = self.extent.get_or_insert(TimeWindow { from: at, to: at });
@@ -43,14 +43,14 @@ impl FetchedChargeList {
     }
 
     fn has_more_pages(&self) -> bool {
-        matches!(self.rest, LookUpCompleteness::TooLong(_))
+        matches!(self.completeness, Completeness::TooLong(_))
     }
 
     /// Appends the pages of `next`, which continue this list.
     fn append_pages(&mut self, mut next: Self) {
         self.charges.append(&mut next.charges);
         self.steps.append(&mut next.steps);
-        self.rest = next.rest;
+        self.completeness = next.completeness;
         self.cursor = next.cursor;
     }
 }
@@ -67,52 +67,52 @@ impl PeriodSlice {
     }
 }
 
-impl<'a> LookUpRunner<'a> {
+impl<'a> LookupRunner<'a> {
     pub(super) async fn list_charges_in_period(
         &mut self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         span: ChargeListPeriod,
-    ) -> FetchedChargeList {
+    ) -> ChargeList {
         let window = span.window;
         let period = (self.account.clone(), window.from);
         if self.cut_short.contains(&period) {
-            return self.list_of_time(look_up, window, None, 1).await;
+            return self.list_of_time(lookup, window, None, 1).await;
         }
         let one = self.limits.pages;
         let budget = one
             .saturating_mul(span.records)
             .min(MAX_PAGES_PER_LIST.max(one));
         let in_a_row = if budget < PARALLEL_SLICE_COUNT * 2
-            || look_up.sorting == ChargeListTimeFilter::NewestFirst
+            || lookup.sorting == ChargeListTimeFilter::NewestFirst
         {
             budget
         } else {
             INITIAL_SEQUENTIAL_PAGES
         };
-        let mut first = self.list_of_time(look_up, window, None, in_a_row).await;
+        let mut first = self.list_of_time(lookup, window, None, in_a_row).await;
         if !first.has_more_pages() || in_a_row == budget {
             return first;
         }
         let queries = self.queries;
         let is_covered = |query: &&ProviderLookUpQuery| {
-            query.account == self.account && self.spans.period_covering_payment(query) == Some(span)
+            query.account == self.account && self.periods.covering(query) == Some(span)
         };
         let covered: Vec<&ProviderLookUpQuery> = queries.iter().filter(is_covered).collect();
-        let own = self.new_runner_for_account(self.account.clone());
+        let own = self.for_account(self.account.clone());
         let searching = self.prefetch_searches(&covered, SearchesToPrefetch::All);
         let (mut slices, mut searched) = join(
-            own.read_first_page_per_time_slice(look_up, window),
+            own.read_first_page_per_time_slice(lookup, window),
             searching,
         )
         .await;
         self.lists.append(&mut searched);
         if slices
             .iter()
-            .any(|slice| slice.listed.rest == LookUpCompleteness::FilterIgnored)
+            .any(|slice| slice.listed.completeness == Completeness::FilterIgnored)
         {
             // The provider does not filter so finely, so the list is read as a whole.
             let rest = self
-                .list_of_time(look_up, window, first.cursor.take(), budget - in_a_row)
+                .list_of_time(lookup, window, first.cursor.take(), budget - in_a_row)
                 .await;
             first.append_pages(rest);
             return mark_truncated_at_page_limit(first, budget);
@@ -128,10 +128,10 @@ impl<'a> LookUpRunner<'a> {
             self.cut_short.insert(period);
             let mut list = merge_time_slice_lists(first, slices);
             let pages = list.steps.len();
-            list.rest = list.rest.max(LookUpCompleteness::TooLong(pages));
+            list.completeness = list.completeness.max(Completeness::TooLong(pages));
             return summarize_page_requests_in_trace(list, in_a_row);
         }
-        own.read_remaining_time_slice_pages(look_up, &mut slices, budget - PARALLEL_SLICE_COUNT)
+        own.read_remaining_time_slice_pages(lookup, &mut slices, budget - PARALLEL_SLICE_COUNT)
             .await;
         summarize_page_requests_in_trace(
             mark_truncated_at_page_limit(merge_time_slice_lists(first, slices), budget),
@@ -143,7 +143,7 @@ impl<'a> LookUpRunner<'a> {
     /// is missed.
     async fn read_first_page_per_time_slice(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         window: TimeWindow,
     ) -> Vec<PeriodSlice> {
         let count = u64::try_from(PARALLEL_SLICE_COUNT).unwrap_or(1);
@@ -164,7 +164,7 @@ impl<'a> LookUpRunner<'a> {
             reads.push(async move {
                 PeriodSlice {
                     window,
-                    listed: self.list_of_time(look_up, window, None, 1).await,
+                    listed: self.list_of_time(lookup, window, None, 1).await,
                 }
             });
         }
@@ -174,12 +174,12 @@ impl<'a> LookUpRunner<'a> {
     /// Reads further pages until every time slice has ended, one has failed, or `budget` more pages were read.
     async fn read_remaining_time_slice_pages(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         slices: &mut [PeriodSlice],
         mut budget: usize,
     ) {
         let is_sound = |slice: &PeriodSlice| {
-            slice.listed.has_more_pages() || slice.listed.rest == LookUpCompleteness::Complete
+            slice.listed.has_more_pages() || slice.listed.completeness == Completeness::Complete
         };
         while budget > 0 && slices.iter().all(is_sound) {
             let open = slices
@@ -193,7 +193,7 @@ impl<'a> LookUpRunner<'a> {
             for slice in open {
                 reads.push(async move {
                     let next = self
-                        .list_of_time(look_up, slice.window, slice.listed.cursor.take(), pages)
+                        .list_of_time(lookup, slice.window, slice.listed.cursor.take(), pages)
                         .await;
                     let read = next.steps.len().max(1);
                     slice.listed.append_pages(next);
@@ -222,12 +222,12 @@ impl<'a> LookUpRunner<'a> {
                 return false;
             };
             stored.push(async move {
-                let found = self.fetch_object_by_provider_id(id, &mut Vec::new()).await;
+                let found = self.fetch_by_id(id, &mut Vec::new()).await;
                 matches!(found, Ok(Some(charge)) if charge.class.has_ever_moved_money())
             });
         }
         let found: Vec<bool> = stream::iter(stored)
-            .buffer_unordered(MAX_CONCURRENT_LOOK_UPS)
+            .buffer_unordered(MAX_CONCURRENT_LOOKUPS)
             .collect()
             .await;
         !found.contains(&false)
@@ -240,22 +240,16 @@ impl<'a> LookUpRunner<'a> {
             self.cut_short.contains(&period)
         };
         self.attempt_period == AttemptPeriodListing::Skip
-            || self
-                .spans
-                .period_covering_payment(query)
-                .is_some_and(is_cut_short)
+            || self.periods.covering(query).is_some_and(is_cut_short)
     }
 }
 
 /// Merges the first pages of a charge list with the time slices that were read in parallel. An object that appears more
 /// than once is kept in the version that was read last.
-fn merge_time_slice_lists(
-    mut first: FetchedChargeList,
-    slices: Vec<PeriodSlice>,
-) -> FetchedChargeList {
-    first.rest = LookUpCompleteness::Complete;
+fn merge_time_slice_lists(mut first: ChargeList, slices: Vec<PeriodSlice>) -> ChargeList {
+    first.completeness = Completeness::Complete;
     for PeriodSlice { mut listed, .. } in slices {
-        first.rest = first.rest.max(listed.rest);
+        first.completeness = first.completeness.max(listed.completeness);
         first.charges.append(&mut listed.charges);
         first.steps.append(&mut listed.steps);
     }
@@ -267,16 +261,16 @@ fn merge_time_slice_lists(
     first
 }
 
-fn mark_truncated_at_page_limit(mut list: FetchedChargeList, pages: usize) -> FetchedChargeList {
+fn mark_truncated_at_page_limit(mut list: ChargeList, pages: usize) -> ChargeList {
     if list.has_more_pages() {
-        list.rest = LookUpCompleteness::TooLong(pages);
+        list.completeness = Completeness::TooLong(pages);
     }
     list
 }
 
 /// Replaces the successful requests after the first `kept` by one summary line in the trace, because hundreds of them
 /// would not fit into a stored provider lookup.
-fn summarize_page_requests_in_trace(mut list: FetchedChargeList, kept: usize) -> FetchedChargeList {
+fn summarize_page_requests_in_trace(mut list: ChargeList, kept: usize) -> ChargeList {
     let later = list.steps.split_off(kept.min(list.steps.len()));
     let (read, failed): (Vec<LookupTraceEntry>, Vec<LookupTraceEntry>) = later
         .into_iter()

@@ -8,13 +8,13 @@ use futures_util::stream::{self, StreamExt as _};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
 
-use super::pages::FetchedChargeList;
-use super::together::{ChargeListCache, MAX_CONCURRENT_LOOK_UPS};
-use super::{LookUpCompleteness, LookUpRunner};
-use crate::adapter::template::LookUpIdKind;
+use super::pages::ChargeList;
+use super::together::{ChargeListCache, MAX_CONCURRENT_LOOKUPS};
+use super::{Completeness, LookupRunner};
+use crate::adapter::template::LookupIdKind;
 use crate::adapter::{
-    ChargeListTimeFilter, ListedChargeDetail, LookUpConsistency, LookUpDefinition,
-    LookUpResponseShape,
+    ChargeListTimeFilter, ListedChargeDetail, LookupConsistency, LookupDefinition,
+    LookupResponseShape,
 };
 
 /// The minimum number of charges for which pages of the provider's list are prefetched. With fewer charges, each is
@@ -28,25 +28,23 @@ const CHARGES_PER_PREFETCH_GROUP: usize = 12;
 /// The length of the period that is listed to prefetch a known charge. The period ends at the time of that charge.
 const PREFETCH_PERIOD_BEFORE_CHARGE: Seconds = Seconds(30 * 86_400);
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Reads the pages of the provider's charge list that contain the charges to be looked up, so that these need no
     /// request by id. Each query must have the id and time of its charge.
     pub async fn prefetch_known_charges(&mut self) {
         let adapter = self.adapter;
-        let is_current = |list: &&LookUpDefinition| {
-            list.consistency == LookUpConsistency::Strong
+        let is_current = |list: &&LookupDefinition| {
+            list.consistency == LookupConsistency::Strong
                 && list.detail == ListedChargeDetail::Whole
                 && list.sorting == ChargeListTimeFilter::Filtered
                 && list.longest_period.is_none()
         };
         let by_id = adapter.look_ups.iter().find(|one| {
-            one.matched == Some(LookUpIdKind::ProviderRef)
+            one.matched == Some(LookupIdKind::ProviderRef)
                 && one.object.is_empty()
-                && one.shape == LookUpResponseShape::One
+                && one.shape == LookupResponseShape::One
         });
-        let list = adapter
-            .look_up_listing_objects_by_time(&adapter.main)
-            .filter(is_current);
+        let list = adapter.list_by_time(&adapter.main).filter(is_current);
         let (Some(list), Some(by_id), true) =
             (list, by_id, self.queries.len() >= MIN_CHARGES_TO_PREFETCH)
         else {
@@ -57,8 +55,7 @@ impl LookUpRunner<'_> {
         let mut reads = Vec::new();
         for of_account in wanted.chunk_by(|one, next| one.account == next.account) {
             for neighbours in of_account.chunks(CHARGES_PER_PREFETCH_GROUP) {
-                let own = self
-                    .new_runner_for_account(neighbours.first().and_then(|one| one.account.clone()));
+                let own = self.for_account(neighbours.first().and_then(|one| one.account.clone()));
                 reads.push(async move {
                     own.fetch_list_pages_with_charges(list, by_id, neighbours)
                         .await
@@ -66,7 +63,7 @@ impl LookUpRunner<'_> {
             }
         }
         let found: Vec<ChargeListCache> = stream::iter(reads)
-            .buffer_unordered(MAX_CONCURRENT_LOOK_UPS)
+            .buffer_unordered(MAX_CONCURRENT_LOOKUPS)
             .collect()
             .await;
         self.shared = Arc::new(found.into_iter().flatten().collect());
@@ -76,14 +73,14 @@ impl LookUpRunner<'_> {
     /// `wanted` is sorted newest first.
     async fn fetch_list_pages_with_charges(
         &self,
-        list: &LookUpDefinition,
-        by_id: &LookUpDefinition,
+        list: &LookupDefinition,
+        by_id: &LookupDefinition,
         wanted: &[&ProviderLookUpQuery],
     ) -> ChargeListCache {
         let key = |query: &ProviderLookUpQuery| {
             Some((
                 self.account.clone(),
-                self.build_request_path(by_id, query, None).ok()?,
+                self.request_path(by_id, query, None).ok()?,
             ))
         };
         let mut found = ChargeListCache::new();
@@ -101,11 +98,11 @@ impl LookUpRunner<'_> {
                 let mut charges = page.charges.iter();
                 let charge = charges.find(|one| one.own_id == query.provider_ref);
                 if let Some((key, charge)) = key(query).zip(charge) {
-                    let own = FetchedChargeList {
+                    let own = ChargeList {
                         charges: vec![charge.clone()],
-                        rest: LookUpCompleteness::Complete,
+                        completeness: Completeness::Complete,
                         steps: page.steps.clone(),
-                        ..FetchedChargeList::starting_at_cursor(None)
+                        ..ChargeList::starting_at(None)
                     };
                     found.insert(key, own);
                 }

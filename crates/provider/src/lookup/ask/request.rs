@@ -8,73 +8,73 @@ use payments::evidence::{LookupSubject, LookupTraceEntry, ResponseUse};
 use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 
-use super::{LookUpCompleteness, LookUpRunner, no_response_outcome};
+use super::{Completeness, LookupRunner, no_response};
 use crate::adapter::requests::describe_status_query;
 use crate::adapter::template::{
-    AllowedIdCharacters, LookUpIdKind, LookUpSkipReason, RequestPathTemplate,
+    AllowedIdCharacters, LookupIdKind, LookupSkipReason, RequestPathTemplate,
 };
-use crate::adapter::{LookUpConsistency, LookUpDefinition, NotFoundPattern, ProviderFilterSupport};
+use crate::adapter::{LookupConsistency, LookupDefinition, NotFoundPattern, ProviderFilterSupport};
 use crate::lookup::window::ChargeListPeriod;
 use crate::response::answer::classify_response;
 use crate::response::json::{Json, JsonPointer};
 use crate::transport::breaker::Unanswered;
-use crate::transport::get_only::{LookUpRequestKind, PacedRequest};
+use crate::transport::get_only::{LookupRequestKind, PacedRequest};
 
 /// The options of one provider request, such as the special meanings that a response other than 200 may have.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct ProviderRequestOptions<'l> {
+pub(super) struct RequestOptions<'l> {
     pub(super) absent: &'l [NotFoundPattern],
     pub(super) support: ProviderFilterSupport,
-    pub(super) consistency: Option<LookUpConsistency>,
-    pub(super) call: LookUpRequestKind,
+    pub(super) consistency: Option<LookupConsistency>,
+    pub(super) call: LookupRequestKind,
     pub(super) headers: Option<&'l HeaderMap>,
 }
 
-impl<'l> From<&'l LookUpDefinition> for ProviderRequestOptions<'l> {
-    fn from(look_up: &'l LookUpDefinition) -> Self {
+impl<'l> From<&'l LookupDefinition> for RequestOptions<'l> {
+    fn from(lookup: &'l LookupDefinition) -> Self {
         Self {
-            absent: &look_up.absent,
-            support: look_up.support,
-            consistency: Some(look_up.consistency),
-            call: LookUpRequestKind::Get,
-            headers: Some(&look_up.headers),
+            absent: &lookup.absent,
+            support: lookup.support,
+            consistency: Some(lookup.consistency),
+            call: LookupRequestKind::Get,
+            headers: Some(&lookup.headers),
         }
     }
 }
 
-impl LookUpRunner<'_> {
+impl LookupRunner<'_> {
     /// Builds the path and query string of a lookup's request for a payment.
-    pub(super) fn build_request_path(
+    pub(super) fn request_path(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         query: &ProviderLookUpQuery,
         span: Option<ChargeListPeriod>,
-    ) -> Result<String, LookUpSkipReason> {
-        let fields = &self.adapter.object_kind_by_name(&look_up.object).fields;
-        let link = look_up.matched.and_then(LookUpIdKind::merchant_id_kind);
+    ) -> Result<String, LookupSkipReason> {
+        let fields = &self.adapter.object_kind_by_name(&lookup.object).fields;
+        let link = lookup.matched.and_then(LookupIdKind::merchant_id_kind);
         let link = link.and_then(|target| fields.merchant_id_field(target));
-        let path = look_up
+        let path = lookup
             .path
             .fill_metadata_key(link.and_then(JsonPointer::metadata_key));
-        let ids = |id: LookUpIdKind| id.id_value_of_payment(query, self.adapter.key_encoding);
-        path.fill_placeholders(ids, span.map(|span| span.window), look_up.values)
+        let ids = |id: LookupIdKind| id.id_value_of_payment(query, self.adapter.key_encoding);
+        path.fill_placeholders(ids, span.map(|span| span.window), lookup.values)
     }
 
     /// Sends one request. Returns `None` if the provider says that there is no such object.
     pub(super) async fn send_request(
         &self,
-        expected: ProviderRequestOptions<'_>,
+        expected: RequestOptions<'_>,
         target: &str,
         steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<Option<Json>, LookUpCompleteness> {
+    ) -> Result<Option<Json>, Completeness> {
         let asked = match expected.call {
-            LookUpRequestKind::Get => format!("GET {target}"),
-            LookUpRequestKind::Status(query, _) => describe_status_query(query, target),
+            LookupRequestKind::Get => format!("GET {target}"),
+            LookupRequestKind::Status(query, _) => describe_status_query(query, target),
         };
         let account = match (&self.adapter.account_header, &self.account) {
             (Some(header), Some(account)) => Some((header, account.as_str())),
             (None, Some(_)) => {
-                return Err(no_response_outcome(
+                return Err(no_response(
                     "the mapping has `provider_account`, but the adapter has no `account_header`",
                 ));
             }
@@ -105,7 +105,7 @@ impl LookUpRunner<'_> {
                     request_id: None,
                     ..LookupTraceEntry::default()
                 });
-                return Err(LookUpCompleteness::NoResponse {
+                return Err(Completeness::NoResponse {
                     why,
                     retry_after_s,
                     status: None,
@@ -145,10 +145,10 @@ impl LookUpRunner<'_> {
             matches!(reply.status, 400..=499 | 501) && !matches!(reply.status, 401 | 408 | 429);
         answer.map_err(|why| match expected.support {
             ProviderFilterSupport::Optional if rejected => {
-                LookUpCompleteness::Unsupported(format!("the provider rejects this filter ({why})"))
+                Completeness::Unsupported(format!("the provider rejects this filter ({why})"))
             }
             ProviderFilterSupport::Optional | ProviderFilterSupport::Declared => {
-                LookUpCompleteness::NoResponse {
+                Completeness::NoResponse {
                     why,
                     retry_after_s,
                     status: Some(reply.status),
@@ -158,12 +158,12 @@ impl LookUpRunner<'_> {
     }
 }
 
-pub(super) fn request_path_for_provider_id(
+pub(super) fn path_for_id(
     path: &RequestPathTemplate,
     id: &ProviderRef,
     values: AllowedIdCharacters,
-) -> Result<String, LookUpCompleteness> {
-    let ids = |wanted| (wanted == LookUpIdKind::ProviderRef).then(|| id.as_str().to_owned());
+) -> Result<String, Completeness> {
+    let ids = |wanted| (wanted == LookupIdKind::ProviderRef).then(|| id.as_str().to_owned());
     path.fill_placeholders(ids, None, values)
-        .map_err(LookUpCompleteness::NotAsked)
+        .map_err(Completeness::NotAsked)
 }

@@ -2,20 +2,20 @@
 
 use payments::evidence::ObservedCharge;
 
-use crate::adapter::template::LookUpSkipReason;
+use crate::adapter::template::LookupSkipReason;
 
 /// The charges that one lookup of a provider adapter returned, and whether there may be more.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LookUpResponse {
+pub struct LookupResponse {
     /// The charges that were found and may belong to the payment being looked up.
-    pub hits: Vec<ObservedCharge>,
+    pub charges: Vec<ObservedCharge>,
     /// Whether the provider may have other matching charges besides those in `hits`.
-    pub rest: LookUpCompleteness,
+    pub completeness: Completeness,
 }
 
 /// How complete the result of a lookup is. Later variants are worse.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum LookUpCompleteness {
+pub enum Completeness {
     /// The lookup missed nothing: the provider has no other charges with the requested id or in the requested period.
     Complete,
     /// The adapter declares no paging, so the list may be incomplete.
@@ -32,20 +32,20 @@ pub enum LookUpCompleteness {
         /// The HTTP status, if a response arrived.
         status: Option<u16>,
     },
-    NotAsked(LookUpSkipReason),
+    NotAsked(LookupSkipReason),
     /// The provider rejected or ignored the filter of an optional lookup, as the text explains.
     Unsupported(String),
 }
 
-pub fn no_response_outcome(why: impl Into<String>) -> LookUpCompleteness {
-    LookUpCompleteness::NoResponse {
+pub fn no_response(why: impl Into<String>) -> Completeness {
+    Completeness::NoResponse {
         why: why.into(),
         retry_after_s: None,
         status: None,
     }
 }
 
-impl LookUpCompleteness {
+impl Completeness {
     /// Returns the reason why a request has no complete result.
     pub fn into_reason(self) -> String {
         match self {

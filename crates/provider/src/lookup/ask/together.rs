@@ -8,22 +8,22 @@ use futures_util::stream::{self, StreamExt as _};
 use payments::ids::ProviderAccount;
 use payments::query::ProviderLookUpQuery;
 
-use super::pages::{FetchedChargeList, ListedChargeRequirement};
-use super::{LookUpCompleteness, LookUpRequestLog, LookUpRunner};
-use crate::adapter::template::{self, LookUpIdKind};
-use crate::adapter::{LookUpConsistency, LookUpDefinition, LookUpResponseShape};
+use super::pages::{ChargeList, ListFilter};
+use super::{Completeness, LookupRequestLog, LookupRunner};
+use crate::adapter::template::{self, LookupIdKind};
+use crate::adapter::{LookupConsistency, LookupDefinition, LookupResponseShape};
 use crate::lookup::reply::AttemptPeriodListing;
-use crate::response::read::ParsedProviderCharge;
+use crate::response::read::ParsedCharge;
 use crate::transport::get_only::OnRateLimit;
 use crate::transport::rate_limit::MultiIdSearchSyntax;
 
 /// The number of lookups or searches that run at the same time.
-pub const MAX_CONCURRENT_LOOK_UPS: usize = 12;
+pub const MAX_CONCURRENT_LOOKUPS: usize = 12;
 
 /// The key of a cached list: the provider account and the request that fetched the list.
 pub(super) type ListCacheKey = (Option<ProviderAccount>, String);
 
-pub(super) type ChargeListCache = BTreeMap<ListCacheKey, FetchedChargeList>;
+pub(super) type ChargeListCache = BTreeMap<ListCacheKey, ChargeList>;
 
 /// Selects which provider searches are sent in advance for a batch of payments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,20 +38,20 @@ pub(super) enum SearchesToPrefetch {
 #[derive(Clone)]
 struct PaymentSearch<'a> {
     key: ListCacheKey,
-    look_up: &'a LookUpDefinition,
+    lookup: &'a LookupDefinition,
     query: &'a ProviderLookUpQuery,
 }
 
-impl<'a> LookUpRunner<'a> {
+impl<'a> LookupRunner<'a> {
     /// Returns a separate lookup runner for concurrent requests, which shares the prefetched charge lists.
-    pub fn new_runner_for_account(&self, account: Option<ProviderAccount>) -> Self {
+    pub fn for_account(&self, account: Option<ProviderAccount>) -> Self {
         Self {
             queries: self.queries,
             adapter: self.adapter,
             client: self.client,
             on_rate_limit: OnRateLimit::Retry,
             limits: self.limits,
-            spans: Arc::clone(&self.spans),
+            periods: Arc::clone(&self.periods),
             attempt_period: self.attempt_period,
             deadline: self.deadline,
             account,
@@ -65,7 +65,7 @@ impl<'a> LookUpRunner<'a> {
         }
     }
 
-    pub(super) fn cached_list(&self, key: &ListCacheKey) -> Option<&FetchedChargeList> {
+    pub(super) fn cached_list(&self, key: &ListCacheKey) -> Option<&ChargeList> {
         self.lists.get(key).or_else(|| self.shared.get(key))
     }
 
@@ -76,20 +76,20 @@ impl<'a> LookUpRunner<'a> {
         let adapter = self.adapter;
         for query in queries {
             let is_shared = self
-                .spans
-                .period_covering_payment(query)
+                .periods
+                .covering(query)
                 .is_some_and(|span| span.records > 1);
             if !is_shared || self.attempt_period == AttemptPeriodListing::Skip {
                 continue;
             }
             self.account.clone_from(&query.account);
-            for look_up in &adapter.look_ups {
-                if look_up.matched.is_none()
-                    && adapter.should_send_look_up(look_up, query.provider_ref.as_ref())
+            for lookup in &adapter.look_ups {
+                if lookup.matched.is_none()
+                    && adapter.should_send(lookup, query.provider_ref.as_ref())
                 {
                     // A lookup that cannot be sent is reported when its payment's turn comes.
                     let _ = self
-                        .fetch_list_cached(look_up, query, &mut LookUpRequestLog::new())
+                        .fetch_list_cached(lookup, query, &mut LookupRequestLog::new())
                         .await;
                 }
             }
@@ -105,29 +105,25 @@ impl<'a> LookUpRunner<'a> {
     /// Fetches all pages of the provider's list of the charges that carry one of a payment's ids.
     pub(super) async fn list_charges_for_payment(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         target: &str,
         query: &ProviderLookUpQuery,
-    ) -> FetchedChargeList {
-        self.read_whole_list(
-            look_up,
-            target,
-            ListedChargeRequirement::for_look_up(look_up, query, None),
-        )
-        .await
+    ) -> ChargeList {
+        self.read_whole_list(lookup, target, ListFilter::for_lookup(lookup, query, None))
+            .await
     }
 
     async fn read_whole_list(
         &self,
-        look_up: &LookUpDefinition,
+        lookup: &LookupDefinition,
         target: &str,
-        wanted: ListedChargeRequirement<'_>,
-    ) -> FetchedChargeList {
-        let mut list = FetchedChargeList::starting_at_cursor(None);
+        wanted: ListFilter<'_>,
+    ) -> ChargeList {
+        let mut list = ChargeList::starting_at(None);
         let (Ok(rest) | Err(rest)) = self
-            .read_list_pages(look_up, target, self.limits.pages, wanted, &mut list)
+            .read_list_pages(lookup, target, self.limits.pages, wanted, &mut list)
             .await;
-        list.rest = rest;
+        list.completeness = rest;
         list
     }
 
@@ -137,18 +133,18 @@ impl<'a> LookUpRunner<'a> {
         query: &'a ProviderLookUpQuery,
     ) -> Vec<PaymentSearch<'a>> {
         let adapter = self.adapter;
-        let applies = |look_up: &&LookUpDefinition| {
-            !matches!(look_up.matched, None | Some(LookUpIdKind::ProviderRef))
-                && matches!(look_up.shape, LookUpResponseShape::List { .. })
-                && adapter.should_send_look_up(look_up, query.provider_ref.as_ref())
+        let applies = |lookup: &&LookupDefinition| {
+            !matches!(lookup.matched, None | Some(LookupIdKind::ProviderRef))
+                && matches!(lookup.shape, LookupResponseShape::List { .. })
+                && adapter.should_send(lookup, query.provider_ref.as_ref())
         };
-        let search = |look_up| {
+        let search = |lookup| {
             let target = self
-                .build_request_path(look_up, query, self.spans.period_covering_payment(query))
+                .request_path(lookup, query, self.periods.covering(query))
                 .ok()?;
             Some(PaymentSearch {
                 key: (query.account.clone(), target),
-                look_up,
+                lookup,
                 query,
             })
         };
@@ -161,10 +157,7 @@ impl<'a> LookUpRunner<'a> {
     }
 
     /// Returns the cached results of those charge searches for a payment that have already been sent.
-    pub(super) fn cached_search_results(
-        &self,
-        query: &'a ProviderLookUpQuery,
-    ) -> Vec<&FetchedChargeList> {
+    pub(super) fn cached_search_results(&self, query: &'a ProviderLookUpQuery) -> Vec<&ChargeList> {
         let searches = self.search_requests_for_payment(query);
         searches
             .iter()
@@ -184,7 +177,7 @@ impl<'a> LookUpRunner<'a> {
             .map(|query| self.search_requests_for_payment(query))
             .collect();
         let mut lists = ChargeListCache::new();
-        for look_up in &self.adapter.look_ups {
+        for lookup in &self.adapter.look_ups {
             let result = |search: &PaymentSearch<'a>| {
                 self.cached_list(&search.key).or(lists.get(&search.key))
             };
@@ -196,10 +189,10 @@ impl<'a> LookUpRunner<'a> {
             };
             let mut wanted = BTreeMap::new();
             for of_payment in &searches {
-                let is_needed = look_up.matched == Some(LookUpIdKind::Order)
+                let is_needed = lookup.matched == Some(LookupIdKind::Order)
                     || !of_payment.iter().any(found_paid);
                 let due = of_payment.iter().filter(|search| {
-                    is_needed && std::ptr::eq(search.look_up, look_up) && result(search).is_none()
+                    is_needed && std::ptr::eq(search.lookup, lookup) && result(search).is_none()
                 });
                 wanted.extend(due.map(|search| (search.key.clone(), search.clone())));
             }
@@ -218,22 +211,22 @@ impl<'a> LookUpRunner<'a> {
             combined.push(self.run_combined_search(target, group));
         }
         let found: Vec<ChargeListCache> = stream::iter(combined)
-            .buffer_unordered(MAX_CONCURRENT_LOOK_UPS)
+            .buffer_unordered(MAX_CONCURRENT_LOOKUPS)
             .collect()
             .await;
         let mut lists: ChargeListCache = found.into_iter().flatten().collect();
         let mut alone = Vec::new();
-        for (key, PaymentSearch { look_up, query, .. }) in wanted {
+        for (key, PaymentSearch { lookup, query, .. }) in wanted {
             if which == SearchesToPrefetch::All && !lists.contains_key(&key) {
-                let own = self.new_runner_for_account(key.0.clone());
+                let own = self.for_account(key.0.clone());
                 alone.push(async move {
-                    let list = own.list_charges_for_payment(look_up, &key.1, query).await;
+                    let list = own.list_charges_for_payment(lookup, &key.1, query).await;
                     (key, list)
                 });
             }
         }
-        let found: Vec<(ListCacheKey, FetchedChargeList)> = stream::iter(alone)
-            .buffer_unordered(MAX_CONCURRENT_LOOK_UPS)
+        let found: Vec<(ListCacheKey, ChargeList)> = stream::iter(alone)
+            .buffer_unordered(MAX_CONCURRENT_LOOKUPS)
             .collect()
             .await;
         lists.extend(found);
@@ -250,11 +243,11 @@ impl<'a> LookUpRunner<'a> {
         };
         let mut alike: BTreeMap<_, Vec<(&str, &PaymentSearch<'a>)>> = BTreeMap::new();
         for ((account, target), search) in wanted {
-            if search.look_up.consistency == LookUpConsistency::Search
+            if search.lookup.consistency == LookupConsistency::Search
                 && let Some((before, value, after)) =
                     split_url_around_search_parameter(target, any_of)
             {
-                let kind = (account, &search.look_up.name, before, after);
+                let kind = (account, &search.lookup.name, before, after);
                 alike.entry(kind).or_default().push((value, search));
             }
         }
@@ -283,21 +276,21 @@ impl<'a> LookUpRunner<'a> {
     ) -> ChargeListCache {
         let Some((first, id)) = group
             .first()
-            .and_then(|first| Some((first, first.look_up.matched?)))
+            .and_then(|first| Some((first, first.lookup.matched?)))
         else {
             return ChargeListCache::new();
         };
-        let own = self.new_runner_for_account(first.key.0.clone());
+        let own = self.for_account(first.key.0.clone());
         let mut all = own
-            .read_whole_list(first.look_up, &target, ListedChargeRequirement::Anything)
+            .read_whole_list(first.lookup, &target, ListFilter::Anything)
             .await;
         let charges = std::mem::take(&mut all.charges);
-        let is_asked_for = |charge: &ParsedProviderCharge| {
+        let is_asked_for = |charge: &ParsedCharge| {
             group
                 .iter()
                 .any(|one| charge.matches_query_id(one.query, id) == Some(true))
         };
-        if all.rest != LookUpCompleteness::Complete || !charges.iter().all(is_asked_for) {
+        if all.completeness != Completeness::Complete || !charges.iter().all(is_asked_for) {
             return ChargeListCache::new();
         }
         let mut lists = ChargeListCache::new();

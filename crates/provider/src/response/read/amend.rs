@@ -3,9 +3,9 @@
 use payments::evidence::{ChargeStatusClass, DisputeState, RefundState};
 use payments::query::ProviderLookUpQuery;
 
-use super::{ParsedProviderCharge, add_missing_ids, reclassify_if_fully_refunded};
+use super::{ParsedCharge, add_missing_ids, reclassify_if_fully_refunded};
 
-impl ParsedProviderCharge {
+impl ParsedCharge {
     /// Adds what another object of the same payment knows: its provider ids, those of our own ids that this charge lacks,
     /// the subtotal, and that the payment was settled in another way.
     pub fn merge_ids_from_related_object(mut self, other: &Self) -> Self {

@@ -3,10 +3,10 @@
 use payments::ids::{OrderId, PaymentId};
 use payments::query::ProviderLookUpQuery;
 
-use super::ParsedProviderCharge;
-use crate::adapter::template::LookUpIdKind;
+use super::ParsedCharge;
+use crate::adapter::template::LookupIdKind;
 
-impl ParsedProviderCharge {
+impl ParsedCharge {
     /// Whether this charge has a different amount or currency from the payment that is looked up.
     pub fn differs_in_amount(&self, query: &ProviderLookUpQuery) -> bool {
         equal_if_both_present(query.money.as_ref(), self.money.as_ref()) == Some(false)
@@ -14,7 +14,7 @@ impl ParsedProviderCharge {
 
     /// Whether this charge carries any id of the payment that is looked up.
     pub fn has_any_id_of_payment(&self, query: &ProviderLookUpQuery) -> bool {
-        LookUpIdKind::ALL
+        LookupIdKind::ALL
             .into_iter()
             .any(|id| self.matches_query_id(query, id) == Some(true))
     }
@@ -24,7 +24,7 @@ impl ParsedProviderCharge {
     pub fn may_belong_to_payment(
         &self,
         query: &ProviderLookUpQuery,
-        matched: Option<LookUpIdKind>,
+        matched: Option<LookupIdKind>,
     ) -> bool {
         if self.has_any_id_of_payment(query) {
             return true;
@@ -37,19 +37,19 @@ impl ParsedProviderCharge {
 
     /// Whether the charge has the same `id` as the payment that is looked up. Returns `None` if either of them lacks
     /// that id.
-    pub fn matches_query_id(&self, query: &ProviderLookUpQuery, id: LookUpIdKind) -> Option<bool> {
+    pub fn matches_query_id(&self, query: &ProviderLookUpQuery, id: LookupIdKind) -> Option<bool> {
         match id {
-            LookUpIdKind::ProviderRef => query
+            LookupIdKind::ProviderRef => query
                 .provider_ref
                 .as_ref()
                 .map(|wanted| self.refs.contains(wanted)),
-            LookUpIdKind::ProviderKey => {
+            LookupIdKind::ProviderKey => {
                 equal_if_both_present(query.provider_key.as_ref(), self.provider_key.as_ref())
             }
-            LookUpIdKind::Payment => {
+            LookupIdKind::Payment => {
                 equal_if_both_present(query.payment.as_ref(), self.reference.as_ref())
             }
-            LookUpIdKind::Order => equal_if_both_present(query.order.as_ref(), self.order.as_ref()),
+            LookupIdKind::Order => equal_if_both_present(query.order.as_ref(), self.order.as_ref()),
         }
     }
 

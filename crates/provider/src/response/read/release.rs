@@ -7,7 +7,7 @@
 use payments::evidence::{ChargeAmounts, Refund, RefundState};
 use payments::time::{Seconds, age};
 
-use super::value::timestamp_at_pointer;
+use super::value::time_at;
 use crate::adapter::object::ProviderObjectKind;
 use crate::adapter::{Adapter, UncapturedAmountPolicy};
 use crate::response::json::Json;
@@ -17,7 +17,7 @@ const MAX_HOLD_RELEASE_DELAY: Seconds = Seconds(120);
 
 /// Whether the refunded amount of a response includes the released, uncaptured part of an authorisation hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ReleasedHoldInRefundedAmount {
+pub enum HoldRelease {
     NotCounted,
     Counted,
     /// The first refund is assumed to be the release of the hold: it has exactly the released amount, but the time of
@@ -25,7 +25,7 @@ pub enum ReleasedHoldInRefundedAmount {
     Assumed,
 }
 
-impl ReleasedHoldInRefundedAmount {
+impl HoldRelease {
     pub fn warning_if_refund_taken_as_release(self) -> Option<String> {
         (self == Self::Assumed).then(|| {
             "A refund of exactly the uncaptured amount counts as the release of the hold, because \
@@ -43,15 +43,15 @@ pub fn exclude_released_hold_from_refunds(
     json: &Json,
     money: &mut ChargeAmounts,
     refunds: &mut Vec<Refund>,
-) -> ReleasedHoldInRefundedAmount {
+) -> HoldRelease {
     let (UncapturedAmountPolicy::CountsAsRefunded, Some(taken), Some(back)) =
         (adapter.uncaptured, money.captured, money.refunded)
     else {
-        return ReleasedHoldInRefundedAmount::NotCounted;
+        return HoldRelease::NotCounted;
     };
     let rest = money.amount.saturating_sub(taken);
     if rest <= 0 || back < rest {
-        return ReleasedHoldInRefundedAmount::NotCounted;
+        return HoldRelease::NotCounted;
     }
     let made = || {
         refunds
@@ -66,23 +66,23 @@ pub fn exclude_released_hold_from_refunds(
     });
     let in_full = object.fields.refunded_in_full.as_ref();
     let release = if back > taken {
-        ReleasedHoldInRefundedAmount::Counted
+        HoldRelease::Counted
     } else if in_full.and_then(|at| json.value_at(at)) == Some(&Json::Truth(true)) {
-        ReleasedHoldInRefundedAmount::NotCounted
+        HoldRelease::NotCounted
     } else if !is_listed {
-        ReleasedHoldInRefundedAmount::Counted
+        HoldRelease::Counted
     } else if first.is_none() {
-        ReleasedHoldInRefundedAmount::NotCounted
+        HoldRelease::NotCounted
     } else {
         match first_at.zip(captured_at(adapter, object, json)) {
             Some((at, capture)) if age(capture, at) > MAX_HOLD_RELEASE_DELAY => {
-                ReleasedHoldInRefundedAmount::NotCounted
+                HoldRelease::NotCounted
             }
-            Some(_) => ReleasedHoldInRefundedAmount::Counted,
-            None => ReleasedHoldInRefundedAmount::Assumed,
+            Some(_) => HoldRelease::Counted,
+            None => HoldRelease::Assumed,
         }
     };
-    if release != ReleasedHoldInRefundedAmount::NotCounted {
+    if release != HoldRelease::NotCounted {
         money.refunded = Some(back.saturating_sub(rest));
         if let Some(first) = first {
             refunds.remove(first);
@@ -103,6 +103,5 @@ fn captured_at(
     let mut signs = parent.chain(&fields.hold_expires);
     let may_be_later = signs.any(|at| json.value_at(at).is_some());
     let paid_at = fields.paid_at.as_ref().filter(|_| !may_be_later);
-    timestamp_at_pointer(adapter, json, fields.captured_at.as_ref())
-        .or_else(|| timestamp_at_pointer(adapter, json, paid_at))
+    time_at(adapter, json, fields.captured_at.as_ref()).or_else(|| time_at(adapter, json, paid_at))
 }

@@ -35,11 +35,7 @@ pub(super) fn read_id_or_status(
     }
 }
 
-pub(super) fn timestamp_at_pointer(
-    adapter: &Adapter,
-    json: &Json,
-    at: Option<&JsonPointer>,
-) -> Option<Instant> {
+pub(super) fn time_at(adapter: &Adapter, json: &Json, at: Option<&JsonPointer>) -> Option<Instant> {
     parse_json_time(json.value_at(at?)?, adapter.utc_offset)
 }
 

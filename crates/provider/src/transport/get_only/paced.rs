@@ -5,8 +5,8 @@ use std::time::Duration;
 use reqwest::header::{HeaderMap, HeaderName};
 use tokio::time::{Instant, sleep};
 
-use super::{LookUpRequestKind, ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
-use crate::adapter::LookUpConsistency;
+use super::{LookupRequestKind, ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
+use crate::adapter::LookupConsistency;
 use crate::response::answer::outage_meaning;
 use crate::transport::breaker::{CircuitBreaker, Outage, Unanswered};
 use failpoint::step;
@@ -31,13 +31,13 @@ pub enum OnRateLimit {
 
 #[derive(Debug, Clone, Copy)]
 pub struct PacedRequest<'a> {
-    pub call: LookUpRequestKind,
+    pub call: LookupRequestKind,
     /// A path with its query string, or the reference that a status query is about.
     pub target: &'a str,
     /// The name and value of the header that selects a provider account.
     pub account: Option<(&'a HeaderName, &'a str)>,
     pub headers: Option<&'a HeaderMap>,
-    pub consistency: Option<LookUpConsistency>,
+    pub consistency: Option<LookupConsistency>,
     pub on_rate_limit: OnRateLimit,
 }
 
@@ -53,7 +53,7 @@ impl ReadOnlyHttpClient {
         request: PacedRequest<'_>,
     ) -> Result<ProviderHttpResponse, Unanswered> {
         let narrower = self.pace.narrower_for(request.target, request.consistency);
-        let is_search = request.consistency == Some(LookUpConsistency::Search);
+        let is_search = request.consistency == Some(LookupConsistency::Search);
         // While other requests fail too, a search adds to their count. It is never their trial.
         let is_counting = self
             .breaker
@@ -118,11 +118,11 @@ impl ReadOnlyHttpClient {
         request: PacedRequest<'_>,
     ) -> Result<ProviderHttpResponse, ProviderRequestError> {
         match request.call {
-            LookUpRequestKind::Get => {
+            LookupRequestKind::Get => {
                 self.get(request.target, request.account, request.headers)
                     .await
             }
-            LookUpRequestKind::Status(query, created_at) => {
+            LookupRequestKind::Status(query, created_at) => {
                 self.send_status_query(query, request.target, created_at)
                     .await
             }

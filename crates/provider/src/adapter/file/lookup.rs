@@ -8,10 +8,10 @@ use super::{
 };
 use crate::adapter::auth::{Auth, ProviderAuthScheme};
 use crate::adapter::object::ProviderObjectKind;
-use crate::adapter::template::{AllowedIdCharacters, LookUpIdKind, RequestPathTemplate};
+use crate::adapter::template::{AllowedIdCharacters, LookupIdKind, RequestPathTemplate};
 use crate::adapter::{
-    ChargeListTimeFilter, ListedChargeDetail, LookUpConsistency, LookUpDefinition,
-    LookUpResponseShape, LookUpSendCondition, NotFoundPattern, NotFoundProof,
+    ChargeListTimeFilter, ListedChargeDetail, LookupConsistency, LookupDefinition,
+    LookupResponseShape, LookupSendCondition, NotFoundPattern, NotFoundProof,
     PaginationCursorSource, Paging, ProviderFilterSupport,
 };
 use crate::declared::{TomlSection, WithSourceSpan};
@@ -53,7 +53,7 @@ fn parse_not_found_pattern(mut section: TomlSection<'_>) -> NotFoundPattern {
 
 /// Whether a lookup section of an adapter file finds charges, lists their refunds and disputes, or lists late failures.
 #[derive(Debug, Clone, Copy)]
-pub enum LookUpPurpose {
+pub enum LookupPurpose {
     Charges,
     Changes,
     Failures,
@@ -61,25 +61,25 @@ pub enum LookUpPurpose {
 
 /// Parses one `[[lookup]]` table of an adapter file. `absent` holds the patterns from the file's top-level `not_found`
 /// key.
-pub fn parse_look_up(
+pub fn parse_lookup(
     mut section: TomlSection<'_>,
     absent: &[NotFoundPattern],
     objects: &[ProviderObjectKind],
     auth: Option<&Auth>,
-    purpose: LookUpPurpose,
-) -> LookUpDefinition {
-    const MATCHED_ID_KEYWORDS: [(&str, Option<LookUpIdKind>); 5] = [
-        ("ref", Some(LookUpIdKind::ProviderRef)),
-        ("key", Some(LookUpIdKind::ProviderKey)),
-        ("reference", Some(LookUpIdKind::Payment)),
-        ("order", Some(LookUpIdKind::Order)),
+    purpose: LookupPurpose,
+) -> LookupDefinition {
+    const MATCHED_ID_KEYWORDS: [(&str, Option<LookupIdKind>); 5] = [
+        ("ref", Some(LookupIdKind::ProviderRef)),
+        ("key", Some(LookupIdKind::ProviderKey)),
+        ("reference", Some(LookupIdKind::Payment)),
+        ("order", Some(LookupIdKind::Order)),
         ("any", None),
     ];
-    const LOOK_UP_USAGE_KEYWORDS: [(&str, LookUpSendCondition); 4] = [
-        ("always", LookUpSendCondition::Always),
-        ("if_used", LookUpSendCondition::IfUsed),
-        ("reconciliation_too", LookUpSendCondition::ReconciliationToo),
-        ("lookups_only", LookUpSendCondition::LookUpsOnly),
+    const LOOKUP_USAGE_KEYWORDS: [(&str, LookupSendCondition); 4] = [
+        ("always", LookupSendCondition::Always),
+        ("if_used", LookupSendCondition::IfUsed),
+        ("reconciliation_too", LookupSendCondition::ReconciliationToo),
+        ("lookups_only", LookupSendCondition::LookupsOnly),
     ];
     const ALLOWED_ID_CHARACTER_KEYWORDS: [(&str, AllowedIdCharacters); 4] = [
         ("any", AllowedIdCharacters::Any),
@@ -116,7 +116,7 @@ pub fn parse_look_up(
     let shape = parse_response_shape(&mut section);
     // The top-level `not_found` applies to lookups of one object. A list reports absence by being
     // empty.
-    let absent = if own_absent.is_empty() && shape == LookUpResponseShape::One {
+    let absent = if own_absent.is_empty() && shape == LookupResponseShape::One {
         absent.to_vec()
     } else {
         own_absent
@@ -124,7 +124,7 @@ pub fn parse_look_up(
     let optional = section
         .read_typed_value("optional", "true or false", toml::de::DeValue::as_bool)
         .filter(|optional| *optional.get_ref());
-    let mut look_up = LookUpDefinition {
+    let mut lookup = LookupDefinition {
         name,
         object: parse_optional_value(&mut section, "object", |name| {
             let known = objects.iter().any(|object| object.name == name);
@@ -133,7 +133,7 @@ pub fn parse_look_up(
                 .ok_or_else(|| format!("there is no section [objects.{name:?}]"))
         }),
         usage: parse_optional_value(&mut section, "use", |word| {
-            parse_keyword(word, &LOOK_UP_USAGE_KEYWORDS)
+            parse_keyword(word, &LOOKUP_USAGE_KEYWORDS)
         }),
         path: path.map(toml::Spanned::into_inner).unwrap_or_default(),
         values: parse_optional_value(&mut section, "values", |word| {
@@ -152,13 +152,13 @@ pub fn parse_look_up(
             true,
             ListedChargeDetail::Abridged,
         ),
-        matched: matched.map_or(Some(LookUpIdKind::ProviderRef), toml::Spanned::into_inner),
+        matched: matched.map_or(Some(LookupIdKind::ProviderRef), toml::Spanned::into_inner),
         consistency: parse_required_value(&mut section, "consistency", |word| {
             parse_keyword(
                 word,
                 &[
-                    ("strong", LookUpConsistency::Strong),
-                    ("search", LookUpConsistency::Search),
+                    ("strong", LookupConsistency::Strong),
+                    ("search", LookupConsistency::Search),
                 ],
             )
         }),
@@ -175,62 +175,59 @@ pub fn parse_look_up(
             .map(|section| headers::parse_headers(section, secret_header))
             .unwrap_or_default(),
     };
-    if let Some(optional) = optional.filter(|_| !is_allowed_to_be_optional(&look_up, purpose)) {
+    if let Some(optional) = optional.filter(|_| !is_allowed_to_be_optional(&lookup, purpose)) {
         section.report_error(
             &optional.span(),
             "only a lookup of another `object`, or a list by \"key\" or \"order\" with \
              consistency = \"search\" can be optional",
         );
     }
-    validate_period_list_settings(&look_up, &section);
+    validate_period_list_settings(&lookup, &section);
     if matches!(scheme, ProviderAuthScheme::Signed(_)) {
-        configure_as_signed_status_query(&mut look_up, &section);
+        configure_as_signed_status_query(&mut lookup, &section);
     }
     section.report_unknown_keys();
-    look_up
+    lookup
 }
 
-fn is_allowed_to_be_optional(look_up: &LookUpDefinition, purpose: LookUpPurpose) -> bool {
-    let is_search = look_up.shape != LookUpResponseShape::One
-        && look_up.consistency == LookUpConsistency::Search;
-    match (purpose, look_up.matched) {
-        (LookUpPurpose::Failures, _) => look_up.shape != LookUpResponseShape::One,
-        (LookUpPurpose::Changes, _)
-        | (_, Some(LookUpIdKind::ProviderKey | LookUpIdKind::Order)) => is_search,
-        (LookUpPurpose::Charges, Some(LookUpIdKind::ProviderRef)) => {
-            look_up.shape == LookUpResponseShape::One && !look_up.object.is_empty()
+fn is_allowed_to_be_optional(lookup: &LookupDefinition, purpose: LookupPurpose) -> bool {
+    let is_search =
+        lookup.shape != LookupResponseShape::One && lookup.consistency == LookupConsistency::Search;
+    match (purpose, lookup.matched) {
+        (LookupPurpose::Failures, _) => lookup.shape != LookupResponseShape::One,
+        (LookupPurpose::Changes, _)
+        | (_, Some(LookupIdKind::ProviderKey | LookupIdKind::Order)) => is_search,
+        (LookupPurpose::Charges, Some(LookupIdKind::ProviderRef)) => {
+            lookup.shape == LookupResponseShape::One && !lookup.object.is_empty()
         }
-        (LookUpPurpose::Charges, Some(LookUpIdKind::Payment)) => {
-            is_search && !look_up.object.is_empty()
+        (LookupPurpose::Charges, Some(LookupIdKind::Payment)) => {
+            is_search && !lookup.object.is_empty()
         }
-        (LookUpPurpose::Charges, None) => false,
+        (LookupPurpose::Charges, None) => false,
     }
 }
 
 /// Reports mistakes in the adapter settings that apply only to a lookup that lists charges by time.
-fn validate_period_list_settings(look_up: &LookUpDefinition, section: &TomlSection<'_>) {
-    if look_up.location_parameter.is_some() && look_up.matched.is_some() {
+fn validate_period_list_settings(lookup: &LookupDefinition, section: &TomlSection<'_>) {
+    if lookup.location_parameter.is_some() && lookup.matched.is_some() {
         section.report_error(
             &section.source_span(),
             "`location_parameter` is for a list with match = \"any\"",
         );
     }
-    if look_up.customer_parameter.is_some() && look_up.matched.is_some() {
+    if lookup.customer_parameter.is_some() && lookup.matched.is_some() {
         section.report_error(
             &section.source_span(),
             "`customer_parameter` is for a list with match = \"any\"",
         );
     }
-    if look_up.sorting != ChargeListTimeFilter::Filtered && look_up.matched.is_some() {
+    if lookup.sorting != ChargeListTimeFilter::Filtered && lookup.matched.is_some() {
         section.report_error(
             &section.source_span(),
             "`unfiltered` or `newest_first` is for a list with match = \"any\"",
         );
     }
-    if look_up
-        .longest_period
-        .is_some_and(|period| period.0 < 3_600)
-    {
+    if lookup.longest_period.is_some_and(|period| period.0 < 3_600) {
         section.report_error(
             &section.source_span(),
             "`longest_period` must be at least 1 hour",
@@ -267,13 +264,11 @@ fn parse_path_template(
     )
 }
 
-fn configure_as_signed_status_query(look_up: &mut LookUpDefinition, section: &TomlSection<'_>) {
-    match look_up.matched {
-        Some(id)
-            if id != LookUpIdKind::ProviderRef && look_up.shape == LookUpResponseShape::One =>
-        {
-            look_up.path = RequestPathTemplate::from_single_id(id);
-            look_up.values = AllowedIdCharacters::Signed;
+fn configure_as_signed_status_query(lookup: &mut LookupDefinition, section: &TomlSection<'_>) {
+    match lookup.matched {
+        Some(id) if id != LookupIdKind::ProviderRef && lookup.shape == LookupResponseShape::One => {
+            lookup.path = RequestPathTemplate::from_single_id(id);
+            lookup.values = AllowedIdCharacters::Signed;
         }
         Some(_) | None => section.report_error(
             &section.source_span(),
@@ -282,14 +277,14 @@ fn configure_as_signed_status_query(look_up: &mut LookUpDefinition, section: &To
     }
 }
 
-fn parse_response_shape(section: &mut TomlSection<'_>) -> LookUpResponseShape {
+fn parse_response_shape(section: &mut TomlSection<'_>) -> LookupResponseShape {
     let is_list = parse_required_value(section, "answer", |word| {
         parse_keyword(word, &[("one", false), ("list", true)])
     });
     let items = optional_json_pointer(section, "items");
     let paging = section.read_subtable("paging").map(parse_paging);
     if !is_list {
-        return LookUpResponseShape::One;
+        return LookupResponseShape::One;
     }
     if items.is_none() {
         section.report_error(
@@ -297,7 +292,7 @@ fn parse_response_shape(section: &mut TomlSection<'_>) -> LookUpResponseShape {
             "a list needs `items`, such as \"/data\"",
         );
     }
-    LookUpResponseShape::List {
+    LookupResponseShape::List {
         items: items.unwrap_or_default(),
         paging,
     }
