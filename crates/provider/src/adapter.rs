@@ -175,8 +175,9 @@ impl Adapter {
     }
 
     pub(super) fn has_lookup_by_id(&self) -> bool {
-        let mut look_ups = self.look_ups.iter();
-        look_ups.any(|one| one.matched == Some(LookupIdKind::ProviderRef))
+        self.look_ups
+            .iter()
+            .any(LookupDefinition::is_by_provider_id)
     }
 
     /// Whether a lookup applies to a payment that stores this id.
@@ -350,6 +351,19 @@ pub struct LookupDefinition {
 }
 
 impl LookupDefinition {
+    pub(crate) fn is_by_time(&self) -> bool {
+        self.matched.is_none()
+    }
+
+    pub(crate) fn is_by_provider_id(&self) -> bool {
+        self.matched == Some(LookupIdKind::ProviderRef)
+    }
+
+    /// Whether it asks by our idempotency key, payment id or order id.
+    pub(crate) fn is_by_our_id(&self) -> bool {
+        !self.is_by_time() && !self.is_by_provider_id()
+    }
+
     /// Whether a complete response holds all charges of a payment. A lookup by provider id or by
     /// order does not.
     pub(crate) fn returns_all_payment_charges(&self) -> bool {

@@ -72,11 +72,11 @@ impl HttpProvider {
         list.path.add_parameter(&parameter, customer);
         let mut runner = self.runner(&[], &adapter);
         runner.account = account.cloned();
-        let mut rest = Completeness::Unpaged;
+        let mut completeness = Completeness::Unpaged;
         for period in periods {
             let listed = Box::pin(runner.list_of_time(&list, *period, None, MAX_PAGES)).await;
-            rest = listed.completeness;
-            if rest == Completeness::Complete {
+            completeness = listed.completeness;
+            if completeness == Completeness::Complete {
                 // A provider that ignores the parameter lists other customers too.
                 let is_own = |charge: &Result<ObservedCharge, String>| {
                     (charge.as_ref().ok())
@@ -85,10 +85,10 @@ impl HttpProvider {
                 let charges = listed.charges.into_iter().map(|one| one.whole);
                 return Some(charges.filter(is_own).collect());
             }
-            if !matches!(rest, Completeness::TooLong(_)) {
+            if !matches!(completeness, Completeness::TooLong(_)) {
                 break;
             }
         }
-        Some(Err(rest.into_reason()))
+        Some(Err(completeness.into_reason()))
     }
 }

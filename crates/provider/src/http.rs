@@ -1,4 +1,4 @@
-//! Runs an adapter against a provider's HTTP API.
+//! Opens a provider from its adapter, and offers its lookups and lists to the other crates.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
+use reqwest::Url;
 
 use payments::environment::LiveOrTestMode;
 use payments::evidence::Evidence;
@@ -83,8 +84,7 @@ pub enum ProviderSetupError {
 
 /// A provider's HTTP API, as its adapter describes it. It supports only lookups.
 pub struct HttpProvider {
-    /// The provider's adapter as it is configured, without the settings that calibration (a test search for known paid
-    /// payments) has detected.
+    /// The adapter as it is configured, without what calibration has detected.
     pub(super) declared: Box<Adapter>,
     pub(super) calibrations: Mutex<ProviderCalibrationCache>,
     /// The mode, live or test, that the API key's prefix or the address indicates.
@@ -120,22 +120,11 @@ impl HttpProvider {
                 name: name.clone(),
                 why,
             })?;
-        let auth = adapter.auth.as_ref();
-        let credentials =
-            auth.map(|auth| Credentials::read_from_environment(&name, auth, variable));
-        let credentials = credentials.transpose()?.unwrap_or_default();
-        let by_address = || {
-            let mut addresses = adapter.mode_addresses.iter();
-            let is_base =
-                |address: &str| address::validate_base_url(address).is_ok_and(|url| url == base);
-            addresses.find_map(|(mode, address)| is_base(address).then_some(*mode))
+        let credentials = match &adapter.auth {
+            Some(auth) => Credentials::read_from_environment(&name, auth, variable)?,
+            None => Credentials::default(),
         };
-        let key_mode = auth.and_then(|auth| {
-            let by_user = || auth.mode_from_key_prefix(credentials.client_id_or_merchant_code());
-            auth.mode_from_key_prefix(credentials.secret())
-                .or_else(by_user)
-        });
-        let key_mode = key_mode.or_else(by_address);
+        let key_mode = detect_mode(&adapter, &credentials, &base);
         adapter.mode = key_mode;
         if let Some(Seconds(timeout)) = adapter.timeout {
             limits.request = Duration::from_secs(timeout);
@@ -201,12 +190,12 @@ impl HttpProvider {
         queries: &[ProviderLookUpQuery],
         runner: &LookupRunner<'_>,
     ) -> Vec<LookUpReply> {
-        let mut look_ups = Vec::with_capacity(queries.len());
+        let mut lookups = Vec::with_capacity(queries.len());
         for query in queries {
             let mut own = runner.for_account(query.account.clone());
-            look_ups.push(async move { self.look_up_payment(query, &mut own).await });
+            lookups.push(async move { self.look_up_payment(query, &mut own).await });
         }
-        stream::iter(look_ups)
+        stream::iter(lookups)
             .buffered(MAX_CONCURRENT_LOOKUPS)
             .collect()
             .await
@@ -269,7 +258,6 @@ impl HttpProvider {
         }
     }
 
-    /// Whether the provider lists its charges by time.
     pub fn can_list_charges_by_time(&self) -> bool {
         self.declared.charge_list_by_time().is_some()
     }
@@ -290,25 +278,18 @@ impl HttpProvider {
         let lookup = adapter.charge_list_by_time().ok_or_else(|| {
             ListFailure::unavailable("the provider does not list charges by time")
         })?;
-        let pages = Box::pin(
-            self.runner(&[], &adapter)
-                .for_account(None)
-                .read_next_pages(lookup, list),
-        )
-        .await;
-        pages.map_err(|rest| {
-            let kind = if matches!(
-                rest,
-                Completeness::NoResponse {
-                    status: Some(400),
-                    ..
-                }
-            ) {
+        let mut runner = self.runner(&[], &adapter).for_account(None);
+        let pages = Box::pin(runner.read_next_pages(lookup, list)).await;
+        pages.map_err(|gap| {
+            let kind = if let Completeness::NoResponse {
+                status: Some(400), ..
+            } = gap
+            {
                 ListFailureKind::Rejected
             } else {
                 ListFailureKind::Unavailable
             };
-            let why = rest.into_reason();
+            let why = gap.into_reason();
             ListFailure { kind, why }
         })
     }
@@ -348,8 +329,8 @@ impl HttpProvider {
         request: &ChangeListRequest,
     ) -> Result<ChangeListPage, String> {
         let adapter = self.adapter_with_detected_id_fields();
-        let lookup = (adapter.changes.iter().chain(&adapter.failure_list))
-            .find(|list| list.name == request.list);
+        let mut lists = adapter.changes.iter().chain(&adapter.failure_list);
+        let lookup = lists.find(|list| list.name == request.list);
         let lookup = lookup.ok_or("the adapter has no such list")?;
         let runner = self.runner(&[], &adapter);
         let runner = runner.for_account(request.account.clone());
@@ -370,4 +351,19 @@ impl HttpProvider {
         let mut runner = self.runner(std::slice::from_ref(query), &adapter);
         self.look_up_payment(query, &mut runner).await.evidence
     }
+}
+
+/// Returns the mode that the secret, the second credential or the address indicates, in that order.
+fn detect_mode(adapter: &Adapter, credentials: &Credentials, base: &Url) -> Option<LiveOrTestMode> {
+    if let Some(auth) = &adapter.auth {
+        let by_secret = auth.mode_from_key_prefix(credentials.secret());
+        let by_user = auth.mode_from_key_prefix(credentials.client_id_or_merchant_code());
+        if let Some(mode) = by_secret.or(by_user) {
+            return Some(mode);
+        }
+    }
+    let mut addresses = adapter.mode_addresses.iter();
+    let (mode, _) =
+        addresses.find(|(_, url)| address::validate_base_url(url).as_ref() == Ok(base))?;
+    Some(*mode)
 }

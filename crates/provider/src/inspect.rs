@@ -11,7 +11,7 @@ use payments::query::TimeWindow;
 use crate::adapter::object::ProviderObjectKind;
 use crate::clock;
 use crate::http::HttpProvider;
-use crate::lookup::ask::{Completeness, LookupRunner};
+use crate::lookup::ask::{Completeness, LookupRunner, no_response};
 use crate::response::checkout;
 
 /// Whether the API key may read one kind of provider object.
@@ -169,7 +169,7 @@ async fn read_charge_and_enclosing_objects(
     }
     let charge = runner.add_dispute_outcome(charge, steps).await;
     Ok(Some(InspectedCharge {
-        charge: charge.whole.map_err(crate::lookup::ask::no_response)?,
+        charge: charge.whole.map_err(no_response)?,
         fields: charge.link_fields,
         wrapper_fields: charge.wrapper_fields,
         location: charge.location,

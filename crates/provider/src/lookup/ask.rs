@@ -1,4 +1,7 @@
-//! Runs the lookups of an adapter: sends the requests, page by page, and collects the results.
+//! Looks one payment up: chooses which of the adapter's lookups to send, and collects their charges.
+//!
+//! Start at [`LookupRunner::look_up_payment`]. `request` and `pages` talk to the provider, `candidate` completes each
+//! charge, and [`super::conclude`] turns the responses into one outcome.
 
 mod account_list;
 mod candidate;
@@ -28,17 +31,16 @@ use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 use reconcile::OrderSearchResult;
 
-use super::conclude::{combine_look_up_results, responses_hold_all_payment_charges};
 use super::reply::{self, AttemptPeriodListing};
 use super::window::MergedListPeriods;
-use super::{caveats, stored_id};
+use super::{caveats, conclude, stored_id};
 use crate::adapter::auth::ProviderAuthScheme;
 use crate::adapter::template::{LookupIdKind, LookupSkipReason};
 use crate::adapter::{Adapter, LookupConsistency, LookupDefinition, LookupResponseShape};
 use crate::clock;
 use crate::response::checkout;
 use crate::response::json::Json;
-use crate::response::read::{self, ParsedCharge};
+use crate::response::read::ParsedCharge;
 use crate::transport::get_only::{
     LookupRequestKind, OnRateLimit, ProviderRequestLimits, ReadOnlyHttpClient,
 };
@@ -48,10 +50,12 @@ use together::ChargeListCache;
 
 pub use account_list::MAX_REFUND_OR_DISPUTE_LIST_PAGES;
 pub use listing::{ChargeListCursor, ChargePageBatch, RefundAndDisputeListResult};
-pub use response::{Completeness, LookupResponse, no_response};
+pub use response::{Completeness, LookupResponse, no_response, refers_to_unknown};
 pub use together::MAX_CONCURRENT_LOOKUPS;
 
-/// Runs one adapter's provider lookups for a batch of payments, and holds their shared state.
+const ANOTHER_CHARGE: &str = "the provider returned another charge than the requested one";
+
+/// Runs one adapter's lookups for a batch of payments, and remembers what they have read.
 #[derive(Debug)]
 pub struct LookupRunner<'a> {
     queries: &'a [ProviderLookUpQuery],
@@ -64,33 +68,29 @@ pub struct LookupRunner<'a> {
     deadline: Moment,
     /// The provider account on whose behalf the next requests are sent.
     pub account: Option<ProviderAccount>,
-    /// The charge lists that were read so far, keyed by provider account and request, so that each is read only once.
+    /// The lists that this runner has read, so that each is read only once.
     lists: ChargeListCache,
-    /// The lists of charges that were fetched in advance and are shared by all payments of the batch.
+    /// The lists that were read in advance for all payments of the batch.
     shared: Arc<ChargeListCache>,
     account_lists: Arc<AccountListCache>,
-    /// The periods whose list of charges was not read to its end, because every wanted charge had already been found by
-    /// its id. Each period is identified by its provider account and start time.
+    /// The account and start of each period that was not listed to its end, because ids had already found its charges.
     cut_short: BTreeSet<(Option<ProviderAccount>, Instant)>,
-    /// The provider objects that strongly consistent requests have returned, keyed by each object's own id.
+    /// The objects that strongly consistent requests have returned, by their own ids.
     known: BTreeMap<ProviderRef, ParsedCharge>,
-    /// The cache of the provider objects that wrap a charge, such as Stripe's Checkout Sessions, by object kind and
-    /// charge id.
+    /// The objects that wrap a charge, such as Stripe's Checkout Sessions, by their kind and the id that was asked for.
     wrappers: BTreeMap<(String, ProviderRef), Option<ParsedCharge>>,
-    /// The merchant locations at the provider that the charges fetched by id belong to. Charges are listed for these
-    /// locations as well as for those that the adapter names.
+    /// The merchant locations of the charges that were fetched by id. They are listed as well as the adapter's own.
     pub locations: BTreeSet<String>,
 }
 
 /// The provider requests that were sent to look up one payment.
 #[derive(Debug)]
 pub struct LookupRequestLog {
-    /// The time at which the earliest of these provider requests was started.
+    /// The start of the earliest request, which may have been sent for another payment of the batch.
     pub started_at: Instant,
     pub steps: Vec<LookupTraceEntry>,
     pub search: Option<OrderSearchResult>,
-    /// The ids of the charges that only the provider's search index has returned, and that no other request has
-    /// confirmed.
+    /// The charges that only the provider's search index has returned.
     pub unconfirmed: Vec<ProviderRef>,
 }
 
@@ -106,7 +106,6 @@ impl LookupRequestLog {
 }
 
 impl<'a> LookupRunner<'a> {
-    /// Prepares the provider lookups for these payments.
     pub fn for_queries(
         queries: &'a [ProviderLookUpQuery],
         adapter: &'a Adapter,
@@ -140,7 +139,6 @@ impl<'a> LookupRunner<'a> {
         }
     }
 
-    /// Makes every lookup that applies to a payment.
     pub async fn look_up_payment(
         &mut self,
         query: &ProviderLookUpQuery,
@@ -149,127 +147,122 @@ impl<'a> LookupRunner<'a> {
         self.account.clone_from(&query.account);
         let adapter = self.adapter;
         let mut responses = Vec::new();
-        let mut searched = false;
         for lookup in &adapter.look_ups {
-            let lags = lookup.consistency == LookupConsistency::Search;
-            // Once a search was made and the payment's charges are known, only the search by the
-            // order adds anything. It finds the order's charges of other times.
-            let is_redundant = lags
-                && lookup.matched != Some(LookupIdKind::Order)
-                && searched
-                && (responses_hold_all_payment_charges(&responses)
-                    || reply::has_search_found_paid_charge(query, &responses));
-            let is_skipped =
-                lookup.matched.is_none() && self.attempt_period == AttemptPeriodListing::Skip;
-            if !adapter.should_send(lookup, query.provider_ref.as_ref())
-                || is_redundant
-                || is_skipped
-            {
-                continue;
+            if self.is_needed(lookup, query, &responses) {
+                responses.push(self.run_lookup(lookup, query, trace).await);
             }
-            // A stored id names one object, so the other kinds are not tried once it is found.
-            let is_by_id =
-                |lookup: &LookupDefinition| lookup.matched == Some(LookupIdKind::ProviderRef);
-            let has_found = |(one, part): &(&LookupDefinition, LookupResponse)| {
-                is_by_id(one) && !part.charges.is_empty()
-            };
-            if is_by_id(lookup) && responses.iter().any(has_found) {
-                continue;
-            }
-            let part = self.run_lookup(lookup, query, trace).await;
-            searched |= lags
-                && !matches!(
-                    part.completeness,
-                    Completeness::NotAsked(_) | Completeness::Unsupported(_)
-                );
-            responses.push((lookup, part));
         }
-        trace.search =
-            reply::result_of_search_by_order(adapter, query, &responses, trace.started_at);
-        if self.is_payment_charge_list_incomplete(query) {
-            trace.unconfirmed = reply::charges_found_only_in_search_index(&responses);
+
+        // An old list cannot show what happened since, so waiting times are measured up to the earliest request.
+        let now = trace.started_at;
+        trace.search = reply::search_by_order(adapter, query, &responses, now);
+        if self.is_period_unread(query) {
+            trace.unconfirmed = reply::found_only_by_search(&responses);
         }
-        let mut outcome = combine_look_up_results(query, &responses, self.attempt_period);
-        checkout::deduplicate_checkouts_and_payments(
-            adapter,
-            query,
-            &mut outcome,
-            trace.started_at,
-        );
-        let mut outcome = caveats::apply_provider_limitations(
-            adapter,
-            query,
-            &responses,
-            outcome,
-            trace.started_at,
-        );
+        let mut outcome = conclude::outcome(query, &responses, self.attempt_period);
+        checkout::deduplicate_checkouts_and_payments(adapter, query, &mut outcome, now);
+        caveats::apply(adapter, query, &responses, &mut outcome, now);
         stored_id::explain_unknown_stored_id(adapter, query, &mut outcome, &mut trace.steps);
         outcome
     }
 
-    /// Runs one provider lookup for one payment. Every returned charge is checked again on our side.
+    fn is_needed(
+        &self,
+        lookup: &LookupDefinition,
+        query: &ProviderLookUpQuery,
+        earlier: &[LookupResponse<'_>],
+    ) -> bool {
+        if !self
+            .adapter
+            .should_send(lookup, query.provider_ref.as_ref())
+        {
+            return false;
+        }
+        if lookup.is_by_time() && self.attempt_period == AttemptPeriodListing::Skip {
+            return false;
+        }
+        // A stored id names one object, so the other kinds are not tried once it is found.
+        let has_stored = earlier
+            .iter()
+            .any(|response| response.lookup.is_by_provider_id() && !response.charges.is_empty());
+        if lookup.is_by_provider_id() && has_stored {
+            return false;
+        }
+        // The search by order is never redundant, because it finds the order's charges of other times.
+        if lookup.consistency == LookupConsistency::Strong
+            || lookup.matched == Some(LookupIdKind::Order)
+        {
+            return true;
+        }
+        // Any other search adds nothing once one was made and the payment's charges are known.
+        let has_searched = earlier.iter().any(|response| {
+            response.lookup.consistency == LookupConsistency::Search
+                && !response.completeness.is_inapplicable()
+        });
+        let are_known = conclude::has_all_charges(earlier)
+            || reply::has_search_found_paid_charge(query, earlier);
+        !(has_searched && are_known)
+    }
+
     async fn run_lookup(
+        &mut self,
+        lookup: &'a LookupDefinition,
+        query: &ProviderLookUpQuery,
+        trace: &mut LookupRequestLog,
+    ) -> LookupResponse<'a> {
+        let fetched = self.fetch_candidates(lookup, query, trace).await;
+        let (candidates, mut completeness) = fetched.unwrap_or_else(|gap| (Vec::new(), gap));
+        let mut charges = Vec::new();
+        for candidate in candidates {
+            // A provider may ignore a filter, so each charge is checked again here. Only a list by time is expected
+            // to include other payments' charges.
+            if !candidate.may_belong_to_payment(query, lookup.matched) {
+                if !lookup.is_by_time() {
+                    completeness = completeness.max(Completeness::FilterIgnored);
+                }
+                continue;
+            }
+            match self
+                .complete_candidate(candidate, lookup, query, trace)
+                .await
+            {
+                Ok(charge) => charges.extend(charge),
+                // The charge that could not be read may be the one that took the money.
+                Err(gap) => completeness = completeness.max(gap),
+            }
+        }
+        LookupResponse {
+            lookup,
+            charges,
+            completeness,
+        }
+    }
+
+    async fn fetch_candidates(
         &mut self,
         lookup: &LookupDefinition,
         query: &ProviderLookUpQuery,
         trace: &mut LookupRequestLog,
-    ) -> LookupResponse {
-        let (charges, rest) = match lookup.shape {
-            LookupResponseShape::One => match self
-                .fetch_single_charge(lookup, query, &mut trace.steps)
-                .await
-            {
-                Ok(Some(found)) => {
-                    match self.with_payments(found, &mut trace.steps).boxed().await {
-                        Ok(charges) => (charges, Completeness::Complete),
-                        Err(rest) => (Vec::new(), rest),
-                    }
-                }
-                Ok(None) => (Vec::new(), Completeness::Complete),
-                Err(rest) => (Vec::new(), rest),
-            },
-            LookupResponseShape::List { .. } => {
-                match self.fetch_list_cached(lookup, query, trace).await {
-                    // Discard an unfiltered list. Our charge would be on its first page only by chance,
-                    // and repeated lookups must agree.
-                    Ok(list) if matches!(list.completeness, Completeness::Unsupported(_)) => {
-                        (Vec::new(), list.completeness.clone())
-                    }
-                    Ok(list) => {
-                        let is_wanted = |charge: &&ParsedCharge| {
-                            lookup.matched.is_some() || charge.may_belong_to_payment(query, None)
-                        };
-                        (
-                            list.charges.iter().filter(is_wanted).cloned().collect(),
-                            list.completeness.clone(),
-                        )
-                    }
-                    Err(why) => (Vec::new(), Completeness::NotAsked(why)),
-                }
-            }
-        };
-        let mut response = LookupResponse {
-            charges: Vec::new(),
-            completeness: rest,
-        };
-        for charge in charges {
-            let worse = if charge.may_belong_to_payment(query, lookup.matched) {
-                match self.complete_candidate(charge, lookup, query, trace).await {
-                    Ok(charge) => {
-                        response.charges.extend(charge);
-                        continue;
-                    }
-                    Err(rest) => rest,
-                }
-            } else if lookup.matched.is_none() {
-                // A list by time is expected to include other payments' charges.
-                continue;
-            } else {
-                Completeness::FilterIgnored
+    ) -> Result<(Vec<ParsedCharge>, Completeness), Completeness> {
+        if lookup.shape == LookupResponseShape::One {
+            let steps = &mut trace.steps;
+            let charges = match self.fetch_single_charge(lookup, query, steps).await? {
+                Some(found) => self.with_payments(found, steps).boxed().await?,
+                None => Vec::new(),
             };
-            response.completeness = response.completeness.max(worse);
+            return Ok((charges, Completeness::Complete));
         }
-        response
+        let list = self.fetch_list_cached(lookup, query, trace).await;
+        let list = list.map_err(Completeness::NotAsked)?;
+        // Our charge would be on the first page of an unfiltered list only by chance, and repeated lookups must agree.
+        if matches!(list.completeness, Completeness::Unsupported(_)) {
+            return Err(list.completeness.clone());
+        }
+        let candidates = list
+            .charges
+            .iter()
+            .filter(|charge| !lookup.is_by_time() || charge.may_belong_to_payment(query, None));
+        Ok((candidates.cloned().collect(), list.completeness.clone()))
     }
 
     async fn fetch_single_charge(
@@ -278,44 +271,38 @@ impl<'a> LookupRunner<'a> {
         query: &ProviderLookUpQuery,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Option<ParsedCharge>, Completeness> {
-        let target = self.request_path(lookup, query, self.periods.covering(query));
-        let target = target.map_err(Completeness::NotAsked)?;
+        let target = self
+            .request_path(lookup, query, self.periods.covering(query))
+            .map_err(Completeness::NotAsked)?;
         if let Some(page) = self.cached_list(&(self.account.clone(), target.clone())) {
             steps.extend(page.steps.iter().cloned());
             return Ok(page.charges.first().cloned());
         }
-        let mut expected = RequestOptions::from(lookup);
+        let mut options = RequestOptions::from(lookup);
         if let ProviderAuthScheme::Signed(status) = self.adapter.auth_scheme() {
             let window = query
                 .window
                 .ok_or(Completeness::NotAsked(LookupSkipReason::NoTime))?;
-            expected.call = LookupRequestKind::Status(status, window.from);
+            options.call = LookupRequestKind::Status(status, window.from);
         }
-        let Some(mut json) = self.send_request(expected, &target, steps).await? else {
+        let Some(mut json) = self.send_request(options, &target, steps).await? else {
             return Ok(None);
         };
-        if expected.call != LookupRequestKind::Get {
+        if options.call != LookupRequestKind::Get {
             // ZaloPay's response does not repeat the id that it is about.
             json = json.with_object_member("reference", Json::Text(target));
         }
-        let item = lookup
-            .extract_charge_from_response(&json)
-            .map_err(no_response)?;
-        let charge = read::parse_charge(
-            self.adapter,
-            self.adapter.object_kind_by_name(&lookup.object),
-            item,
-        );
+        let charge = self.parse_single(lookup, &json)?;
         // A different charge is the wrong response, even if it carries our key.
         let is_asked_for = match (lookup.matched, &query.provider_ref) {
             (Some(LookupIdKind::ProviderRef), Some(wanted)) => charge.refs.contains(wanted),
             (matched, _) => charge.may_belong_to_payment(query, matched),
         };
-        match &charge.whole {
-            _ if is_asked_for => Ok(Some(charge)),
-            Ok(_) => Err(no_response(
-                "the provider returned another charge than the requested one",
-            )),
+        if is_asked_for {
+            return Ok(Some(charge));
+        }
+        match charge.whole {
+            Ok(_) => Err(no_response(ANOTHER_CHARGE)),
             Err(why) => Err(no_response(why)),
         }
     }

@@ -6,8 +6,7 @@ use payments::evidence::{
 use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, Seconds};
 
-use super::ask::Completeness;
-use super::conclude::LookupWithResponse;
+use super::ask::{Completeness, LookupResponse};
 use crate::adapter::Adapter;
 
 /// The `[limits]` section of an adapter: what the provider does not show, and the warnings about that.
@@ -24,72 +23,63 @@ pub struct ProviderLimitationWarnings {
     pub refunds: RefundVisibility,
 }
 
-pub fn apply_provider_limitations(
+pub fn apply(
     adapter: &Adapter,
     query: &ProviderLookUpQuery,
-    responses: &[LookupWithResponse<'_>],
-    mut outcome: LookupOutcome,
+    responses: &[LookupResponse<'_>],
+    outcome: &mut LookupOutcome,
     now: Instant,
-) -> LookupOutcome {
-    match &mut outcome {
-        LookupOutcome::Found {
-            observed, others, ..
-        } => {
-            let is_paid =
-                |charge: &&mut ObservedCharge| charge.class == ChargeStatusClass::Succeeded;
-            for charge in observed.iter_mut().filter(is_paid) {
-                charge.details.caveats.extend(adapter.caveats.paid.clone());
-                charge.details.refund_visibility = adapter.caveats.refunds;
-            }
-            for charge in observed
-                .iter_mut()
-                .filter(|charge| lacks_refund_or_chargeback_amount(charge))
-            {
-                charge
-                    .details
-                    .caveats
-                    .extend(adapter.caveats.returned.clone());
-            }
-            let Some(delay) = adapter.decline_final_after else {
-                return outcome;
-            };
-            treat_recent_declines_as_pending(observed, query, delay, now);
-            let is_read = |(_, part): &LookupWithResponse<'_>| {
-                matches!(
-                    part.completeness,
-                    Completeness::Complete
-                        | Completeness::NotAsked(_)
-                        | Completeness::Unsupported(_)
-                )
-            };
-            if responses.iter().all(is_read)
-                && are_all_declines_final(observed, query, adapter.terms.settle, now)
-            {
-                *others = AbsenceCertainty::Consistent;
-            }
-        }
-        LookupOutcome::NotFound { why, .. } => {
-            if let Some(caveat) = &adapter.caveats.not_found {
-                *why = format!("{why}. {}", caveat.trim_end_matches('.'));
-            }
-        }
-        LookupOutcome::Unreachable { .. } => {}
+) {
+    if let LookupOutcome::NotFound { why, .. } = outcome
+        && let Some(caveat) = &adapter.caveats.not_found
+    {
+        *why = format!("{why}. {}", caveat.trim_end_matches('.'));
     }
-    outcome
+    let LookupOutcome::Found {
+        observed, others, ..
+    } = outcome
+    else {
+        return;
+    };
+    for charge in observed.iter_mut() {
+        add_warnings(charge, &adapter.caveats);
+    }
+    let Some(delay) = adapter.decline_final_after else {
+        return;
+    };
+    treat_recent_declines_as_pending(observed, query, delay, now);
+    // The adapter lets an old decline end its payment although no lookup can prove absence. That does not excuse a
+    // lookup that failed or was read only in part.
+    let are_all_read = responses.iter().all(|response| {
+        response.completeness == Completeness::Complete || response.completeness.is_inapplicable()
+    });
+    if are_all_read && are_all_declines_final(observed, query, adapter.terms.settle, now) {
+        *others = AbsenceCertainty::Consistent;
+    }
 }
 
-fn lacks_refund_or_chargeback_amount(charge: &ObservedCharge) -> bool {
-    charge.class == ChargeStatusClass::ChargedBack
+fn add_warnings(charge: &mut ObservedCharge, limits: &ProviderLimitationWarnings) {
+    if charge.class == ChargeStatusClass::Succeeded {
+        charge.details.caveats.extend(limits.paid.clone());
+        charge.details.refund_visibility = limits.refunds;
+    }
+    // Without an amount, it is not known whether all of the money went back.
+    if charge.class == ChargeStatusClass::ChargedBack
         || (charge.class == ChargeStatusClass::Reversed && charge.money.refunded.is_none())
+    {
+        charge.details.caveats.extend(limits.returned.clone());
+    }
 }
 
-/// Returns the creation time of a charge, or the time of our request if the provider reports none.
+fn is_own_success(charge: &ObservedCharge) -> bool {
+    charge.class == ChargeStatusClass::Succeeded && !charge.is_matched_only_by_amount_and_time()
+}
+
 fn charge_or_request_time(charge: &ObservedCharge, query: &ProviderLookUpQuery) -> Option<Instant> {
     charge.created_at.or(query.window.map(|window| window.from))
 }
 
-/// Treats a decline that the bank may still overturn as pending. If the payment also has a successful charge, the
-/// decline only adds a warning, so that a customer who paid at the second attempt does not wait for days.
+/// The bank may still overturn a decline during `delay`, so it must not end the payment yet.
 fn treat_recent_declines_as_pending(
     observed: &mut [ObservedCharge],
     query: &ProviderLookUpQuery,
@@ -99,21 +89,20 @@ fn treat_recent_declines_as_pending(
     if delay == Seconds(0) {
         return;
     }
-    let is_paid = |charge: &ObservedCharge| {
-        charge.class == ChargeStatusClass::Succeeded && !charge.is_matched_only_by_amount_and_time()
-    };
-    let has_paid = observed.iter().any(is_paid);
+    let has_paid = observed.iter().any(is_own_success);
     let mut mentions = Vec::new();
     for charge in observed.iter_mut() {
-        let until = delay.after(charge_or_request_time(charge, query).unwrap_or(now));
-        if charge.class != ChargeStatusClass::Failed
-            || charge.is_matched_only_by_amount_and_time()
-            || until <= now
+        if charge.class != ChargeStatusClass::Failed || charge.is_matched_only_by_amount_and_time()
         {
+            continue;
+        }
+        let until = delay.after(charge_or_request_time(charge, query).unwrap_or(now));
+        if until <= now {
             continue;
         }
         let until = until.format("%Y-%m-%d at %H:%M UTC");
         let limit = format!("declined, but the bank may still authorise it until {until}");
+        // A customer who paid at the second attempt should not wait for days, so the decline only adds a warning.
         if has_paid {
             mentions.push(format!("{} was {limit}.", charge.provider_ref));
         } else {
@@ -121,7 +110,7 @@ fn treat_recent_declines_as_pending(
             charge.raw = format!("{}: {limit}", charge.raw);
         }
     }
-    if let Some(paid) = observed.iter_mut().find(|charge| is_paid(charge)) {
+    if let Some(paid) = observed.iter_mut().find(|charge| is_own_success(charge)) {
         paid.details.caveats.extend(mentions);
     }
 }
@@ -134,14 +123,13 @@ fn are_all_declines_final(
     settle: Seconds,
     now: Instant,
 ) -> bool {
-    let is_over = |charge: &ObservedCharge| {
-        charge.class == ChargeStatusClass::Failed
-            && charge_or_request_time(charge, query).is_some_and(|at| settle.after(at) < now)
-    };
-    let own = || {
-        observed
-            .iter()
-            .filter(|charge| charge.has_any_id_from_query(query))
-    };
-    own().next().is_some() && own().all(is_over)
+    let mut own = observed
+        .iter()
+        .filter(|charge| charge.has_any_id_from_query(query))
+        .peekable();
+    own.peek().is_some()
+        && own.all(|charge| {
+            charge.class == ChargeStatusClass::Failed
+                && charge_or_request_time(charge, query).is_some_and(|at| settle.after(at) < now)
+        })
 }

@@ -1,6 +1,6 @@
-//! Combines the results of several lookups.
+//! Combines the responses of a payment's lookups into one outcome: found, not found or unreachable.
 //!
-//! A failed lookup does not cancel what another one found. If two results disagree, the strongly
+//! A failed lookup does not cancel what another one found. If two responses disagree, the strongly
 //! consistent one wins; if both are equally reliable, nothing is concluded.
 
 use std::collections::BTreeMap;
@@ -17,41 +17,41 @@ use super::reply::AttemptPeriodListing;
 use crate::adapter::template::{LookupIdKind, LookupSkipReason};
 use crate::adapter::{LookupConsistency, LookupDefinition, ProviderFilterSupport};
 
-pub type LookupWithResponse<'a> = (&'a LookupDefinition, LookupResponse);
+/// The lookups that failed and could have found more charges.
+struct Failures {
+    why: String,
+    /// The longest wait that the provider asked for.
+    retry_after_s: Option<u64>,
+}
 
-/// Combines the responses to several provider lookups for one payment into one outcome.
-pub fn combine_look_up_results(
+pub fn outcome(
     query: &ProviderLookUpQuery,
-    responses: &[LookupWithResponse<'_>],
+    responses: &[LookupResponse<'_>],
     period: AttemptPeriodListing,
 ) -> LookupOutcome {
     let Some(observed) = merge_charges(query, responses) else {
         return unreachable_outcome("two lookups disagree about the same charge; look it up again");
     };
-    let (complete, failed) = (
-        responses_hold_all_payment_charges(responses),
-        describe_failed_look_ups(query, responses, &observed),
-    );
-    // A declined charge of another payment took no money. If all charges are known, this payment
-    // has none.
-    let declined = |charge: &ObservedCharge| charge.class == ChargeStatusClass::Failed;
-    let none_of_it = complete
-        && observed
-            .iter()
-            .all(|charge| declined(charge) && !belongs_to_payment(charge, query));
-    if !observed.is_empty() && !none_of_it {
+    let failures = failures(query, responses, &observed);
+    // A declined charge of another payment took no money. If all charges are known, this payment has none.
+    let are_foreign_declines = has_all_charges(responses)
+        && observed.iter().all(|charge| {
+            charge.class == ChargeStatusClass::Failed && !charge.has_any_id_from_query(query)
+        });
+    if !observed.is_empty() && !are_foreign_declines {
         return LookupOutcome::Found {
             observed,
-            unanswered: failed.map(|(why, _)| why),
-            others: certainty_that_no_charge_exists(responses),
+            unanswered: failures.map(|failures| failures.why),
+            others: absence(responses),
         };
     }
-    if let Some((why, retry_after_s)) = failed {
+    // The lookup that failed may be the one that would have found the charge.
+    if let Some(Failures { why, retry_after_s }) = failures {
         return LookupOutcome::Unreachable { why, retry_after_s };
     }
     if responses
         .iter()
-        .all(|(_, part)| matches!(part.completeness, Completeness::NotAsked(_)))
+        .all(|response| matches!(response.completeness, Completeness::NotAsked(_)))
     {
         return match period {
             AttemptPeriodListing::List => {
@@ -65,31 +65,23 @@ pub fn combine_look_up_results(
     }
     let mut why: Vec<String> = responses
         .iter()
-        .map(|(lookup, part)| describe_look_up_result(lookup, part))
+        .map(|response| format!("{}: {}", response.lookup.name, describe(response)))
         .collect();
-    if !responses
+    // "Not found" needs at least one lookup that the provider has answered.
+    if responses
         .iter()
-        .any(|(_, part)| was_look_up_sent_and_supported(part))
+        .all(|response| response.completeness.is_inapplicable())
     {
         return unreachable_outcome(&why.join("; "));
     }
-    why.extend(observed.iter().map(|charge| {
-        format!(
-            "{} was declined and belongs to another payment",
-            charge.provider_ref
-        )
-    }));
+    for charge in &observed {
+        let id = &charge.provider_ref;
+        why.push(format!("{id} was declined and belongs to another payment"));
+    }
     LookupOutcome::NotFound {
-        absence: certainty_that_no_charge_exists(responses),
+        absence: absence(responses),
         why: why.join("; "),
     }
-}
-
-fn was_look_up_sent_and_supported(part: &LookupResponse) -> bool {
-    !matches!(
-        part.completeness,
-        Completeness::NotAsked(_) | Completeness::Unsupported(_)
-    )
 }
 
 fn unreachable_outcome(why: &str) -> LookupOutcome {
@@ -99,173 +91,161 @@ fn unreachable_outcome(why: &str) -> LookupOutcome {
     }
 }
 
-/// Whether the provider's responses certainly contain all charges of the payment. That requires one complete list
-/// filtered by our id, or a complete list by time for every kind of provider object.
-pub fn responses_hold_all_payment_charges(responses: &[LookupWithResponse<'_>]) -> bool {
-    let is_whole = |(lookup, part): &&LookupWithResponse<'_>| {
-        lookup.returns_all_payment_charges()
-            && part.completeness == Completeness::Complete
-            && !(part.charges.is_empty() && lookup.may_falsely_report_not_found())
-    };
-    let by_time = || {
-        responses
-            .iter()
-            .filter(|(lookup, _)| lookup.matched.is_none())
-    };
-    let is_listed = |(wanted, _): &LookupWithResponse<'_>| {
-        let mut lists = by_time().filter(is_whole);
-        lists.any(|(lookup, _)| lookup.object == wanted.object)
-    };
-    let mut whole = responses.iter().filter(is_whole);
-    whole.any(|(lookup, _)| lookup.matched.is_some() || by_time().all(is_listed))
+/// Returns how certain it is that the payment has no charge besides those in the responses.
+fn absence(responses: &[LookupResponse<'_>]) -> AbsenceCertainty {
+    // A provider that has ignored one filter cannot be trusted with the others.
+    let has_ignored_filter = responses
+        .iter()
+        .any(|response| response.completeness == Completeness::FilterIgnored);
+    if has_ignored_filter || !has_all_charges(responses) {
+        return AbsenceCertainty::MayHaveMissed;
+    }
+    AbsenceCertainty::Consistent
 }
 
-/// Merges the charges from several provider responses so that each appears once. Returns `None` if two equally reliable
-/// responses describe the same charge differently.
+/// Whether the responses certainly hold all charges of the payment.
+pub fn has_all_charges(responses: &[LookupResponse<'_>]) -> bool {
+    let exhaustive: Vec<&LookupDefinition> = responses
+        .iter()
+        .filter(|response| is_exhaustive(response))
+        .map(|response| response.lookup)
+        .collect();
+    if exhaustive.is_empty() {
+        return false;
+    }
+    if exhaustive.iter().any(|lookup| lookup.is_by_our_id()) {
+        return true;
+    }
+    // A list by time holds one kind of object, so each kind needs its own.
+    responses
+        .iter()
+        .filter(|response| response.lookup.is_by_time())
+        .all(|response| {
+            let kind = &response.lookup.object;
+            exhaustive.iter().any(|list| list.object == *kind)
+        })
+}
+
+fn is_exhaustive(response: &LookupResponse<'_>) -> bool {
+    // A search may lag, a stored id says nothing about other charges, and an order covers more than this payment.
+    if !response.lookup.returns_all_payment_charges() {
+        return false;
+    }
+    // Some providers also say "not found" about a payment that exists.
+    if response.charges.is_empty() && response.lookup.may_falsely_report_not_found() {
+        return false;
+    }
+    response.completeness == Completeness::Complete
+}
+
+/// Returns each charge once, or `None` if two equally reliable responses describe the same charge differently.
 fn merge_charges(
     query: &ProviderLookUpQuery,
-    responses: &[LookupWithResponse<'_>],
+    responses: &[LookupResponse<'_>],
 ) -> Option<Vec<ObservedCharge>> {
-    let mut charges: BTreeMap<&ProviderRef, (&LookupDefinition, ObservedCharge)> = BTreeMap::new();
-    for (lookup, part) in responses {
-        for charge in &part.charges {
+    let mut merged: BTreeMap<&ProviderRef, (&LookupDefinition, ObservedCharge)> = BTreeMap::new();
+    for response in responses {
+        let lookup = response.lookup;
+        for charge in &response.charges {
             let mut newer = charge.clone();
-            if lookup.matched.is_none()
-                && !belongs_to_payment(charge, query)
+            // Without any of our ids, it may be another customer's charge of the same amount.
+            if lookup.is_by_time()
+                && !charge.has_any_id_from_query(query)
                 && !belongs_to_order(charge, query)
             {
                 newer.details.found_by = ChargeMatchBasis::AmountAndTime;
             }
-            let Some((first, known)) = charges.get_mut(&charge.provider_ref) else {
-                charges.insert(&charge.provider_ref, (lookup, newer));
+            let Some((source, known)) = merged.get_mut(&charge.provider_ref) else {
+                merged.insert(&charge.provider_ref, (lookup, newer));
                 continue;
             };
-            merge_charge_ids(&mut newer, known);
-            merge_charge_ids(known, &newer);
-            match (first.consistency, lookup.consistency) {
-                (LookupConsistency::Search, LookupConsistency::Strong) => {
-                    *first = lookup;
-                    *known = newer;
+            merge_ids(&mut newer, known);
+            merge_ids(known, &newer);
+            // A search index may lag behind, so the strongly consistent response wins.
+            if source.consistency != lookup.consistency {
+                if lookup.consistency == LookupConsistency::Strong {
+                    (*source, *known) = (lookup, newer);
                 }
-                (LookupConsistency::Strong, LookupConsistency::Search) => {}
-                // An attempt whose payment intent could not be read again does not contradict that intent.
-                _ if first.object != lookup.object && newer.class == ChargeStatusClass::Failed => {}
-                _ if first.object != lookup.object && known.class == ChargeStatusClass::Failed => {
-                    *known = newer;
-                }
-                _ if observations_disagree(known, &newer) => return None,
-                _ => {}
+                continue;
+            }
+            // A failed attempt whose payment intent could not be read again does not contradict that intent.
+            let is_other_kind = source.object != lookup.object;
+            if is_other_kind && newer.class == ChargeStatusClass::Failed {
+                continue;
+            }
+            if is_other_kind && known.class == ChargeStatusClass::Failed {
+                *known = newer;
+            } else if disagree(known, &newer) {
+                return None;
             }
         }
     }
-    Some(charges.into_values().map(|(_, charge)| charge).collect())
+    Some(merged.into_values().map(|(_, charge)| charge).collect())
 }
 
-/// Adds the ids that another response has for the same charge. One response may have come through a wrapper object,
-/// such as a Checkout Session.
-fn merge_charge_ids(charge: &mut ObservedCharge, other: &ObservedCharge) {
+/// Adds what another response knows about the same charge. It may have come through a wrapper, which has more ids.
+fn merge_ids(charge: &mut ObservedCharge, other: &ObservedCharge) {
     for alias in &other.aliases {
         if !charge.is_known_by_id(alias) {
             charge.aliases.push(alias.clone());
         }
     }
-    charge.details.subtotal = charge.details.subtotal.or(other
-        .details
-        .subtotal
-        .filter(|_| other.money() == charge.money()));
-    charge.details.mentions_order |= other.details.mentions_order;
-    (charge.details.further_ids).extend(other.details.further_ids.clone());
-    charge.reference = charge.reference.take().or_else(|| other.reference.clone());
-    charge.order = charge.order.take().or_else(|| other.order.clone());
-    charge.provider_key = charge
-        .provider_key
-        .take()
-        .or_else(|| other.provider_key.clone());
-    if other.details.found_by == ChargeMatchBasis::Id {
-        charge.details.found_by = ChargeMatchBasis::Id;
+    charge.reference = charge.reference.take().or(other.reference.clone());
+    charge.order = charge.order.take().or(other.order.clone());
+    charge.provider_key = charge.provider_key.take().or(other.provider_key.clone());
+    // A subtotal explains only the total that it came with.
+    if other.money() == charge.money() {
+        charge.details.subtotal = charge.details.subtotal.or(other.details.subtotal);
+    }
+    let (details, other) = (&mut charge.details, &other.details);
+    details.mentions_order |= other.mentions_order;
+    details.further_ids.extend(other.further_ids.clone());
+    if other.found_by == ChargeMatchBasis::Id {
+        details.found_by = ChargeMatchBasis::Id;
     }
 }
 
-fn observations_disagree(one: &ObservedCharge, other: &ObservedCharge) -> bool {
-    one.class != other.class
-        || one.money != other.money
-        || one.mode != other.mode
-        || one.reference != other.reference
-        || one.order != other.order
-        || one.provider_key != other.provider_key
+fn disagree(charge: &ObservedCharge, other: &ObservedCharge) -> bool {
+    charge.class != other.class
+        || charge.money != other.money
+        || charge.mode != other.mode
+        || charge.reference != other.reference
+        || charge.order != other.order
+        || charge.provider_key != other.provider_key
 }
 
 fn belongs_to_order(charge: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
-    let orders = charge.order.as_ref().zip(query.order.as_ref());
-    orders.is_some_and(|(theirs, ours)| {
-        compare_order_ids(theirs.as_str(), ours.as_str()) != OrderIdSimilarity::Other
-    })
+    let (Some(theirs), Some(ours)) = (&charge.order, &query.order) else {
+        return false;
+    };
+    compare_order_ids(theirs.as_str(), ours.as_str()) != OrderIdSimilarity::Other
 }
 
-fn belongs_to_payment(charge: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
-    (query.provider_key.is_some() && charge.provider_key == query.provider_key)
-        || (query.payment.is_some() && charge.reference == query.payment)
-        || query
-            .provider_ref
-            .as_ref()
-            .is_some_and(|wanted| has_provider_ref(charge, wanted))
-}
-
-fn has_provider_ref(charge: &ObservedCharge, wanted: &ProviderRef) -> bool {
-    charge.provider_ref == *wanted || charge.aliases.contains(wanted)
-}
-
-/// Describes the failed lookups that could have found more charges.
-fn describe_failed_look_ups(
+fn failures(
     query: &ProviderLookUpQuery,
-    responses: &[LookupWithResponse<'_>],
+    responses: &[LookupResponse<'_>],
     observed: &[ObservedCharge],
-) -> Option<(String, Option<u64>)> {
-    let complete = responses_hold_all_payment_charges(responses);
-    let stored_is_there = || {
-        let stored = query.provider_ref.as_ref();
-        stored.is_some_and(|stored| {
-            observed
-                .iter()
-                .any(|charge| has_provider_ref(charge, stored))
-        })
-    };
-    // Some providers answer an unknown parameter with a server error. That must not block what the others found.
-    let found_by_declared = responses.iter().any(|(lookup, part)| {
-        lookup.support == ProviderFilterSupport::Declared && !part.charges.is_empty()
-    });
-    let needed = |lookup: &LookupDefinition| match (lookup.matched, lookup.consistency) {
-        _ if lookup.support == ProviderFilterSupport::Optional && found_by_declared => false,
-        _ if !complete => true,
-        (_, LookupConsistency::Search)
-        | (
-            None | Some(LookupIdKind::ProviderKey | LookupIdKind::Payment),
-            LookupConsistency::Strong,
-        ) => false,
-        (Some(LookupIdKind::ProviderRef), LookupConsistency::Strong) => !stored_is_there(),
-        (Some(LookupIdKind::Order), LookupConsistency::Strong) => true,
-    };
-    // A list that is too long stays too long, so a lookup by id has to be enough in that case.
-    let by_id = responses.iter().any(|(lookup, part)| {
-        !matches!(lookup.matched, None | Some(LookupIdKind::ProviderRef))
-            && part.completeness < Completeness::TooLong(0)
-    });
-    let is_paid = |charge: &ObservedCharge| {
-        charge.class.has_ever_moved_money() && belongs_to_payment(charge, query)
-    };
-    let by_id = by_id || observed.iter().any(is_paid);
-    // A reason that several lookups share is reported once.
+) -> Option<Failures> {
+    // A list that is too long stays too long, so an answer by id has to be enough in that case.
+    let is_answered_by_id = responses.iter().any(|response| {
+        response.lookup.is_by_our_id() && response.completeness <= Completeness::Unpaged
+    }) || observed
+        .iter()
+        .any(|charge| charge.class.has_ever_moved_money() && charge.has_any_id_from_query(query));
     let mut reasons: Vec<(Vec<&str>, String)> = Vec::new();
-    let mut longest = None;
-    for (lookup, part) in responses.iter().filter(|(lookup, _)| needed(lookup)) {
-        let why = match &part.completeness {
+    let mut longest_wait = None;
+    for response in responses {
+        if !could_add_charges(response.lookup, query, responses, observed) {
+            continue;
+        }
+        let why = match &response.completeness {
             Completeness::NoResponse {
                 why, retry_after_s, ..
             } => {
-                longest = longest.max(*retry_after_s);
+                longest_wait = longest_wait.max(*retry_after_s);
                 why.clone()
             }
-            Completeness::TooLong(pages) if !by_id => {
+            Completeness::TooLong(pages) if !is_answered_by_id => {
                 format!("the list was cut off after {pages} pages")
             }
             Completeness::TooLong(_)
@@ -273,75 +253,89 @@ fn describe_failed_look_ups(
             | Completeness::Unpaged
             | Completeness::FilterIgnored
             | Completeness::NotAsked(_)
-            | Completeness::Unsupported(_) => {
-                continue;
-            }
+            | Completeness::Unsupported(_) => continue,
         };
+        // A reason that several lookups share is reported once.
         match reasons.iter_mut().find(|(_, known)| *known == why) {
-            Some((names, _)) => names.push(&lookup.name),
-            None => reasons.push((vec![&lookup.name], why)),
+            Some((names, _)) => names.push(&response.lookup.name),
+            None => reasons.push((vec![&response.lookup.name], why)),
         }
     }
-    let message: Vec<String> = reasons
+    if reasons.is_empty() {
+        return None;
+    }
+    let lines: Vec<String> = reasons
         .iter()
         .map(|(names, why)| format!("{}: {why}", names.join(", ")))
         .collect();
-    (!message.is_empty()).then(|| (message.join("; "), longest))
+    Some(Failures {
+        why: lines.join("; "),
+        retry_after_s: longest_wait,
+    })
 }
 
-/// Returns how certain it is that no charge exists. It is certain only if a strongly consistent lookup by idempotency
-/// key, by our reference or by time was read to its last page. A charge id that the provider does not know says nothing
-/// about other charges, and a lookup by order covers more than this payment.
-fn certainty_that_no_charge_exists(responses: &[LookupWithResponse<'_>]) -> AbsenceCertainty {
-    let foreign = responses
-        .iter()
-        .any(|(_, part)| part.completeness == Completeness::FilterIgnored);
-    if responses_hold_all_payment_charges(responses) && !foreign {
-        AbsenceCertainty::Consistent
-    } else {
-        AbsenceCertainty::MayHaveMissed
+/// Whether `lookup` could show a charge that the others have not, so that its failure matters.
+fn could_add_charges(
+    lookup: &LookupDefinition,
+    query: &ProviderLookUpQuery,
+    responses: &[LookupResponse<'_>],
+    observed: &[ObservedCharge],
+) -> bool {
+    // Some providers answer an unknown parameter with a server error. That must not block what the others found.
+    let has_declared_found = responses.iter().any(|response| {
+        response.lookup.support == ProviderFilterSupport::Declared && !response.charges.is_empty()
+    });
+    if lookup.support == ProviderFilterSupport::Optional && has_declared_found {
+        return false;
+    }
+    if !has_all_charges(responses) {
+        return true;
+    }
+    if lookup.consistency == LookupConsistency::Search {
+        return false;
+    }
+    match lookup.matched {
+        None | Some(LookupIdKind::ProviderKey | LookupIdKind::Payment) => false,
+        // The charge that our row stores may carry none of our ids, and lie outside the listed period.
+        Some(LookupIdKind::ProviderRef) => query
+            .provider_ref
+            .as_ref()
+            .is_none_or(|stored| !observed.iter().any(|charge| charge.is_known_by_id(stored))),
+        // An order may have charges of its other payments.
+        Some(LookupIdKind::Order) => true,
     }
 }
 
-fn describe_look_up_result(lookup: &LookupDefinition, part: &LookupResponse) -> String {
-    let name = &lookup.name;
-    match &part.completeness {
-        Completeness::NotAsked(LookupSkipReason::Absent(id)) => {
-            format!("{name}: not asked, because no {} is stored", id.as_str())
-        }
-        Completeness::NotAsked(LookupSkipReason::Unfit(id)) => {
-            format!(
-                "{name}: not asked, because the {} contains characters that this request \
-                 cannot carry",
-                id.as_str()
-            )
-        }
-        Completeness::NotAsked(LookupSkipReason::NoLink) => {
-            format!("{name}: not asked, because no metadata field holds that id")
-        }
-        Completeness::NotAsked(LookupSkipReason::NoTime) => {
-            format!("{name}: not asked, because the time of the charge request is not known")
-        }
-        Completeness::NoResponse { why, .. } | Completeness::Unsupported(why) => {
-            format!("{name}: {why}")
-        }
+/// Says why a lookup shows no charge of the payment.
+fn describe(response: &LookupResponse<'_>) -> String {
+    match &response.completeness {
+        Completeness::NotAsked(reason) => format!("not asked, because {}", describe_skip(*reason)),
+        Completeness::NoResponse { why, .. } | Completeness::Unsupported(why) => why.clone(),
         Completeness::FilterIgnored => {
-            format!(
-                "{name}: the provider returned unrelated charges, so its filter cannot be trusted"
-            )
+            "the provider returned unrelated charges, so its filter cannot be trusted".to_owned()
         }
         Completeness::TooLong(pages) => {
-            format!("{name}: none on the first {pages} pages, and the list has more")
+            format!("none on the first {pages} pages, and the list has more")
         }
-        Completeness::Unpaged => format!("{name}: none, but the list may be incomplete"),
-        Completeness::Complete if !part.charges.is_empty() => {
-            format!("{name}: none for this payment")
+        Completeness::Unpaged => "none, but the list may be incomplete".to_owned(),
+        Completeness::Complete if !response.charges.is_empty() => {
+            "none for this payment".to_owned()
         }
-        Completeness::Complete => match lookup.consistency {
-            LookupConsistency::Strong => format!("{name}: none"),
-            LookupConsistency::Search => {
-                format!("{name}: none yet (the search index may lag behind)")
-            }
+        Completeness::Complete => match response.lookup.consistency {
+            LookupConsistency::Strong => "none".to_owned(),
+            LookupConsistency::Search => "none yet (the search index may lag behind)".to_owned(),
         },
+    }
+}
+
+fn describe_skip(reason: LookupSkipReason) -> String {
+    match reason {
+        LookupSkipReason::Absent(id) => format!("no {} is stored", id.as_str()),
+        LookupSkipReason::Unfit(id) => format!(
+            "the {} contains characters that this request cannot carry",
+            id.as_str()
+        ),
+        LookupSkipReason::NoLink => "no metadata field holds that id".to_owned(),
+        LookupSkipReason::NoTime => "the time of the charge request is not known".to_owned(),
     }
 }

@@ -1,4 +1,4 @@
-//! What a lookup shows besides its charges: whether it searched for all charges of the order, and
+//! Says what a lookup shows besides its charges: whether it searched for all charges of the order, and
 //! which of its charges have to be read again.
 
 use payments::evidence::{Evidence, ObservedCharge};
@@ -7,8 +7,7 @@ use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, Seconds};
 use reconcile::OrderSearchResult;
 
-use super::ask::Completeness;
-use super::conclude::LookupWithResponse;
+use super::ask::{Completeness, LookupResponse};
 use crate::adapter::template::LookupIdKind;
 use crate::adapter::{Adapter, LookupConsistency, LookupResponseShape};
 
@@ -31,81 +30,84 @@ pub struct LookUpReply {
     pub unconfirmed: Vec<ProviderRef>,
 }
 
-fn is_search_index_look_up((lookup, _): &LookupWithResponse<'_>) -> bool {
-    lookup.consistency == LookupConsistency::Search && lookup.matched.is_some()
+fn is_search(response: &LookupResponse<'_>) -> bool {
+    response.lookup.consistency == LookupConsistency::Search && !response.lookup.is_by_time()
 }
 
 pub(crate) fn has_search_found_paid_charge(
     query: &ProviderLookUpQuery,
-    responses: &[LookupWithResponse<'_>],
+    responses: &[LookupResponse<'_>],
 ) -> bool {
-    let mut charges = responses
+    responses
         .iter()
-        .filter(|part| is_search_index_look_up(part))
-        .flat_map(|(_, part)| &part.charges);
-    charges.any(|charge| charge.class.has_ever_moved_money() && charge.has_any_id_from_query(query))
+        .filter(|response| is_search(response))
+        .flat_map(|response| &response.charges)
+        .any(|charge| charge.class.has_ever_moved_money() && charge.has_any_id_from_query(query))
 }
 
-pub(crate) fn charges_found_only_in_search_index(
-    responses: &[LookupWithResponse<'_>],
-) -> Vec<ProviderRef> {
-    let (searches, others): (Vec<&LookupWithResponse<'_>>, Vec<&LookupWithResponse<'_>>) =
-        responses
-            .iter()
-            .partition(|part| is_search_index_look_up(part));
-    let is_confirmed = |charge: &ObservedCharge| {
-        let mut confirmed = others.iter().flat_map(|(_, part)| &part.charges);
-        confirmed.any(|other| other.provider_ref == charge.provider_ref)
-    };
-    let charges = searches.iter().flat_map(|(_, part)| &part.charges);
-    charges
-        .filter(|charge| !is_confirmed(charge))
-        .map(|charge| charge.provider_ref.clone())
-        .collect()
+pub(crate) fn found_only_by_search(responses: &[LookupResponse<'_>]) -> Vec<ProviderRef> {
+    let (mut searched, mut confirmed) = (Vec::new(), Vec::new());
+    for response in responses {
+        let ids = response.charges.iter().map(|charge| &charge.provider_ref);
+        if is_search(response) {
+            searched.extend(ids.cloned());
+        } else {
+            confirmed.extend(ids);
+        }
+    }
+    searched.retain(|id| !confirmed.contains(&id));
+    searched
 }
 
 /// Returns the result of the provider search by order id, which all of the order's charges carry. For a payment without
 /// an order, the search by its payment id or idempotency key is used.
-pub(crate) fn result_of_search_by_order(
+pub(crate) fn search_by_order(
     adapter: &Adapter,
     query: &ProviderLookUpQuery,
-    responses: &[LookupWithResponse<'_>],
+    responses: &[LookupResponse<'_>],
     now: Instant,
 ) -> Option<OrderSearchResult> {
     let ids: &[LookupIdKind] = match query.order {
         Some(_) => &[LookupIdKind::Order],
         None => &[LookupIdKind::Payment, LookupIdKind::ProviderKey],
     };
-    let is_ours = |charge: &&ObservedCharge| {
-        charge.has_any_id_from_query(query)
-            || (query.order.is_some() && charge.order == query.order)
-    };
-    responses.iter().find_map(|(lookup, search)| {
+    let known_paid: Vec<&ObservedCharge> = responses
+        .iter()
+        .flat_map(|response| &response.charges)
+        .filter(|charge| charge.class.has_ever_moved_money())
+        .filter(|charge| {
+            charge.has_any_id_from_query(query)
+                || (query.order.is_some() && charge.order == query.order)
+        })
+        .collect();
+    for LookupResponse {
+        lookup,
+        charges,
+        completeness,
+    } in responses
+    {
         let is_whole = lookup.matched.is_some_and(|id| ids.contains(&id))
             && matches!(lookup.shape, LookupResponseShape::List { .. })
-            && search.completeness == Completeness::Complete;
+            && *completeness == Completeness::Complete;
         let lag = match lookup.consistency {
             LookupConsistency::Strong => Seconds(0),
             LookupConsistency::Search => adapter.terms.settle,
         };
-        let is_missed = |known: &ObservedCharge| {
-            known.class.has_ever_moved_money()
-                && known.created_at.is_none_or(|at| lag.after(at) < now)
-                && !search
-                    .charges
-                    .iter()
-                    .any(|charge| charge.is_same_charge(known))
-        };
-        let known = responses.iter().flat_map(|(_, part)| &part.charges);
-        let is_paid = search
-            .charges
+        // A search that lacks a known charge which it should show by now may lack others too.
+        let has_missed = known_paid.iter().any(|known| {
+            known.created_at.is_none_or(|at| lag.after(at) < now)
+                && !charges.iter().any(|charge| charge.is_same_charge(known))
+        });
+        if !is_whole || has_missed {
+            continue;
+        }
+        if charges
             .iter()
-            .any(|charge| charge.class.has_ever_moved_money());
-        let result = if is_paid {
-            OrderSearchResult::Paid { lag }
-        } else {
-            OrderSearchResult::NotPaid { lag }
-        };
-        (is_whole && !known.filter(is_ours).any(is_missed)).then_some(result)
-    })
+            .any(|charge| charge.class.has_ever_moved_money())
+        {
+            return Some(OrderSearchResult::Paid { lag });
+        }
+        return Some(OrderSearchResult::NotPaid { lag });
+    }
+    None
 }

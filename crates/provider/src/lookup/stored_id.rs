@@ -4,7 +4,6 @@ use payments::evidence::{LookupOutcome, LookupTraceEntry, UnknownIdReason};
 use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 
-use crate::adapter::template::LookupIdKind;
 use crate::adapter::{Adapter, LookupDefinition};
 
 impl Adapter {
@@ -18,7 +17,7 @@ impl Adapter {
     /// Whether `lookup` fetches by provider id and accepts ids of this format.
     fn lookup_accepts_id(&self, lookup: &LookupDefinition, id: &ProviderRef) -> bool {
         let object = self.object_kind_by_name(&lookup.object);
-        lookup.matched == Some(LookupIdKind::ProviderRef)
+        lookup.is_by_provider_id()
             && (object.prefixes.is_empty() || object.is_identified_by_id_prefix(id))
             && lookup.values.accepts_value(id.as_str())
     }
@@ -69,15 +68,11 @@ pub fn explain_unknown_stored_id(
         LookupOutcome::NotFound { .. } => {}
         LookupOutcome::Unreachable { .. } => return,
     }
-    let hidden = |why: &String| {
+    if let Some(why) = adapter.explain_unsupported_id(id) {
+        steps.push(UnknownIdReason::OtherKind(why).into());
+    } else if let Some(why) = &adapter.caveats.unknown_id {
         let name = &adapter.name;
-        UnknownIdReason::HiddenIfUnpaid(format!(
-            "{name} does not know {id}, which our database stores. {why}"
-        ))
-    };
-    let reason = adapter
-        .explain_unsupported_id(id)
-        .map(UnknownIdReason::OtherKind);
-    let reason = reason.or_else(|| adapter.caveats.unknown_id.as_ref().map(hidden));
-    steps.extend(reason.map(LookupTraceEntry::from));
+        let why = format!("{name} does not know {id}, which our database stores. {why}");
+        steps.push(UnknownIdReason::HiddenIfUnpaid(why).into());
+    }
 }

@@ -48,7 +48,7 @@ impl MergedListPeriods {
         let from = query.window?.from;
         self.0
             .iter()
-            .find(|span| span.window.from <= from && from <= span.window.to)
+            .find(|period| period.window.from <= from && from <= period.window.to)
             .copied()
     }
 }

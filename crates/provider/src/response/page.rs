@@ -13,7 +13,7 @@ use crate::adapter::{
     Paging,
 };
 
-const MISSING_LIST_MESSAGE: &str = "the response has no list where the adapter expects one";
+pub const MISSING_LIST_MESSAGE: &str = "the response has no list where the adapter expects one";
 
 #[derive(Debug, Default)]
 pub struct ParsedChargePage {

@@ -26,7 +26,7 @@ use crate::adapter::object::{
 };
 use crate::adapter::{Adapter, MultiFieldStatusRule};
 use release::HoldRelease;
-use value::{parse_live_or_test_mode, read_id_or_status, time_at};
+use value::{as_text, parse_live_or_test_mode, text_at, time_at, try_text_at};
 
 pub use value::{parse_json_time, parse_time};
 
@@ -45,22 +45,18 @@ const PAYOUT_OBJECT_NAME: &str = "payout";
 pub struct ParsedCharge {
     /// The provider's ids for the charge, with the main id first.
     pub refs: Vec<ProviderRef>,
-    /// The id of the provider object that was parsed. It differs from the charge's main id if that object only refers
-    /// to the charge.
+    /// The id of the parsed object. It differs from the main id if that object only refers to the charge.
     pub own_id: Option<ProviderRef>,
-    /// The adapter's name for the kind of provider object from which this charge was parsed.
+    /// The adapter's name for the kind of the parsed object.
     pub object: String,
-    /// The ids in `refs` that identify the checkout that this charge belongs to. Other charges of that checkout may
-    /// have the same ids.
+    /// The ids in `refs` that name the charge's checkout, which its other charges may have too.
     checkouts: Vec<ProviderRef>,
     pub class: ChargeStatusClass,
     pub location: Option<String>,
-    /// Whether the refunded amount cannot be determined without the capture time, which only the charge's parent object
-    /// at the provider has.
+    /// Whether the refunded amount depends on the time of the capture, which only the charge's parent has.
     pub needs_capture_time: bool,
     pub link_fields: ChargeMetadataFields,
-    /// The fields for our ids that only a wrapper object, such as a Checkout Session, has, each with the name of the
-    /// wrapper's kind.
+    /// The link fields that only a wrapper has, each with the name of the wrapper's kind.
     pub wrapper_fields: BTreeMap<String, String>,
     provider_key: Option<ProviderKey>,
     reference: Option<PaymentId>,
@@ -68,11 +64,9 @@ pub struct ParsedCharge {
     money: Option<Money>,
     pub created_at: Option<Instant>,
     pub updated_at: Option<Instant>,
-    /// The provider's JSON response, which is kept while further requests may be needed to fill in the charge's
-    /// details.
+    /// The response, which is kept only while further requests may have to complete it.
     pub source: Option<Json>,
-    /// The complete charge, or the reason why it cannot be read. The reason names fields, never
-    /// values.
+    /// The complete charge, or the reason why it cannot be read. The reason names fields, never values.
     pub whole: Result<ObservedCharge, String>,
 }
 
@@ -84,8 +78,17 @@ impl ParsedCharge {
             .filter(|main| Some(*main) != self.own_id.as_ref())
     }
 
-    pub fn shares_id_with(&self, other: &Self) -> bool {
-        self.refs.iter().any(|id| other.refs.contains(id))
+    /// Returns the first of `objects` that shares an id with this charge.
+    pub fn find_related<'o>(&self, objects: &'o [Self]) -> Option<&'o Self> {
+        objects
+            .iter()
+            .find(|object| object.refs.iter().any(|id| self.refs.contains(id)))
+    }
+
+    pub fn has_id_of_kind(&self, kind: &ProviderObjectKind) -> bool {
+        self.refs
+            .iter()
+            .any(|id| kind.is_identified_by_id_prefix(id))
     }
 
     /// Returns the charge as an item of a list. One that cannot be read keeps its ids, so that it stops only its own
@@ -116,19 +119,9 @@ impl ParsedCharge {
 
 pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json) -> ParsedCharge {
     let fields = &object.fields;
-    let read = |at: Option<&JsonPointer>| read_id_or_status(json, at, "").ok().flatten();
-    let link_fields = parse_merchant_id_fields(adapter, object, json);
-    let wrapper_fields = link_fields.keys().filter_map(|field| match object.role {
-        _ if JsonPointer::from_dotted(field).starts_with_member(PARENT_JSON_FIELD)
-            && object.parent.is_some() =>
-        {
-            Some((field.clone(), PARENT_JSON_FIELD.to_owned()))
-        }
-        ProviderObjectRole::Wrapper => Some((field.clone(), object.name.clone())),
-        ProviderObjectRole::Charge => None,
-    });
+    let link_fields = parse_link_fields(adapter, object, json);
     let class = classify_status(object, json);
-    let mut whole = parse_observed_charge(adapter, object, json);
+    let mut whole = parse_whole(adapter, object, json);
     if let Ok((charge, _)) = &mut whole
         && charge.order.is_none()
         && charge.reference.is_none()
@@ -140,20 +133,20 @@ pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json)
         || !object.payments.is_empty()
         || (object.parent.is_some() && (needs_capture_time || adapter.reads_parents(object)));
     ParsedCharge {
-        refs: parse_charge_ids(fields, json),
-        own_id: parse_provider_object_id(fields, json).ok().flatten(),
+        refs: parse_ids(fields, json),
+        own_id: parse_own_id(fields, json).ok().flatten(),
         object: object.name.clone(),
         checkouts: ids_at(&fields.checkout, json).collect(),
         class,
-        location: read(fields.location.as_ref()),
+        location: text_at(json, fields.location.as_ref()),
         needs_capture_time,
         source: is_incomplete.then(|| json.clone()),
-        wrapper_fields: wrapper_fields.collect(),
+        wrapper_fields: wrapper_fields(object, &link_fields),
         link_fields,
-        provider_key: read(fields.provider_key.as_ref())
+        provider_key: text_at(json, fields.provider_key.as_ref())
             .map(|stored| adapter.key_encoding.decode_stored_idempotency_key(stored)),
-        reference: read(fields.reference.as_ref()).map(PaymentId::new),
-        order: read(fields.order.as_ref()).and_then(order_id),
+        reference: text_at(json, fields.reference.as_ref()).map(PaymentId::new),
+        order: text_at(json, fields.order.as_ref()).and_then(order_id),
         money: money::parse_requested_charge_amount(adapter, fields, json).ok(),
         created_at: time_at(adapter, json, fields.created.as_ref()),
         updated_at: time_at(adapter, json, fields.updated.as_ref()),
@@ -161,13 +154,10 @@ pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json)
     }
 }
 
-fn parse_provider_object_id(
-    fields: &ObjectFieldPointers,
-    json: &Json,
-) -> Result<Option<ProviderRef>, String> {
-    let id = read_id_or_status(json, fields.provider_ref.last(), "id")?;
+fn parse_own_id(fields: &ObjectFieldPointers, json: &Json) -> Result<Option<ProviderRef>, String> {
+    let id = try_text_at(json, fields.provider_ref.last(), "id")?;
     Ok(match fields.placeholder_id {
-        Some(_) => parse_charge_ids(fields, json).into_iter().next(),
+        Some(_) => parse_ids(fields, json).into_iter().next(),
         None => id.map(ProviderRef::new),
     })
 }
@@ -180,30 +170,31 @@ pub fn status_rule<'o>(
 }
 
 fn classify_status(object: &ProviderObjectKind, json: &Json) -> ChargeStatusClass {
-    let state = status_rule(object, json);
-    let by_word = || {
-        let word = read_id_or_status(json, object.fields.status.as_ref(), "").ok()??;
-        object.words.get(&word).copied()
-    };
-    let class = state.map(|state| state.class).or_else(by_word);
-    class.unwrap_or(ChargeStatusClass::Unrecognised)
+    if let Some(rule) = status_rule(object, json) {
+        return rule.class;
+    }
+    // A status that the adapter does not list must never be taken as final.
+    text_at(json, object.fields.status.as_ref())
+        .and_then(|word| object.words.get(&word).copied())
+        .unwrap_or(ChargeStatusClass::Unrecognised)
 }
 
-fn parse_observed_charge(
+/// Reads a charge as evidence. It fails if an id, the status or an amount cannot be read.
+fn parse_whole(
     adapter: &Adapter,
     object: &ProviderObjectKind,
     json: &Json,
 ) -> Result<(ObservedCharge, HoldRelease), String> {
+    const NO_ID: &str = "the response has a charge without its id";
     let fields = &object.fields;
-    parse_provider_object_id(fields, json)?.ok_or("the response has a charge without its id")?;
-    let mut refs = parse_charge_ids(fields, json).into_iter();
-    let provider_ref = refs
-        .next()
-        .ok_or("the response has a charge without its id")?;
-    let raw = read_id_or_status(json, fields.status.as_ref(), "status")?.unwrap_or_default();
-    let label = status_rule(object, json).and_then(|state| state.label.clone());
-    let raw = label.unwrap_or(raw);
+    parse_own_id(fields, json)?.ok_or(NO_ID)?;
+    let mut ids = parse_ids(fields, json).into_iter();
+    let provider_ref = ids.next().ok_or(NO_ID)?;
+    let aliases: Vec<ProviderRef> = ids.collect();
+    let status = try_text_at(json, fields.status.as_ref(), "status")?;
+    let label = status_rule(object, json).and_then(|rule| rule.label.clone());
     let mut class = classify_status(object, json);
+
     let mut money = money::read_observed_money(adapter, object, json, class)?;
     let mut refunds = parse_refunds(adapter, fields, json, &money);
     let release = release::exclude_released_hold_from_refunds(
@@ -213,112 +204,142 @@ fn parse_observed_charge(
         &mut money,
         &mut refunds,
     );
+    // This provider reports no total, so its refunds are added up.
     if let Some(list) = &object.refund_list {
         refunds = list.parse_refunds(json, &adapter.counting, &Currency::new(&money.currency))?;
-        money.refunded = money
-            .refunded
-            .max(Some(refund_list::sum_succeeded_refunds(&refunds)));
-        let is_pending = |refund: &Refund| refund.state == RefundState::Pending;
-        if matches!(
+        let sum = refund_list::sum_succeeded_refunds(&refunds);
+        money.refunded = money.refunded.max(Some(sum));
+        let is_paid = matches!(
             class,
             ChargeStatusClass::Succeeded | ChargeStatusClass::Reversed
-        ) && refunds.iter().any(is_pending)
-        {
+        );
+        if is_paid && has_pending(&refunds) {
             class = ChargeStatusClass::Refunding;
         }
     }
-    let optional =
-        |at: &Option<JsonPointer>| read_id_or_status(json, at.as_ref(), "").ok().flatten();
-    let reason = optional(&fields.reason);
-    // The decline code is stored unchanged as the payment's failure reason, which clients compare.
-    let raw = reason
-        .clone()
-        .filter(|_| class == ChargeStatusClass::Failed)
-        .unwrap_or(raw);
-    let created_at = time_at(adapter, json, fields.created.as_ref());
-    let mode = fields.live.as_ref().map_or(adapter.mode, |at| {
-        parse_live_or_test_mode(json.value_at(at)?)
-    });
-    let by_life = || Some(adapter.hold_life?.after(created_at?));
-    let hold_expires_at = time_at(adapter, json, fields.hold_expires.as_ref())
-        .or_else(|| by_life().filter(|_| class == ChargeStatusClass::Authorised));
-    let dashboard = object.dashboard.as_ref();
-    let dashboard = dashboard.and_then(|one| one.charge_url(&provider_ref, json, mode));
-    let aliases: Vec<ProviderRef> = refs.collect();
-    let beside_card = |names: &[&str]| {
-        let mut pointers = names
-            .iter()
-            .map(|name| fields.card.as_ref().map(|card| card.sibling(name)));
-        pointers.find_map(|at| optional(&at))
+
+    let mode = match &fields.live {
+        Some(at) => json.value_at(at).and_then(parse_live_or_test_mode),
+        None => adapter.mode,
     };
-    let is_charge_id = |id: &&ProviderRef| {
-        CHARGE_ID_PREFIXES
-            .iter()
-            .any(|prefix| id.as_str().starts_with(prefix))
+    let details = ChargeDetails {
+        extras: parse_extras(fields, json, &aliases),
+        subtotal: parse_subtotal(adapter, fields, json, &money),
+        refunds,
+        caveats: Vec::from_iter(release.warning()),
+        dashboard: object
+            .dashboard
+            .as_ref()
+            .and_then(|dashboard| dashboard.charge_url(&provider_ref, json, mode)),
+        ..parse_details(adapter, object, json, class)
     };
-    let extras = ChargeExtras {
-        charge_id: optional(&fields.refund_by)
-            .map(ProviderRef::new)
-            .or_else(|| aliases.iter().find(is_charge_id).cloned()),
-        card_brand: beside_card(CARD_BRAND_NAMES),
-        card_last4: beside_card(CARD_DIGITS_NAMES).filter(|digits| digits.len() == 4),
+    let raw = match &details.declined_because {
+        // The decline code is stored unchanged as the payment's failure reason, which clients compare.
+        Some(code) if class == ChargeStatusClass::Failed => code.clone(),
+        _ => label.or(status).unwrap_or_default(),
     };
     let whole = ObservedCharge {
         provider_ref,
         aliases,
-        reference: read_id_or_status(json, fields.reference.as_ref(), "reference")?
-            .map(PaymentId::new),
-        order: read_id_or_status(json, fields.order.as_ref(), "order")?.and_then(order_id),
-        provider_key: read_id_or_status(json, fields.provider_key.as_ref(), "key")?
+        reference: try_text_at(json, fields.reference.as_ref(), "reference")?.map(PaymentId::new),
+        order: try_text_at(json, fields.order.as_ref(), "order")?.and_then(order_id),
+        provider_key: try_text_at(json, fields.provider_key.as_ref(), "key")?
             .map(|stored| adapter.key_encoding.decode_stored_idempotency_key(stored)),
         class: reclassify_if_fully_refunded(class, &money),
         raw,
-        created_at,
+        created_at: time_at(adapter, json, fields.created.as_ref()),
         mode,
-        details: ChargeDetails {
-            customer: optional(&fields.customer),
-            card: optional(&fields.card),
-            email: fields
-                .email
-                .iter()
-                .find_map(|at| optional(&Some(at.clone()))),
-            extras,
-            subtotal: (fields.subtotal.as_ref())
-                .and_then(|at| {
-                    adapter
-                        .counting
-                        .parse_minor_units(json.value_at(at)?, &Currency::new(&money.currency))
-                        .ok()
-                })
-                .filter(|subtotal| *subtotal != money.amount),
-            paid_at: time_at(adapter, json, fields.paid_at.as_ref()),
-            hold_expires_at: hold_expires_at.filter(|_| !class.has_ever_moved_money()),
-            declined_because: reason
-                .filter(|_| matches!(class, ChargeStatusClass::Open | ChargeStatusClass::Failed)),
-            refunds,
-            dispute: (class == ChargeStatusClass::Disputed).then_some(DisputeState::Open),
-            caveats: release
-                .warning_if_refund_taken_as_release()
-                .into_iter()
-                .collect(),
-            refund_by: optional(&fields.refund_by).map(ProviderRef::new),
-            subscription: optional(&fields.subscription).map(ProviderRef::new),
-            is_payout: object.name == PAYOUT_OBJECT_NAME,
-            dashboard,
-            checkouts: ids_at(&fields.checkout, json).collect(),
-            ..ChargeDetails::default()
-        },
+        details,
         money,
     };
     Ok((whole, release))
+}
+
+/// Reads the optional details. One that cannot be read is left out, and the charge is still evidence.
+fn parse_details(
+    adapter: &Adapter,
+    object: &ProviderObjectKind,
+    json: &Json,
+    class: ChargeStatusClass,
+) -> ChargeDetails {
+    let fields = &object.fields;
+    let mut details = ChargeDetails {
+        customer: text_at(json, fields.customer.as_ref()),
+        card: text_at(json, fields.card.as_ref()),
+        email: fields.email.iter().find_map(|at| text_at(json, Some(at))),
+        paid_at: time_at(adapter, json, fields.paid_at.as_ref()),
+        dispute: (class == ChargeStatusClass::Disputed).then_some(DisputeState::Open),
+        refund_by: text_at(json, fields.refund_by.as_ref()).map(ProviderRef::new),
+        subscription: text_at(json, fields.subscription.as_ref()).map(ProviderRef::new),
+        is_payout: object.name == PAYOUT_OBJECT_NAME,
+        checkouts: ids_at(&fields.checkout, json).collect(),
+        ..ChargeDetails::default()
+    };
+    if matches!(class, ChargeStatusClass::Open | ChargeStatusClass::Failed) {
+        details.declined_because = text_at(json, fields.reason.as_ref());
+    }
+    // A hold that was captured can no longer lapse.
+    if !class.has_ever_moved_money() {
+        details.hold_expires_at = time_at(adapter, json, fields.hold_expires.as_ref());
+    }
+    if class == ChargeStatusClass::Authorised
+        && details.hold_expires_at.is_none()
+        && let Some(life) = adapter.hold_life
+    {
+        let created_at = time_at(adapter, json, fields.created.as_ref());
+        details.hold_expires_at = created_at.map(|at| life.after(at));
+    }
+    details
+}
+
+fn parse_extras(
+    fields: &ObjectFieldPointers,
+    json: &Json,
+    aliases: &[ProviderRef],
+) -> ChargeExtras {
+    let refund_by = text_at(json, fields.refund_by.as_ref()).map(ProviderRef::new);
+    let alias = aliases.iter().find(|id| {
+        CHARGE_ID_PREFIXES
+            .iter()
+            .any(|prefix| id.as_str().starts_with(prefix))
+    });
+    let beside_card = |names: &[&str]| {
+        let card = fields.card.as_ref()?;
+        names
+            .iter()
+            .find_map(|name| text_at(json, Some(&card.sibling(name))))
+    };
+    ChargeExtras {
+        charge_id: refund_by.or(alias.cloned()),
+        card_brand: beside_card(CARD_BRAND_NAMES),
+        card_last4: beside_card(CARD_DIGITS_NAMES).filter(|digits| digits.len() == 4),
+    }
+}
+
+/// Reads the price before tax and discounts, if it differs from the amount.
+fn parse_subtotal(
+    adapter: &Adapter,
+    fields: &ObjectFieldPointers,
+    json: &Json,
+    money: &ChargeAmounts,
+) -> Option<i64> {
+    let value = json.value_at(fields.subtotal.as_ref()?)?;
+    let currency = Currency::new(&money.currency);
+    let subtotal = adapter.counting.parse_minor_units(value, &currency).ok()?;
+    (subtotal != money.amount).then_some(subtotal)
+}
+
+fn has_pending(refunds: &[Refund]) -> bool {
+    refunds
+        .iter()
+        .any(|refund| refund.state == RefundState::Pending)
 }
 
 fn order_id(text: impl Into<String>) -> Option<OrderId> {
     Some(OrderId::new(text)).filter(|id| !NO_ORDER_PLACEHOLDERS.contains(&id.as_str()))
 }
 
-/// Returns `Reversed` for a succeeded charge that was refunded in full, because many providers keep the status of a
-/// paid charge in that case.
+/// Many providers keep the status of a paid charge after they have refunded all of it.
 fn reclassify_if_fully_refunded(
     class: ChargeStatusClass,
     money: &ChargeAmounts,
@@ -333,19 +354,15 @@ fn reclassify_if_fully_refunded(
 }
 
 /// Returns all ids of a charge without duplicates, with the primary id first.
-fn parse_charge_ids(fields: &ObjectFieldPointers, json: &Json) -> Vec<ProviderRef> {
-    let main = fields.provider_ref.iter().filter_map(|at| {
-        // A provider may return the object that is referred to in place of its id.
-        let expanded = || {
-            read_id_or_status(
-                json.value_at(at)?,
-                Some(&JsonPointer::from_dotted("id")),
-                "",
-            )
-            .ok()?
-        };
-        read_id_or_status(json, Some(at), "").unwrap_or_else(|_| expanded())
-    });
+fn parse_ids(fields: &ObjectFieldPointers, json: &Json) -> Vec<ProviderRef> {
+    let main = fields
+        .provider_ref
+        .iter()
+        .filter_map(|at| match try_text_at(json, Some(at), "") {
+            Ok(id) => id,
+            // A provider may return the object that is referred to in place of its id.
+            Err(_) => text_at(json.value_at(at)?, Some(&JsonPointer::from_dotted("id"))),
+        });
     let main = main.filter(|id| Some(id) != fields.placeholder_id.as_ref());
     let mut refs = Vec::new();
     add_missing_ids(&mut refs, main.map(ProviderRef::new));
@@ -357,9 +374,7 @@ fn parse_charge_ids(fields: &ObjectFieldPointers, json: &Json) -> Vec<ProviderRe
 /// Returns all provider ids that `json` has at these JSON pointers. A `*` in a pointer stands for each item of a list.
 pub fn ids_at(pointers: &[JsonPointer], json: &Json) -> impl Iterator<Item = ProviderRef> {
     let values = pointers.iter().flat_map(|at| json.all_values_at(at));
-    let ids = values
-        .filter_map(|value| read_id_or_status(value, Some(&JsonPointer::default()), "").ok()?);
-    ids.map(ProviderRef::new)
+    values.filter_map(as_text).map(ProviderRef::new)
 }
 
 fn add_missing_ids(known: &mut Vec<ProviderRef>, more: impl IntoIterator<Item = ProviderRef>) {
@@ -370,7 +385,7 @@ fn add_missing_ids(known: &mut Vec<ProviderRef>, more: impl IntoIterator<Item = 
     }
 }
 
-fn parse_merchant_id_fields(
+fn parse_link_fields(
     adapter: &Adapter,
     object: &ProviderObjectKind,
     json: &Json,
@@ -384,25 +399,35 @@ fn parse_merchant_id_fields(
         .collect();
     let expected = adapter.link_fields.iter().chain(&adapter.wrapper_fields);
     for at in expected.chain(&declared) {
-        let mut add = |name: String, value: &Json| {
-            if let Ok(Some(value)) = read_id_or_status(value, Some(&JsonPointer::default()), "") {
-                fields.insert(name, value);
-            }
-        };
-        match json
-            .value_at(at)
-            .or_else(|| json.value_at(object.equivalent_of_charge_field(at)))
-        {
+        let stated = json.value_at(at);
+        match stated.or_else(|| json.value_at(object.equivalent_of_charge_field(at))) {
             Some(Json::Object(entries)) => {
                 for (name, value) in entries {
-                    add(format!("{}.{name}", at.dotted_path()), value);
+                    let name = format!("{}.{name}", at.dotted_path());
+                    fields.extend(as_text(value).map(|text| (name, text)));
                 }
             }
-            Some(value) => add(at.dotted_path(), value),
+            Some(value) => fields.extend(as_text(value).map(|text| (at.dotted_path(), text))),
             None => {}
         }
     }
     fields
+}
+
+fn wrapper_fields(
+    object: &ProviderObjectKind,
+    link_fields: &ChargeMetadataFields,
+) -> BTreeMap<String, String> {
+    let mut wrappers = BTreeMap::new();
+    for field in link_fields.keys() {
+        let is_of_parent = JsonPointer::from_dotted(field).starts_with_member(PARENT_JSON_FIELD);
+        if is_of_parent && object.parent.is_some() {
+            wrappers.insert(field.clone(), PARENT_JSON_FIELD.to_owned());
+        } else if object.role == ProviderObjectRole::Wrapper {
+            wrappers.insert(field.clone(), object.name.clone());
+        }
+    }
+    wrappers
 }
 
 fn parse_refunds(
@@ -416,28 +441,26 @@ fn parse_refunds(
     };
     let object = adapter.object_kind_by_name(REFUND_OBJECT_NAME);
     let currency = Currency::new(&money.currency);
-    let refund = |item: &Json| Refund {
-        provider_ref: read_id_or_status(item, object.fields.provider_ref.last(), "")
-            .ok()
-            .flatten()
-            .map(ProviderRef::new),
-        amount: (object.fields.amount.as_ref())
-            .and_then(|at| item.value_at(at))
-            .and_then(|amount| adapter.counting.parse_minor_units(amount, &currency).ok()),
-        state: match classify_status(object, item) {
-            ChargeStatusClass::Succeeded => RefundState::Succeeded,
-            ChargeStatusClass::Failed => RefundState::Failed,
-            ChargeStatusClass::Authorised
-            | ChargeStatusClass::Pending
-            | ChargeStatusClass::Open
-            | ChargeStatusClass::Reversed
-            | ChargeStatusClass::Refunding
-            | ChargeStatusClass::Disputed
-            | ChargeStatusClass::ChargedBack
-            | ChargeStatusClass::Settled
-            | ChargeStatusClass::Unrecognised => RefundState::Pending,
-        },
-        created_at: time_at(adapter, item, object.fields.created.as_ref()),
-    };
-    items.iter().map(refund).collect()
+    let refunds = items.iter().map(|item| {
+        let amount = object
+            .fields
+            .amount
+            .as_ref()
+            .and_then(|at| item.value_at(at));
+        let class = classify_status(object, item);
+        Refund {
+            provider_ref: text_at(item, object.fields.provider_ref.last()).map(ProviderRef::new),
+            amount: amount
+                .and_then(|amount| adapter.counting.parse_minor_units(amount, &currency).ok()),
+            state: if class == ChargeStatusClass::Succeeded {
+                RefundState::Succeeded
+            } else if class == ChargeStatusClass::Failed {
+                RefundState::Failed
+            } else {
+                RefundState::Pending
+            },
+            created_at: time_at(adapter, item, object.fields.created.as_ref()),
+        }
+    });
+    refunds.collect()
 }

@@ -1,4 +1,4 @@
-//! Reads the refunds or disputes of a whole account, for a provider that cannot list them by charge.
+//! Reads the refunds, disputes or parent objects of a whole account, where they are not fetched by charge.
 //!
 //! The lookups of one batch share the list, so it is read once however many charges they find.
 
@@ -11,7 +11,7 @@ use payments::evidence::LookupTraceEntry;
 use payments::ids::ProviderRef;
 
 use super::LookupRunner;
-use super::request::RequestOptions;
+use super::request::{RequestOptions, add_steps_once};
 use super::together::ListCacheKey;
 use crate::adapter::object::{RefundOrDisputeLookup, RefundsOrDisputes};
 use crate::adapter::{NotFoundPattern, Paging};
@@ -24,7 +24,6 @@ pub const MAX_REFUND_OR_DISPUTE_LIST_PAGES: usize = 10;
 
 pub(super) type AccountListCache = Mutex<BTreeMap<ListCacheKey, Arc<AccountList>>>;
 
-/// The request for all refunds or disputes of a provider account, and how to read its responses.
 pub(super) struct AccountListRequest<'r> {
     pub target: &'r str,
     pub items: &'r JsonPointer,
@@ -35,14 +34,14 @@ pub(super) struct AccountListRequest<'r> {
 #[derive(Debug, Default)]
 pub(super) struct AccountList {
     pub items: Vec<Json>,
-    /// The reason why the list may lack some refunds or disputes.
+    /// The reason why the list may lack some items.
     gap: Option<String>,
     steps: Vec<LookupTraceEntry>,
 }
 
 impl AccountList {
     /// Returns the refunds or disputes of one charge, or the reason why they are not known.
-    pub fn refunds_or_disputes_of_charge(
+    pub fn entries_of(
         &self,
         id: &ProviderRef,
         follow_up: &RefundOrDisputeLookup,
@@ -58,15 +57,16 @@ impl AccountList {
         }
         // One dispute that was not won shows that a charge is disputed, but a sum of refunds needs
         // all of them.
-        let is_won = |entry: &Json| follow_up.won.as_ref().is_some_and(|won| won.holds(entry));
-        let is_enough = follow_up.topic == RefundsOrDisputes::Disputes && !own.iter().all(is_won);
-        gap.filter(|_| !is_enough).map_or(Ok(own), Err)
+        if follow_up.topic == RefundsOrDisputes::Disputes
+            && !own.iter().all(|dispute| follow_up.is_won(dispute))
+        {
+            return Ok(own);
+        }
+        gap.map_or(Ok(own), Err)
     }
 }
 
 impl LookupRunner<'_> {
-    /// Returns the refunds or disputes of the whole provider account, fetching the list only if it is not cached. The
-    /// requests that fetched it are added to the request trace `steps`, unless they are there already.
     pub(super) async fn account_list(
         &self,
         request: &AccountListRequest<'_>,
@@ -82,9 +82,7 @@ impl LookupRunner<'_> {
             list.gap = self.fetch_account_list(request, &mut list).await.err();
             Arc::clone(lists.entry(key).or_insert(Arc::new(list)))
         };
-        if !list.steps.first().is_some_and(|one| steps.contains(one)) {
-            steps.extend(list.steps.iter().cloned());
-        }
+        add_steps_once(steps, &list.steps);
         list
     }
 
@@ -93,7 +91,7 @@ impl LookupRunner<'_> {
         request: &AccountListRequest<'_>,
         list: &mut AccountList,
     ) -> Result<(), String> {
-        let expected = RequestOptions {
+        let options = RequestOptions {
             absent: request.empty,
             ..RequestOptions::default()
         };
@@ -103,17 +101,14 @@ impl LookupRunner<'_> {
                 Some(cursor) => request_path_with_cursor(request.target, request.paging, cursor),
                 None => request.target.to_owned(),
             };
-            let response = self.send_follow_up_request(expected, &target, &mut list.steps);
+            let response = self.send_follow_up_request(options, &target, &mut list.steps);
             let Some(json) = response.await? else {
                 return Ok(());
             };
             let items = page::json_list_at(&json, request.items)?;
             list.items.extend_from_slice(items);
-            cursor = ParsedChargePage::from_item_count(items.len()).next(
-                &json,
-                request.paging,
-                cursor.as_ref(),
-            )?;
+            let page = ParsedChargePage::from_item_count(items.len());
+            cursor = page.next(&json, request.paging, cursor.as_ref())?;
             if cursor.is_none() {
                 return Ok(());
             }

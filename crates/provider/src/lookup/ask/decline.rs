@@ -13,44 +13,47 @@ use crate::response::read::ParsedCharge;
 const STATUS_AFTER_DECLINE: &str = "requires_payment_method";
 
 impl LookupRunner<'_> {
-    /// Treats a declined Stripe payment intent as failed, unless a Checkout Session or an invoice can still confirm it.
-    /// The intent also stays open if its Checkout Sessions cannot be read.
     pub(super) async fn mark_final_decline_failed(
         &mut self,
         mut charge: ParsedCharge,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> ParsedCharge {
         let adapter = self.adapter;
-        let is_wrapped = adapter.objects.iter().any(|object| {
-            object.role == ProviderObjectRole::Wrapper
-                && charge
-                    .refs
-                    .iter()
-                    .any(|id| object.is_identified_by_id_prefix(id))
-        });
-        let reason = charge.whole.as_ref().ok().filter(|charge| {
-            charge.class == ChargeStatusClass::Open && charge.raw == STATUS_AFTER_DECLINE
-        });
-        let reason = reason.and_then(|charge| charge.details.declined_because.clone());
-        let Some(reason) =
-            reason.filter(|_| adapter.confirms == WhoRetriesDeclinedIntent::Server && !is_wrapped)
-        else {
+        if adapter.confirms != WhoRetriesDeclinedIntent::Server {
+            return charge;
+        }
+        let Some(reason) = decline_reason(&charge) else {
             return charge;
         };
-        for object in adapter.objects.iter().filter(|one| one.of_charge.is_some()) {
-            if !matches!(self.fetch_wrapper(&charge, object, steps).await, Ok(None)) {
+        // A Checkout Session or an invoice can still confirm the intent, so it stays open unless it certainly has none.
+        let is_wrapped = adapter.objects.iter().any(|object| {
+            object.role == ProviderObjectRole::Wrapper && charge.has_id_of_kind(object)
+        });
+        if is_wrapped {
+            return charge;
+        }
+        for object in &adapter.objects {
+            let Ok(None) = self.fetch_wrapper(&charge, object, steps).await else {
                 return charge;
-            }
+            };
         }
         charge.class = ChargeStatusClass::Failed;
-        if let Ok(charge) = &mut charge.whole {
-            charge.class = ChargeStatusClass::Failed;
-            charge.raw = reason;
-            charge.details.caveats.push(format!(
+        if let Ok(whole) = &mut charge.whole {
+            whole.class = ChargeStatusClass::Failed;
+            whole.raw = reason;
+            whole.details.caveats.push(format!(
                 "{} stays open at the provider until it is cancelled. It counts as declined because of confirms = \"server\".",
-                charge.provider_ref
+                whole.provider_ref
             ));
         }
         charge
     }
+}
+
+fn decline_reason(charge: &ParsedCharge) -> Option<String> {
+    let whole = charge.whole.as_ref().ok()?;
+    if whole.class != ChargeStatusClass::Open || whole.raw != STATUS_AFTER_DECLINE {
+        return None;
+    }
+    whole.details.declined_because.clone()
 }

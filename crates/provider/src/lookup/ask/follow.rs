@@ -1,18 +1,19 @@
-//! Completes a charge with further requests: the object that it refers to, the wrapper that refers to it, and its disputes.
+//! Follows ids from one object to the next: to the object that a charge refers to, the wrapper that refers to it,
+//! and its disputes.
 
 use payments::evidence::{ChargeStatusClass, DisputeState, LookupTraceEntry};
 use payments::ids::ProviderRef;
 
-use super::request::{RequestOptions, path_for_id};
-use super::{Completeness, LookupRunner, no_response};
+use super::request::path_for_id;
+use super::{ANOTHER_CHARGE, Completeness, LookupRunner, no_response, refers_to_unknown};
 use crate::adapter::object::{
     DISPUTE_OBJECT_NAME, ProviderObjectKind, ProviderObjectRole, RelatedObjectsRequest,
 };
-use crate::adapter::template::{AllowedIdCharacters, LookupIdKind, RequestPathTemplate};
+use crate::adapter::template::{AllowedIdCharacters, RequestPathTemplate};
 use crate::adapter::{LookupDefinition, LookupResponseShape};
 use crate::inspect::KeyReadPermission;
 use crate::response::json::Json;
-use crate::response::page::ParsedChargePage;
+use crate::response::page::{self, ParsedChargePage};
 use crate::response::read::{self, ParsedCharge};
 
 /// The most references that are followed from one object. The longest chain is a Checkout Session, its invoice, that
@@ -20,8 +21,7 @@ use crate::response::read::{self, ParsedCharge};
 const MAX_REFERENCE_HOPS: usize = 3;
 
 impl LookupRunner<'_> {
-    /// Fetches one object from the provider by its id. Returns `None` if the provider says that there is no such
-    /// object.
+    /// Returns `None` if the provider says that there is no such object.
     pub async fn fetch_by_id(
         &self,
         id: &ProviderRef,
@@ -32,16 +32,12 @@ impl LookupRunner<'_> {
             outcome = Ok(None);
         }
         for lookup in &self.adapter.look_ups {
-            if lookup.matched != Some(LookupIdKind::ProviderRef)
-                || !self.adapter.should_send(lookup, Some(id))
-            {
+            if !lookup.is_by_provider_id() || !self.adapter.should_send(lookup, Some(id)) {
                 continue;
             }
             match self.fetch_charge_by_provider_id(lookup, id, steps).await {
                 Ok(None) => outcome = Ok(None),
-                Err(unfit @ (Completeness::NotAsked(_) | Completeness::Unsupported(_))) => {
-                    outcome = outcome.or(Err(unfit));
-                }
+                Err(gap) if gap.is_inapplicable() => outcome = outcome.or(Err(gap)),
                 found => return found,
             }
         }
@@ -59,28 +55,31 @@ impl LookupRunner<'_> {
             return Ok(None);
         };
         let mut charges = match &lookup.shape {
-            LookupResponseShape::One => {
-                let object = self.adapter.object_kind_by_name(&lookup.object);
-                let item = lookup
-                    .extract_charge_from_response(&json)
-                    .map_err(no_response)?;
-                vec![read::parse_charge(self.adapter, object, item)]
-            }
+            LookupResponseShape::One => vec![self.parse_single(lookup, &json)?],
             LookupResponseShape::List { .. } => {
                 let page = ParsedChargePage::from_response(self.adapter, lookup, &json, None);
                 page.map_err(no_response)?.charges
             }
         };
-        let is_empty = charges.is_empty();
+        if charges.is_empty() {
+            return Ok(None);
+        }
         charges.retain(|charge| charge.refs.contains(id));
         // If several attempts share the id, use the one that moved money.
         charges.sort_by_key(|charge| charge.class.has_ever_moved_money());
-        match charges.pop() {
-            None if !is_empty => Err(no_response(
-                "the provider returned another charge than the requested one",
-            )),
-            found => Ok(found),
-        }
+        let charge = charges.pop().ok_or_else(|| no_response(ANOTHER_CHARGE))?;
+        Ok(Some(charge))
+    }
+
+    pub(super) fn parse_single(
+        &self,
+        lookup: &LookupDefinition,
+        json: &Json,
+    ) -> Result<ParsedCharge, Completeness> {
+        let object = self.adapter.object_kind_by_name(&lookup.object);
+        let item = lookup.extract_charge_from_response(json);
+        let item = item.map_err(no_response)?;
+        Ok(read::parse_charge(self.adapter, object, item))
     }
 
     /// Follows a provider object's reference to another object, and returns that object in its place. The result keeps
@@ -98,25 +97,22 @@ impl LookupRunner<'_> {
                 Some(known) => Ok(Some(known.clone())),
                 None => self.fetch_by_id(&id, steps).await,
             };
-            charge = match (next, self.adapter.object_kind_by_name(&charge.object).role) {
-                (Ok(Some(next)), _) => {
-                    self.known.insert(id, next.clone());
-                    next.merge_ids_from_related_object(&charge)
-                }
+            let role = self.adapter.object_kind_by_name(&charge.object).role;
+            let next = match next {
+                Ok(Some(next)) => next,
                 // A charge that was found is not lost because its payment intent could not be read.
-                (Ok(None) | Err(_), ProviderObjectRole::Charge) => break,
-                (Ok(None), ProviderObjectRole::Wrapper) => {
-                    return Err(no_response(format!(
-                        "the response refers to {id}, which the provider does not know"
-                    )));
-                }
-                (Err(rest), ProviderObjectRole::Wrapper) => return Err(rest),
+                _ if role == ProviderObjectRole::Charge => break,
+                // A wrapper's own status counts only until it has a charge.
+                Ok(None) => return Err(refers_to_unknown(&id)),
+                Err(gap) => return Err(gap),
             };
+            self.known.insert(id, next.clone());
+            charge = next.merge_ids_from_related_object(&charge);
         }
         Ok(charge)
     }
 
-    /// Fetches the provider's object of the given kind that refers to a charge, such as the charge's Checkout Session.
+    /// Fetches the object of the given kind that refers to a charge, such as its Checkout Session.
     pub async fn fetch_wrapper(
         &mut self,
         charge: &ParsedCharge,
@@ -142,45 +138,44 @@ impl LookupRunner<'_> {
         Ok(wrapper)
     }
 
-    /// Fetches a charge's refunds or disputes with an extra request and, if the charge is disputed, asks the provider
-    /// how the disputes ended. If that request fails, the charge stays disputed.
+    /// Adds the refunds or disputes that need a request of their own, and how the disputes ended.
     pub async fn add_dispute_outcome(
         &self,
         charge: ParsedCharge,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> ParsedCharge {
-        let mut charge = self.add_refunds_or_disputes_to_charge(charge, steps).await;
-        let list = self
-            .adapter
-            .object_kind_by_name(&charge.object)
-            .disputes
-            .as_ref();
-        let asked = list.zip(charge.own_id.clone());
-        let Some((list, id)) = asked.filter(|_| charge.class == ChargeStatusClass::Disputed) else {
+        let mut charge = self.add_follow_up(charge, steps).await;
+        if charge.class != ChargeStatusClass::Disputed {
+            return charge;
+        }
+        let kind = self.adapter.object_kind_by_name(&charge.object);
+        let (Some(list), Some(id)) = (&kind.disputes, &charge.own_id) else {
             return charge;
         };
         let object = self.adapter.object_kind_by_name(DISPUTE_OBJECT_NAME);
-        let disputes = self.fetch_related_objects(list, object, &id, steps).await;
-        let classes: Vec<ChargeStatusClass> =
-            disputes.iter().flatten().map(|one| one.class).collect();
-        let is_closed = |class: &ChargeStatusClass| {
+        let disputes = self.fetch_related_objects(list, object, id, steps).await;
+        let disputes = disputes.unwrap_or_default();
+        // The money is in doubt until every dispute is known to have ended.
+        let have_ended = disputes.iter().all(|dispute| {
             matches!(
-                class,
+                dispute.class,
                 ChargeStatusClass::Succeeded | ChargeStatusClass::ChargedBack
             )
-        };
-        if !classes.is_empty() && classes.iter().all(is_closed) {
-            charge.set_dispute_state(if classes.contains(&ChargeStatusClass::ChargedBack) {
-                DisputeState::Lost
-            } else {
-                DisputeState::Won
-            });
+        });
+        if disputes.is_empty() || !have_ended {
+            return charge;
         }
+        let is_lost = disputes
+            .iter()
+            .any(|dispute| dispute.class == ChargeStatusClass::ChargedBack);
+        charge.set_dispute_state(if is_lost {
+            DisputeState::Lost
+        } else {
+            DisputeState::Won
+        });
         charge
     }
 
-    /// Fetches the provider objects that are related to the object `id`, and keeps only those that actually carry that
-    /// id.
     async fn fetch_related_objects(
         &self,
         list: &RelatedObjectsRequest,
@@ -189,13 +184,16 @@ impl LookupRunner<'_> {
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Vec<ParsedCharge>, Completeness> {
         let target = path_for_id(&list.path, id, AllowedIdCharacters::Any)?;
-        let json = self
-            .send_request(RequestOptions::default(), &target, steps)
-            .await?;
-        let items = json.as_ref().and_then(|json| json.value_at(&list.items));
-        let mut found = self.parse_list_items(object, items)?;
-        found.retain(|one| one.refs.contains(id));
-        Ok(found)
+        let json = self.get(&target, steps).await?;
+        let Some(Json::List(items)) = json.as_ref().and_then(|json| json.value_at(&list.items))
+        else {
+            return Err(no_response(page::MISSING_LIST_MESSAGE));
+        };
+        let objects = items
+            .iter()
+            .map(|item| read::parse_charge(self.adapter, object, item));
+        // The provider may ignore the filter, and list the objects of other charges.
+        Ok(objects.filter(|object| object.refs.contains(id)).collect())
     }
 
     /// Asks for an object that does not exist. Only the status 403 shows that the key may not read its kind.
@@ -205,9 +203,7 @@ impl LookupRunner<'_> {
     ) -> Option<KeyReadPermission> {
         let target = path_for_id(path, &ProviderRef::new("0"), AllowedIdCharacters::Any).ok()?;
         let kind = target.rsplit('/').nth(1)?.replace('_', " ");
-        let answer = self
-            .send_request(RequestOptions::default(), &target, &mut Vec::new())
-            .await;
+        let answer = self.get(&target, &mut Vec::new()).await;
         let refusal = match answer {
             Err(Completeness::NoResponse {
                 why,
@@ -221,21 +217,5 @@ impl LookupRunner<'_> {
             is_needed: false,
             refusal,
         })
-    }
-
-    pub(super) fn parse_list_items(
-        &self,
-        object: &ProviderObjectKind,
-        list: Option<&Json>,
-    ) -> Result<Vec<ParsedCharge>, Completeness> {
-        let Some(Json::List(items)) = list else {
-            return Err(no_response(
-                "the response has no list where the adapter expects one",
-            ));
-        };
-        Ok(items
-            .iter()
-            .map(|item| read::parse_charge(self.adapter, object, item))
-            .collect())
     }
 }

@@ -34,25 +34,21 @@ impl LookupRunner<'_> {
         let Some(id) = &listed.own_id else {
             return Ok(listed);
         };
-        let whole = match self.known.values().find(|one| one.refs.contains(id)) {
-            Some(known) => Some(known.clone()),
-            None if listed.has_any_id_of_payment(query) => self.fetch_by_id(id, steps).await?,
-            None if self.needs_full_object_for_matching(&listed, query, steps) => {
-                let Ok(Some(whole)) = self.fetch_by_id(id, steps).await else {
-                    return Ok(listed);
-                };
-                Some(whole)
-            }
-            None => return Ok(listed),
-        };
-        let unknown = || {
-            no_response(format!(
+        if let Some(known) = self.known.values().find(|known| known.refs.contains(id)) {
+            return Ok(known.clone().merge_ids_from_related_object(&listed));
+        }
+        let is_ours = listed.has_any_id_of_payment(query);
+        if !is_ours && !self.needs_full_object_for_matching(&listed, query, steps) {
+            return Ok(listed);
+        }
+        match self.fetch_by_id(id, steps).await {
+            Ok(Some(whole)) => Ok(whole.merge_ids_from_related_object(&listed)),
+            _ if !is_ours => Ok(listed),
+            Ok(None) => Err(no_response(format!(
                 "the provider lists {id}, but does not know that id"
-            ))
-        };
-        Ok(whole
-            .ok_or_else(unknown)?
-            .merge_ids_from_related_object(&listed))
+            ))),
+            Err(gap) => Err(gap),
+        }
     }
 
     /// Whether a list item must be fetched in full to find out which payment it belongs to. That is so if the shop
@@ -72,56 +68,39 @@ impl LookupRunner<'_> {
     }
 
     /// Fetches the refunds or disputes of a successful charge, and parses the charge again with them added.
-    pub(super) async fn add_refunds_or_disputes_to_charge(
+    pub(super) async fn add_follow_up(
         &self,
         mut charge: ParsedCharge,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> ParsedCharge {
         let object = self.adapter.object_kind_by_name(&charge.object);
-        let source = charge.source.take();
-        let source = source.filter(|_| charge.class == ChargeStatusClass::Succeeded);
-        let Some((follow_up, json)) = object.follow_up.as_ref().zip(source) else {
+        let (Some(follow_up), Some(json)) = (&object.follow_up, charge.source.take()) else {
             return charge;
         };
+        if charge.class != ChargeStatusClass::Succeeded {
+            return charge;
+        }
         let named = follow_up
             .id
             .as_ref()
             .and_then(|at| json.value_at(at)?.scalar_text());
         let id = named.map(ProviderRef::new).or(charge.own_id.clone());
-        let why = match self
-            .fetch_charge_refunds_or_disputes(follow_up, id, steps)
-            .await
-        {
-            Ok(entries) => {
-                let entries = self
-                    .fetch_refund_or_dispute_details(follow_up, entries, steps)
-                    .await;
-                let dispute = dispute_state(follow_up, &entries);
-                let json = json.with_object_member(FOLLOW_UP_JSON_FIELD, Json::List(entries));
-                let mut whole = read::parse_charge(self.adapter, object, &json);
-                whole.source = None;
-                if let Some(state) = dispute {
-                    whole.set_dispute_state(state);
-                }
-                return whole.merge_ids_from_related_object(&charge);
-            }
-            Err(why) => why,
+        let entries = match self.fetch_entries(follow_up, id, steps).await {
+            Ok(entries) => self.fetch_full_entries(follow_up, entries, steps).await,
+            Err(why) => return without_follow_up(charge, follow_up.topic, &why),
         };
-        match (follow_up.topic, &mut charge.whole) {
-            (RefundsOrDisputes::Refunds, whole) => {
-                *whole = Err(format!("the charge's refunds could not be read ({why})"));
-            }
-            (RefundsOrDisputes::Disputes, Ok(whole)) => whole.details.caveats.push(format!(
-                "The disputes of {} could not be read ({why}).",
-                whole.provider_ref
-            )),
-            (RefundsOrDisputes::Disputes, Err(_)) => {}
+        let dispute = follow_up.dispute_state(&entries);
+        let json = json.with_object_member(FOLLOW_UP_JSON_FIELD, Json::List(entries));
+        let mut whole = read::parse_charge(self.adapter, object, &json);
+        whole.source = None;
+        if let Some(state) = dispute {
+            whole.set_dispute_state(state);
         }
-        charge
+        whole.merge_ids_from_related_object(&charge)
     }
 
     /// Replaces each abridged refund or dispute by its full object, where that can be fetched.
-    async fn fetch_refund_or_dispute_details(
+    async fn fetch_full_entries(
         &self,
         follow_up: &RefundOrDisputeLookup,
         mut entries: Vec<Json>,
@@ -131,18 +110,13 @@ impl LookupRunner<'_> {
             return entries;
         };
         for entry in &mut entries {
-            let id = entry.value_at(&request.id).and_then(Json::scalar_text);
-            let path = id.map(|id| {
-                path_for_id(
+            if let Some(id) = entry.value_at(&request.id).and_then(Json::scalar_text)
+                && let Ok(path) = path_for_id(
                     &request.path,
                     &ProviderRef::new(id),
                     AllowedIdCharacters::Any,
                 )
-            });
-            if let Some(Ok(path)) = path
-                && let Ok(Some(whole)) = self
-                    .send_request(RequestOptions::default(), &path, steps)
-                    .await
+                && let Ok(Some(whole)) = self.get(&path, steps).await
                 && whole.value_at(&request.id) == entry.value_at(&request.id)
             {
                 *entry = whole;
@@ -151,7 +125,7 @@ impl LookupRunner<'_> {
         entries
     }
 
-    async fn fetch_charge_refunds_or_disputes(
+    async fn fetch_entries(
         &self,
         follow_up: &RefundOrDisputeLookup,
         id: Option<ProviderRef>,
@@ -187,18 +161,18 @@ impl LookupRunner<'_> {
                     empty,
                 };
                 let list = self.account_list(&request, steps).await;
-                list.refunds_or_disputes_of_charge(&id, follow_up)
+                list.entries_of(&id, follow_up)
             }
         }
     }
 
     pub(super) async fn send_follow_up_request(
         &self,
-        expected: RequestOptions<'_>,
+        options: RequestOptions<'_>,
         target: &str,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Option<Json>, String> {
-        match self.send_request(expected, target, steps).await {
+        match self.send_request(options, target, steps).await {
             Ok(json) => Ok(json),
             Err(Completeness::NoResponse { why, .. }) => Err(why),
             Err(_) => Err("the provider gave no usable response".to_owned()),
@@ -206,18 +180,40 @@ impl LookupRunner<'_> {
     }
 }
 
-/// Returns the state of a charge's disputes, if it has any and the adapter says how they end.
-fn dispute_state(follow_up: &RefundOrDisputeLookup, disputes: &[Json]) -> Option<DisputeState> {
-    if disputes.is_empty() || (follow_up.won.is_none() && follow_up.lost.is_none()) {
-        return None;
+fn without_follow_up(
+    mut charge: ParsedCharge,
+    topic: RefundsOrDisputes,
+    why: &str,
+) -> ParsedCharge {
+    if topic == RefundsOrDisputes::Refunds {
+        // Without its refunds, a refunded charge would look paid.
+        charge.whole = Err(format!("the charge's refunds could not be read ({why})"));
+    } else if let Ok(whole) = &mut charge.whole {
+        let id = &whole.provider_ref;
+        let caveat = format!("The disputes of {id} could not be read ({why}).");
+        whole.details.caveats.push(caveat);
     }
-    let is_lost = |one: &Json| follow_up.lost.as_ref().is_some_and(|lost| lost.holds(one));
-    let is_won = |one: &Json| follow_up.won.as_ref().is_some_and(|won| won.holds(one));
-    Some(if disputes.iter().any(is_lost) {
-        DisputeState::Lost
-    } else if disputes.iter().all(is_won) {
-        DisputeState::Won
-    } else {
-        DisputeState::Open
-    })
+    charge
+}
+
+impl RefundOrDisputeLookup {
+    pub(super) fn is_won(&self, dispute: &Json) -> bool {
+        self.won.as_ref().is_some_and(|won| won.holds(dispute))
+    }
+
+    /// Returns the state of a charge's disputes, if it has any and the adapter says how they end.
+    fn dispute_state(&self, disputes: &[Json]) -> Option<DisputeState> {
+        if disputes.is_empty() || (self.won.is_none() && self.lost.is_none()) {
+            return None;
+        }
+        if let Some(lost) = &self.lost
+            && disputes.iter().any(|dispute| lost.holds(dispute))
+        {
+            return Some(DisputeState::Lost);
+        }
+        if disputes.iter().all(|dispute| self.is_won(dispute)) {
+            return Some(DisputeState::Won);
+        }
+        Some(DisputeState::Open)
+    }
 }

@@ -5,10 +5,10 @@ use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
 
-use super::request::{RequestOptions, path_for_id};
-use super::{Completeness, LookupRunner, no_response};
+use super::request::path_for_id;
+use super::{Completeness, LookupRunner, no_response, refers_to_unknown};
 use crate::adapter::object::{
-    CheckoutPaymentListFormat, CheckoutPaymentsSource, PARENT_JSON_FIELD, ProviderObjectKind,
+    CheckoutPaymentListFormat, CheckoutPaymentsSource, PARENT_JSON_FIELD,
 };
 use crate::adapter::template::AllowedIdCharacters;
 use crate::response::json::Json;
@@ -33,7 +33,10 @@ impl LookupRunner<'_> {
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Vec<ParsedCharge>, Completeness> {
         let object = self.adapter.object_kind_by_name(&checkout.object);
-        let Some(json) = checkout.source.take_if(|_| !object.payments.is_empty()) else {
+        if object.payments.is_empty() {
+            return Ok(vec![checkout]);
+        }
+        let Some(json) = checkout.source.take() else {
             return Ok(vec![checkout]);
         };
         // The adapter says that this one cannot be judged, such as a link that many customers pay.
@@ -42,54 +45,63 @@ impl LookupRunner<'_> {
         {
             return Ok(vec![checkout]);
         }
-        let applies =
-            |route: &&CheckoutPaymentsSource| route.when.iter().all(|when| when.holds(&json));
-        let mut found = Ok(Vec::new());
-        for (nth, route) in object.payments.iter().filter(applies).enumerate() {
-            let result = self
-                .fetch_checkout_payments(route, &checkout, &json, steps)
-                .await;
-            if result.is_ok() || nth == 0 {
-                found = result;
-            }
-            if found.is_ok() {
-                break;
-            }
-        }
-        let within = |payment: ParsedCharge| payment.attach_to_checkout(&checkout);
-        let mut charges: Vec<ParsedCharge> = found?.into_iter().map(within).collect();
+        let payments = self.fetch_from_any_source(&checkout, &json, steps).await?;
+        let mut charges: Vec<ParsedCharge> = payments
+            .into_iter()
+            .map(|payment| payment.attach_to_checkout(&checkout))
+            .collect();
+        // A checkout whose attempts have all failed may still be paid, unless it has failed too.
         let has_ended = checkout.class == ChargeStatusClass::Failed && !charges.is_empty();
-        if !has_ended
-            && charges
-                .iter()
-                .all(|one| one.class == ChargeStatusClass::Failed)
-        {
+        let have_all_failed = charges
+            .iter()
+            .all(|charge| charge.class == ChargeStatusClass::Failed);
+        if have_all_failed && !has_ended {
             charges.push(checkout);
         }
         Ok(charges)
     }
 
+    /// Tries the adapter's sources of a checkout's payments in turn. If all fail, the first failure is returned.
+    async fn fetch_from_any_source(
+        &self,
+        checkout: &ParsedCharge,
+        json: &Json,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Vec<ParsedCharge>, Completeness> {
+        let mut first_gap = None;
+        for source in &self.adapter.object_kind_by_name(&checkout.object).payments {
+            if source.when.as_ref().is_some_and(|when| !when.holds(json)) {
+                continue;
+            }
+            match self.fetch_payments(source, checkout, json, steps).await {
+                Ok(payments) => return Ok(payments),
+                Err(gap) => first_gap = first_gap.or(Some(gap)),
+            }
+        }
+        first_gap.map_or(Ok(Vec::new()), Err)
+    }
+
     /// Adds the links to our payment that a listed charge's checkout carries, if the shop stores such checkouts. The
     /// charge itself often has none, and would stay unattributed.
-    pub(super) async fn add_merchant_ids_from_checkout(
+    pub(super) async fn add_checkout_ids(
         &mut self,
         charge: ParsedCharge,
         query: &ProviderLookUpQuery,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> ParsedCharge {
         let adapter = self.adapter;
+        if charge.class == ChargeStatusClass::Failed || adapter.links.is_empty() {
+            return charge;
+        }
         let stored = query
             .provider_ref
             .as_ref()
-            .map(|id| adapter.object_kind_for_id(id));
-        let is_used = |one: &&ProviderObjectKind| {
-            let is_stored = stored.is_some_and(|stored| stored.name == one.name);
-            !one.payments.is_empty() && (is_stored || adapter.used_objects.contains(&one.name))
-        };
-        let mut kinds = adapter.objects.iter().filter(is_used);
-        let is_needed = charge.class != ChargeStatusClass::Failed && !adapter.links.is_empty();
-        let (Some(kind), Some(id), true) = (kinds.next(), charge.checkout_ids().first(), is_needed)
-        else {
+            .map(|id| &adapter.object_kind_for_id(id).name);
+        let kind = adapter.objects.iter().find(|kind| {
+            !kind.payments.is_empty()
+                && (stored == Some(&kind.name) || adapter.used_objects.contains(&kind.name))
+        });
+        let (Some(kind), Some(id)) = (kind, charge.checkout_ids().first()) else {
             return charge;
         };
         let key = (kind.name.clone(), id.clone());
@@ -103,17 +115,17 @@ impl LookupRunner<'_> {
         }
     }
 
-    async fn fetch_checkout_payments(
+    async fn fetch_payments(
         &self,
-        route: &CheckoutPaymentsSource,
+        source: &CheckoutPaymentsSource,
         checkout: &ParsedCharge,
         own: &Json,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Vec<ParsedCharge>, Completeness> {
         let unusable = || no_response("the response does not show the payments of the checkout");
         let mut response = None;
-        if let Some(path) = &route.path {
-            let id = match &route.id {
+        if let Some(path) = &source.path {
+            let id = match &source.id {
                 Some(at) => own
                     .value_at(at)
                     .and_then(Json::scalar_text)
@@ -122,19 +134,16 @@ impl LookupRunner<'_> {
             };
             let target = id.and_then(|id| path_for_id(path, &id, AllowedIdCharacters::Any).ok());
             let target = target.ok_or_else(unusable)?;
-            response = self
-                .send_request(RequestOptions::default(), &target, steps)
-                .await?;
+            response = self.get(&target, steps).await?;
         }
         let json = response.as_ref().unwrap_or(own);
-        if !route.success.iter().all(|success| success.holds(json)) {
+        if !source.success.iter().all(|success| success.holds(json)) {
             return Err(unusable());
         }
-        let mut payments = match &route.payments {
+        let mut payments = match &source.payments {
             CheckoutPaymentListFormat::Whole(at) => {
-                let items = check_checkout_payment_limit(
-                    page::json_list_at(json, at).map_err(no_response)?,
-                )?;
+                let items = page::json_list_at(json, at).map_err(no_response)?;
+                check_payment_count(items.len())?;
                 let payment = |item: &Json| {
                     let item = item
                         .clone()
@@ -145,42 +154,29 @@ impl LookupRunner<'_> {
             }
             CheckoutPaymentListFormat::Ids(at) => {
                 let ids: Vec<ProviderRef> = read::ids_at(std::slice::from_ref(at), json).collect();
-                self.fetch_payments_by_ids(check_checkout_payment_limit(&ids)?, steps)
-                    .await?
+                check_payment_count(ids.len())?;
+                let mut payments = Vec::new();
+                for id in &ids {
+                    let payment = self.fetch_by_id(id, steps).await?;
+                    payments.push(payment.ok_or_else(|| refers_to_unknown(id))?);
+                }
+                payments
             }
         };
-        if route.id.is_some() {
+        if source.id.is_some() {
             // An earlier checkout may have had the same value.
             let since = checkout.created_at.map(|at| CLOCK_SKEW_MARGIN.before(at));
-            payments.retain(|one| one.created_at.is_none() || one.created_at >= since);
-        }
-        Ok(payments)
-    }
-
-    async fn fetch_payments_by_ids(
-        &self,
-        ids: &[ProviderRef],
-        steps: &mut Vec<LookupTraceEntry>,
-    ) -> Result<Vec<ParsedCharge>, Completeness> {
-        let mut payments = Vec::new();
-        for id in ids {
-            let unknown = || {
-                no_response(format!(
-                    "the response refers to {id}, which the provider does not know"
-                ))
-            };
-            payments.push(self.fetch_by_id(id, steps).await?.ok_or_else(unknown)?);
+            payments.retain(|payment| payment.created_at.is_none() || payment.created_at >= since);
         }
         Ok(payments)
     }
 }
 
-fn check_checkout_payment_limit<T>(payments: &[T]) -> Result<&[T], Completeness> {
-    if payments.len() < MAX_PAYMENTS_READ_PER_CHECKOUT {
-        Ok(payments)
-    } else {
-        Err(no_response(format!(
+fn check_payment_count(count: usize) -> Result<(), Completeness> {
+    if count >= MAX_PAYMENTS_READ_PER_CHECKOUT {
+        return Err(no_response(format!(
             "the checkout has {MAX_PAYMENTS_READ_PER_CHECKOUT} or more payments, so it is not the checkout of one order"
-        )))
+        )));
     }
+    Ok(())
 }

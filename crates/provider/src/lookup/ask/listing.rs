@@ -12,7 +12,7 @@ use payments::time::{Instant, Seconds};
 use reconcile::ChangeListPage;
 
 use super::parts::split_off_newest;
-use super::{Completeness, LookupRunner};
+use super::{Completeness, LookupRunner, no_response};
 use crate::adapter::object::ProviderObjectKind;
 use crate::adapter::{
     ChargeListTimeFilter, ListedChargeDetail, LookupDefinition, ProviderFilterSupport,
@@ -110,33 +110,34 @@ impl LookupRunner<'_> {
         self.account.clone_from(&list.account);
         let cursor = list.cursor.take();
         let is_one_list = lookup.location_parameter.is_none() && lookup.longest_period.is_none();
-        let first_page = (cursor.clone())
-            .filter(|_| is_one_list && lookup.sorting == ChargeListTimeFilter::NewestFirst);
+        let can_restart = is_one_list && lookup.sorting == ChargeListTimeFilter::NewestFirst;
         let (period, older) = split_off_newest(lookup, list.window);
-        let mut listed = self.list_of_time(lookup, period, cursor, list.pages).await;
+        let mut listed = self
+            .list_of_time(lookup, period, cursor.clone(), list.pages)
+            .await;
         let has_more = match listed.completeness {
             Completeness::Complete => {
                 list.window = older.unwrap_or(period);
                 older.is_some()
             }
             Completeness::TooLong(_) => true,
-            rest @ (Completeness::Unpaged
+            gap @ (Completeness::Unpaged
             | Completeness::FilterIgnored
             | Completeness::NoResponse { .. }
             | Completeness::NotAsked(_)
-            | Completeness::Unsupported(_)) => return Err(rest),
+            | Completeness::Unsupported(_)) => return Err(gap),
         };
         list.cursor = listed.cursor;
         let steps = &mut listed.steps;
-        // A declined attempt says nothing about its payment intent, which a later attempt may have paid.
+
         let charges = listed
             .charges
             .into_iter()
             .map(ParsedCharge::detach_from_intent_if_declined);
-        let mut charges = self.add_parents_to_charges(charges.collect(), steps).await;
+        let mut charges = self.add_parents(charges.collect(), steps).await;
         checkout::assign_checkout_to_paying_charge(&mut charges);
         for object in self.adapter.wrapper_object_kinds_in_use() {
-            self.copy_enclosing_object_ids_to_charges(object, &mut charges, &mut list, steps)
+            self.add_listed_wrappers(object, &mut charges, &mut list, steps)
                 .await?;
         }
         let mut observed = Vec::with_capacity(charges.len());
@@ -147,31 +148,34 @@ impl LookupRunner<'_> {
                 ListedChargeDetail::Abridged => charge,
             };
             fields.push(std::mem::take(&mut charge.link_fields));
-            observed.push(charge.into_listed().map_err(super::no_response)?);
+            observed.push(charge.into_listed().map_err(no_response)?);
         }
         Ok(ChargePageBatch {
             charges: observed,
             fields,
             requests: steps.len(),
-            restart: first_page.filter(|_| !has_more),
+            restart: if can_restart && !has_more {
+                cursor
+            } else {
+                None
+            },
             rest: has_more.then_some(list),
         })
     }
 
-    /// Finds the object of the given kind that wraps each charge, such as its Checkout Session, and copies that
-    /// object's id and the ids of ours that it carries to the charge.
-    async fn copy_enclosing_object_ids_to_charges(
+    /// Adds to each charge the ids of its wrapper of the given kind, such as its Checkout Session.
+    async fn add_listed_wrappers(
         &mut self,
         object: &ProviderObjectKind,
         charges: &mut [ParsedCharge],
         list: &mut ChargeListCursor,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<(), Completeness> {
-        let oldest = charges.iter().filter_map(|one| one.created_at).min();
-        let newest = charges.iter().filter_map(|one| one.created_at).max();
-        if let (Some(oldest), Some(newest), Some(lookup)) =
-            (oldest, newest, self.adapter.list_by_time(object))
-            && charges.len() > MAX_INDIVIDUAL_FETCHES
+        let times = charges.iter().filter_map(|charge| charge.created_at);
+        let (oldest, newest) = (times.clone().min(), times.max());
+        if charges.len() > MAX_INDIVIDUAL_FETCHES
+            && let (Some(oldest), Some(newest)) = (oldest, newest)
+            && let Some(lookup) = self.adapter.list_by_time(object)
         {
             let window = TimeWindow {
                 from: TYPICAL_CHECKOUT_DURATION.before(oldest),
@@ -187,11 +191,11 @@ impl LookupRunner<'_> {
             list.wrappers.extend(listed.charges);
             list.wrappers_listed_from = Some(window.from);
         }
-        for charge in charges
-            .iter_mut()
-            .filter(|one| one.class != ChargeStatusClass::Failed)
-        {
-            let wrapper = match list.wrappers.iter().find(|one| one.shares_id_with(charge)) {
+        for charge in charges {
+            if charge.class == ChargeStatusClass::Failed {
+                continue;
+            }
+            let wrapper = match charge.find_related(&list.wrappers) {
                 Some(listed) => Some(listed.clone()),
                 None => self.fetch_wrapper(charge, object, steps).await?,
             };
@@ -201,7 +205,7 @@ impl LookupRunner<'_> {
         }
         // Later pages hold older charges, and a wrapper is older than its charge.
         list.wrappers
-            .retain(|one| oldest.is_none() || one.created_at <= oldest);
+            .retain(|wrapper| oldest.is_none() || wrapper.created_at <= oldest);
         Ok(())
     }
 
@@ -215,13 +219,15 @@ impl LookupRunner<'_> {
         let listed = self
             .list_of_time(lookup, window, cursor, self.limits.pages)
             .await;
-        let has_more = matches!(listed.completeness, Completeness::TooLong(_));
+        let has_more = listed.has_more_pages();
+        let is_unfiltered = matches!(
+            listed.completeness,
+            Completeness::Unsupported(_) | Completeness::FilterIgnored
+        );
         // An unsorted list would have to be read to its end in every round.
-        let is_refused = lookup.support == ProviderFilterSupport::Optional
-            && (matches!(
-                listed.completeness,
-                Completeness::Unsupported(_) | Completeness::FilterIgnored
-            ) || (has_more && lookup.sorting == ChargeListTimeFilter::Unsorted));
+        let is_endless = has_more && lookup.sorting == ChargeListTimeFilter::Unsorted;
+        let is_refused =
+            lookup.support == ProviderFilterSupport::Optional && (is_unfiltered || is_endless);
         if !is_refused && !has_more && listed.completeness != Completeness::Complete {
             return Err(listed.completeness);
         }
@@ -231,7 +237,11 @@ impl LookupRunner<'_> {
                 .filter_map(ParsedCharge::referenced_object_id)
                 .cloned()
                 .collect(),
-            rest: listed.cursor.filter(|_| has_more && !is_refused),
+            rest: if has_more && !is_refused {
+                listed.cursor
+            } else {
+                None
+            },
             is_refused,
             requests: listed.steps.len(),
         })

@@ -1,9 +1,12 @@
 //! Reads a list of charges page by page, and checks that the provider has applied its filter.
 
+use std::collections::BTreeSet;
+
 use payments::evidence::LookupTraceEntry;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Instant;
 
+use super::request::add_steps_once;
 use super::{Completeness, LookupRequestLog, LookupRunner, no_response};
 use crate::adapter::object::ProviderObjectRole;
 use crate::adapter::template::{LookupIdKind, LookupSkipReason};
@@ -25,20 +28,37 @@ pub struct ChargeList {
 }
 
 impl ChargeList {
-    pub(super) fn starting_at(cursor: Option<String>) -> Self {
+    pub(super) fn new() -> Self {
         Self {
             charges: Vec::new(),
             completeness: Completeness::Complete,
             steps: Vec::new(),
             started_at: clock::now(),
-            cursor,
+            cursor: None,
             extent: None,
         }
     }
+
+    pub(super) fn has_more_pages(&self) -> bool {
+        matches!(self.completeness, Completeness::TooLong(_))
+    }
+
+    /// Keeps the first of the charges that have the same id.
+    pub(super) fn remove_repeats(&mut self) {
+        let mut seen = BTreeSet::new();
+        self.charges
+            .retain(|charge| charge.own_id.clone().is_none_or(|id| seen.insert(id)));
+    }
+
+    fn widen_extent(&mut self, at: Option<Instant>) {
+        let Some(at) = at else { return };
+        let extent = self.extent.get_or_insert(TimeWindow { from: at, to: at });
+        extent.from = extent.from.min(at);
+        extent.to = extent.to.max(at);
+    }
 }
 
-/// The condition that every charge in a list response is expected to meet. If one charge does not, the rest of the list
-/// is not read.
+/// What every listed charge must meet. If one does not, the provider has ignored the filter, and the rest is not read.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum ListFilter<'q> {
     Anything,
@@ -47,44 +67,26 @@ pub(super) enum ListFilter<'q> {
 }
 
 impl<'q> ListFilter<'q> {
-    pub(super) fn for_lookup(
-        lookup: &LookupDefinition,
-        query: &'q ProviderLookUpQuery,
-        window: Option<TimeWindow>,
-    ) -> Self {
+    pub(super) fn for_lookup(lookup: &LookupDefinition, query: &'q ProviderLookUpQuery) -> Self {
         match (lookup.matched, lookup.support) {
-            (None, _) => Self::MadeIn(window),
+            (None, _) => Self::MadeIn(None),
             (Some(id), ProviderFilterSupport::Optional) => Self::Carrying(id, query),
             (Some(_), ProviderFilterSupport::Declared) => Self::Anything,
         }
     }
 
-    fn required_creation_window(self) -> Option<TimeWindow> {
+    fn window(self) -> Option<TimeWindow> {
         match self {
             Self::MadeIn(window) => window,
             Self::Anything | Self::Carrying(..) => None,
         }
     }
 
-    fn check_charge(self, charge: &ParsedCharge) -> Result<(), Completeness> {
+    fn check(self, charge: &ParsedCharge) -> Result<(), Completeness> {
         match self {
             Self::Anything => Ok(()),
-            Self::MadeIn(window) => {
-                // The period is sent in whole seconds, and providers include all of its first and
-                // last second.
-                let times = [charge.created_at, charge.updated_at];
-                let inside = times
-                    .into_iter()
-                    .filter_map(|at| at.zip(window))
-                    .any(|(at, span)| {
-                        (span.from.timestamp()..=span.to.timestamp()).contains(&at.timestamp())
-                    });
-                if inside {
-                    Ok(())
-                } else {
-                    Err(Completeness::FilterIgnored)
-                }
-            }
+            Self::MadeIn(Some(window)) if is_in_period(charge, window) => Ok(()),
+            Self::MadeIn(_) => Err(Completeness::FilterIgnored),
             Self::Carrying(id, query) if charge.matches_query_id(query, id) == Some(true) => Ok(()),
             Self::Carrying(..) => Err(Completeness::Unsupported(
                 "the provider ignores this filter".to_owned(),
@@ -93,89 +95,72 @@ impl<'q> ListFilter<'q> {
     }
 }
 
+fn is_in_period(charge: &ParsedCharge, window: TimeWindow) -> bool {
+    // The period is sent in whole seconds, and providers include all of its first and last second.
+    let seconds = window.from.timestamp()..=window.to.timestamp();
+    [charge.created_at, charge.updated_at]
+        .iter()
+        .flatten()
+        .any(|at| seconds.contains(&at.timestamp()))
+}
+
 impl LookupRunner<'_> {
-    /// Fetches a list of charges, or reuses it if it was already fetched for another payment. The list's requests are
-    /// added to the lookup's trace only once.
+    /// Fetches a list, or reuses it if it was already fetched for another payment.
     pub(super) async fn fetch_list_cached(
         &mut self,
         lookup: &LookupDefinition,
         query: &ProviderLookUpQuery,
         trace: &mut LookupRequestLog,
     ) -> Result<&ChargeList, LookupSkipReason> {
-        let span = self.periods.covering(query);
-        let key = (
-            self.account.clone(),
-            self.request_path(lookup, query, span)?,
-        );
+        let period = self.periods.covering(query);
+        let target = self.request_path(lookup, query, period)?;
+        let key = (self.account.clone(), target.clone());
         if self.cached_list(&key).is_none() {
-            let list = match (lookup.matched, span) {
-                (None, Some(span)) => Box::pin(self.list_charges_in_period(lookup, span)).await,
-                (Some(_), _) | (_, None) => {
-                    self.list_charges_for_payment(lookup, &key.1, query).await
+            let list = match period {
+                Some(period) if lookup.is_by_time() => {
+                    Box::pin(self.list_charges_in_period(lookup, period)).await
                 }
+                _ => self.list_charges_for_payment(lookup, &target, query).await,
             };
             self.lists.insert(key.clone(), list);
         }
         let list = self.cached_list(&key).ok_or(LookupSkipReason::NoTime)?;
+        // The evidence is only as fresh as its oldest list.
         trace.started_at = trace.started_at.min(list.started_at);
-        if !list
-            .steps
-            .first()
-            .is_some_and(|first| trace.steps.contains(first))
-        {
-            trace.steps.extend(list.steps.iter().cloned());
-        }
+        add_steps_once(&mut trace.steps, &list.steps);
         Ok(list)
     }
 
-    /// Reads a list page by page into `list`. On an error, the pages read so far are kept.
+    /// Reads up to `pages` pages into `list`. After a failure, the pages that were read are kept.
     pub(super) async fn read_list_pages(
         &self,
         lookup: &LookupDefinition,
         target: &str,
         pages: usize,
-        wanted: ListFilter<'_>,
+        filter: ListFilter<'_>,
         list: &mut ChargeList,
     ) -> Result<Completeness, Completeness> {
         let LookupResponseShape::List { paging, .. } = &lookup.shape else {
             return Err(no_response("this lookup returns one charge, not a list"));
         };
-        let paging = paging.as_ref();
-        let object = self.adapter.object_kind_by_name(&lookup.object);
         let mut seen_cursors: Vec<String> = Vec::new();
         for _ in 0..pages {
-            let mut page = target.to_owned();
-            if let Some((paging, cursor)) = paging.zip(list.cursor.take()) {
-                page = request_path_with_cursor(target, paging, &cursor);
+            let mut path = target.to_owned();
+            if let (Some(paging), Some(cursor)) = (paging, list.cursor.take()) {
+                path = request_path_with_cursor(target, paging, &cursor);
                 seen_cursors.push(cursor);
             }
-            let Some(json) = self
-                .send_request(lookup.into(), &page, &mut list.steps)
-                .await?
-            else {
+            let response = self.send_request(lookup.into(), &path, &mut list.steps);
+            let Some(json) = response.await? else {
                 return Ok(Completeness::Complete);
             };
-            let page = ParsedChargePage::from_response(
-                self.adapter,
-                lookup,
-                &json,
-                wanted.required_creation_window(),
-            );
-            let mut page = page.map_err(no_response)?;
+            let mut page =
+                ParsedChargePage::from_response(self.adapter, lookup, &json, filter.window())
+                    .map_err(no_response)?;
             for charge in std::mem::take(&mut page.charges) {
-                // Every wrapper is kept, because it may show that a charge is somebody else's.
-                let by_time = lookup.matched.is_none() && object.role == ProviderObjectRole::Charge;
-                wanted.check_charge(&charge)?;
-                list.extend_covered_time_range(charge.created_at);
-                // A busy hour has thousands of unrelated charges, which are dropped. Without any
-                // query, all are kept.
-                if !by_time
-                    || self.queries.is_empty()
-                    || self
-                        .queries
-                        .iter()
-                        .any(|query| charge.may_belong_to_payment(query, None))
-                {
+                filter.check(&charge)?;
+                list.widen_extent(charge.created_at);
+                if self.is_worth_keeping(lookup, &charge) {
                     list.charges.push(charge);
                 }
             }
@@ -193,9 +178,25 @@ impl LookupRunner<'_> {
             }
             list.cursor = Some(cursor);
         }
-        Err(match lookup.matched {
-            None => Completeness::TooLong(pages),
-            Some(_) => no_response(format!("the list was cut off after {pages} pages")),
-        })
+        if lookup.is_by_time() {
+            return Err(Completeness::TooLong(pages));
+        }
+        Err(no_response(format!(
+            "the list was cut off after {pages} pages"
+        )))
+    }
+
+    fn is_worth_keeping(&self, lookup: &LookupDefinition, charge: &ParsedCharge) -> bool {
+        if !lookup.is_by_time() || self.queries.is_empty() {
+            return true;
+        }
+        // Any wrapper may show that a charge is somebody else's.
+        if self.adapter.object_kind_by_name(&lookup.object).role == ProviderObjectRole::Wrapper {
+            return true;
+        }
+        // A busy hour has thousands of unrelated charges.
+        self.queries
+            .iter()
+            .any(|query| charge.may_belong_to_payment(query, None))
     }
 }

@@ -1,8 +1,6 @@
 //! Reads a list by time as one list, although the provider may need a request for each month of the
 //! period or for each location.
 
-use std::collections::BTreeSet;
-
 use payments::query::TimeWindow;
 
 use super::pages::{ChargeList, ListFilter};
@@ -14,9 +12,7 @@ use crate::adapter::template::LookupSkipReason;
 /// request never contains this character.
 const CURSOR_SEPARATOR: char = ' ';
 
-/// One of the requests into which a charge list is split, for a provider that needs a request for each month or each
-/// merchant location.
-struct ChargeListSubrequest {
+struct Part {
     window: TimeWindow,
     target: String,
 }
@@ -31,7 +27,7 @@ impl LookupRunner<'_> {
         cursor: Option<String>,
         pages: usize,
     ) -> ChargeList {
-        let mut listed = ChargeList::starting_at(None);
+        let mut listed = ChargeList::new();
         let parts = match self.requests_for_period(lookup, window) {
             Ok(parts) => parts,
             Err(why) => {
@@ -39,20 +35,21 @@ impl LookupRunner<'_> {
                 return listed;
             }
         };
-        let resumed = cursor
+        let mut first = 0;
+        if let Some((target, cursor)) = cursor
             .as_deref()
-            .and_then(|at| at.split_once(CURSOR_SEPARATOR));
-        let first = resumed.and_then(|(target, cursor)| {
-            let nth = parts.iter().position(|part| part.target == target)?;
+            .and_then(|at| at.split_once(CURSOR_SEPARATOR))
+            && let Some(nth) = parts.iter().position(|part| part.target == target)
+        {
+            first = nth;
             listed.cursor = Some(cursor.to_owned());
-            Some(nth)
-        });
-        for ChargeListSubrequest { window, target } in parts.iter().skip(first.unwrap_or(0)) {
-            let wanted = ListFilter::MadeIn(Some(*window));
-            let (Ok(rest) | Err(rest)) = self
-                .read_list_pages(lookup, target, pages, wanted, &mut listed)
+        }
+        for Part { window, target } in parts.iter().skip(first) {
+            let filter = ListFilter::MadeIn(Some(*window));
+            let (Ok(completeness) | Err(completeness)) = self
+                .read_list_pages(lookup, target, pages, filter, &mut listed)
                 .await;
-            listed.completeness = listed.completeness.max(rest);
+            listed.completeness = listed.completeness.max(completeness);
             if listed.completeness > Completeness::Unpaged {
                 let cursor = listed.cursor.take();
                 listed.cursor = cursor.map(|cursor| format!("{target}{CURSOR_SEPARATOR}{cursor}"));
@@ -61,9 +58,7 @@ impl LookupRunner<'_> {
         }
         if parts.len() > 1 {
             // Periods share their boundaries, and the default location may be one of the others.
-            let mut seen = BTreeSet::new();
-            let charges = &mut listed.charges;
-            charges.retain(|one| one.own_id.clone().is_none_or(|id| seen.insert(id)));
+            listed.remove_repeats();
         }
         listed
     }
@@ -74,7 +69,7 @@ impl LookupRunner<'_> {
         &self,
         lookup: &LookupDefinition,
         window: TimeWindow,
-    ) -> Result<Vec<ChargeListSubrequest>, LookupSkipReason> {
+    ) -> Result<Vec<Part>, LookupSkipReason> {
         let mut paths = Vec::new();
         if lookup.location_parameter.is_none() || self.adapter.locations.is_empty() {
             paths.push(lookup.path.clone());
@@ -93,7 +88,7 @@ impl LookupRunner<'_> {
             unread = older;
             for path in &paths {
                 let target = path.fill_for_period(window)?;
-                parts.push(ChargeListSubrequest { window, target });
+                parts.push(Part { window, target });
             }
         }
         Ok(parts)
@@ -106,17 +101,14 @@ pub(super) fn split_off_newest(
     lookup: &LookupDefinition,
     window: TimeWindow,
 ) -> (TimeWindow, Option<TimeWindow>) {
-    let cut = lookup
-        .longest_period
-        .map(|longest| longest.before(window.to));
-    match cut.filter(|cut| *cut > window.from) {
-        Some(cut) => (
-            TimeWindow {
-                from: cut,
-                ..window
-            },
-            Some(TimeWindow { to: cut, ..window }),
-        ),
-        None => (window, None),
+    let Some(longest) = lookup.longest_period else {
+        return (window, None);
+    };
+    let TimeWindow { from, to } = window;
+    let cut = longest.before(to);
+    if cut <= from {
+        return (window, None);
     }
+    let older = TimeWindow { from, to: cut };
+    (TimeWindow { from: cut, to }, Some(older))
 }

@@ -1,8 +1,6 @@
 //! Reads the list of a period for lookups. A long list is read in parallel slices, and a very long
 //! one is left unread if ids have already found the charges.
 
-use std::collections::BTreeSet;
-
 use futures_util::future::{join, join_all};
 use futures_util::stream::{self, StreamExt as _};
 use sha2::{Digest as _, Sha256};
@@ -35,17 +33,6 @@ struct PeriodSlice {
 }
 
 impl ChargeList {
-    pub(super) fn extend_covered_time_range(&mut self, at: Option<Instant>) {
-        let Some(at) = at else { return };
-        let extent = self.extent.get_or_insert(TimeWindow { from: at, to: at });
-        extent.from = extent.from.min(at);
-        extent.to = extent.to.max(at);
-    }
-
-    fn has_more_pages(&self) -> bool {
-        matches!(self.completeness, Completeness::TooLong(_))
-    }
-
     /// Appends the pages of `next`, which continue this list.
     fn append_pages(&mut self, mut next: Self) {
         self.charges.append(&mut next.charges);
@@ -58,11 +45,11 @@ impl ChargeList {
 impl PeriodSlice {
     /// Estimates how many pages of charges this time slice has, from the period that its first page covers.
     fn estimated_page_count(&self, now: Instant) -> u64 {
-        match self.listed.extent.filter(|_| self.listed.has_more_pages()) {
-            Some(page) => {
+        match self.listed.extent {
+            Some(page) if self.listed.has_more_pages() => {
                 age(self.window.from, self.window.to.min(now)).0 / age(page.from, page.to).0.max(1)
             }
-            None => 1,
+            _ => 1,
         }
     }
 }
@@ -71,17 +58,17 @@ impl<'a> LookupRunner<'a> {
     pub(super) async fn list_charges_in_period(
         &mut self,
         lookup: &LookupDefinition,
-        span: ChargeListPeriod,
+        period: ChargeListPeriod,
     ) -> ChargeList {
-        let window = span.window;
-        let period = (self.account.clone(), window.from);
-        if self.cut_short.contains(&period) {
+        let window = period.window;
+        let key = (self.account.clone(), window.from);
+        if self.cut_short.contains(&key) {
             return self.list_of_time(lookup, window, None, 1).await;
         }
-        let one = self.limits.pages;
-        let budget = one
-            .saturating_mul(span.records)
-            .min(MAX_PAGES_PER_LIST.max(one));
+        let per_payment = self.limits.pages;
+        let budget = per_payment
+            .saturating_mul(period.records)
+            .min(MAX_PAGES_PER_LIST.max(per_payment));
         let in_a_row = if budget < PARALLEL_SLICE_COUNT * 2
             || lookup.sorting == ChargeListTimeFilter::NewestFirst
         {
@@ -93,18 +80,17 @@ impl<'a> LookupRunner<'a> {
         if !first.has_more_pages() || in_a_row == budget {
             return first;
         }
-        let queries = self.queries;
-        let is_covered = |query: &&ProviderLookUpQuery| {
-            query.account == self.account && self.periods.covering(query) == Some(span)
-        };
-        let covered: Vec<&ProviderLookUpQuery> = queries.iter().filter(is_covered).collect();
-        let own = self.for_account(self.account.clone());
+        let covered: Vec<&ProviderLookUpQuery> = self
+            .queries
+            .iter()
+            .filter(|query| {
+                query.account == self.account && self.periods.covering(query) == Some(period)
+            })
+            .collect();
+        let runner = self.for_account(self.account.clone());
         let searching = self.prefetch_searches(&covered, SearchesToPrefetch::All);
-        let (mut slices, mut searched) = join(
-            own.read_first_page_per_time_slice(lookup, window),
-            searching,
-        )
-        .await;
+        let (mut slices, mut searched) =
+            join(runner.read_first_pages(lookup, window), searching).await;
         self.lists.append(&mut searched);
         if slices
             .iter()
@@ -115,33 +101,33 @@ impl<'a> LookupRunner<'a> {
                 .list_of_time(lookup, window, first.cursor.take(), budget - in_a_row)
                 .await;
             first.append_pages(rest);
-            return mark_truncated_at_page_limit(first, budget);
+            return note_page_limit(first, budget);
         }
         let now = clock::now();
-        let share = u64::try_from(one / PARALLEL_SLICE_COUNT).unwrap_or(u64::MAX);
+        let share = u64::try_from(per_payment / PARALLEL_SLICE_COUNT).unwrap_or(u64::MAX);
         let long = slices
             .iter()
             .filter(|slice| slice.estimated_page_count(now) > share);
-        if long.count() > PARALLEL_SLICE_COUNT / 2
-            && self.has_found_each_payments_charge_by_id(&covered).await
-        {
-            self.cut_short.insert(period);
-            let mut list = merge_time_slice_lists(first, slices);
+        // The rest of a very long list is not worth its requests once ids have found a charge for every payment.
+        if long.count() > PARALLEL_SLICE_COUNT / 2 && self.are_all_found_by_id(&covered).await {
+            self.cut_short.insert(key);
+            let mut list = merge_slices(first, slices);
             let pages = list.steps.len();
             list.completeness = list.completeness.max(Completeness::TooLong(pages));
-            return summarize_page_requests_in_trace(list, in_a_row);
+            return summarize_steps(list, in_a_row);
         }
-        own.read_remaining_time_slice_pages(lookup, &mut slices, budget - PARALLEL_SLICE_COUNT)
+        runner
+            .read_remaining_pages(lookup, &mut slices, budget - PARALLEL_SLICE_COUNT)
             .await;
-        summarize_page_requests_in_trace(
-            mark_truncated_at_page_limit(merge_time_slice_lists(first, slices), budget),
+        summarize_steps(
+            note_page_limit(merge_slices(first, slices), budget),
             in_a_row,
         )
     }
 
     /// Reads the first page of each slice. Adjacent slices share their boundary, so that no charge
     /// is missed.
-    async fn read_first_page_per_time_slice(
+    async fn read_first_pages(
         &self,
         lookup: &LookupDefinition,
         window: TimeWindow,
@@ -172,7 +158,7 @@ impl<'a> LookupRunner<'a> {
     }
 
     /// Reads further pages until every time slice has ended, one has failed, or `budget` more pages were read.
-    async fn read_remaining_time_slice_pages(
+    async fn read_remaining_pages(
         &self,
         lookup: &LookupDefinition,
         slices: &mut [PeriodSlice],
@@ -205,17 +191,12 @@ impl<'a> LookupRunner<'a> {
     }
 
     /// Whether a charge that took money has been found by id for every one of these payments.
-    async fn has_found_each_payments_charge_by_id(
-        &self,
-        queries: &[&'a ProviderLookUpQuery],
-    ) -> bool {
+    async fn are_all_found_by_id(&self, queries: &[&'a ProviderLookUpQuery]) -> bool {
         let mut stored = Vec::new();
         for query in queries {
             let searches = self.cached_search_results(query);
             let mut charges = searches.iter().flat_map(|list| &list.charges);
-            if charges.any(|charge| {
-                charge.class.has_ever_moved_money() && charge.has_any_id_of_payment(query)
-            }) {
+            if charges.any(|charge| charge.took_money_for(query)) {
                 continue;
             }
             let Some(id) = &query.provider_ref else {
@@ -234,34 +215,32 @@ impl<'a> LookupRunner<'a> {
     }
 
     /// Whether the list for the period of a payment's attempts was skipped or not read to its end.
-    pub(super) fn is_payment_charge_list_incomplete(&self, query: &ProviderLookUpQuery) -> bool {
-        let is_cut_short = |span: ChargeListPeriod| {
-            let period = (self.account.clone(), span.window.from);
-            self.cut_short.contains(&period)
-        };
-        self.attempt_period == AttemptPeriodListing::Skip
-            || self.periods.covering(query).is_some_and(is_cut_short)
+    pub(super) fn is_period_unread(&self, query: &ProviderLookUpQuery) -> bool {
+        if self.attempt_period == AttemptPeriodListing::Skip {
+            return true;
+        }
+        self.periods.covering(query).is_some_and(|period| {
+            let key = (self.account.clone(), period.window.from);
+            self.cut_short.contains(&key)
+        })
     }
 }
 
 /// Merges the first pages of a charge list with the time slices that were read in parallel. An object that appears more
 /// than once is kept in the version that was read last.
-fn merge_time_slice_lists(mut first: ChargeList, slices: Vec<PeriodSlice>) -> ChargeList {
+fn merge_slices(mut first: ChargeList, slices: Vec<PeriodSlice>) -> ChargeList {
     first.completeness = Completeness::Complete;
     for PeriodSlice { mut listed, .. } in slices {
         first.completeness = first.completeness.max(listed.completeness);
         first.charges.append(&mut listed.charges);
         first.steps.append(&mut listed.steps);
     }
-    let mut seen = BTreeSet::new();
     first.charges.reverse();
-    first
-        .charges
-        .retain(|charge| charge.own_id.clone().is_none_or(|id| seen.insert(id)));
+    first.remove_repeats();
     first
 }
 
-fn mark_truncated_at_page_limit(mut list: ChargeList, pages: usize) -> ChargeList {
+fn note_page_limit(mut list: ChargeList, pages: usize) -> ChargeList {
     if list.has_more_pages() {
         list.completeness = Completeness::TooLong(pages);
     }
@@ -270,7 +249,7 @@ fn mark_truncated_at_page_limit(mut list: ChargeList, pages: usize) -> ChargeLis
 
 /// Replaces the successful requests after the first `kept` by one summary line in the trace, because hundreds of them
 /// would not fit into a stored provider lookup.
-fn summarize_page_requests_in_trace(mut list: ChargeList, kept: usize) -> ChargeList {
+fn summarize_steps(mut list: ChargeList, kept: usize) -> ChargeList {
     let later = list.steps.split_off(kept.min(list.steps.len()));
     let (read, failed): (Vec<LookupTraceEntry>, Vec<LookupTraceEntry>) = later
         .into_iter()

@@ -8,10 +8,9 @@ use futures_util::stream::{self, StreamExt as _};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
 
+use super::LookupRunner;
 use super::pages::ChargeList;
 use super::together::{ChargeListCache, MAX_CONCURRENT_LOOKUPS};
-use super::{Completeness, LookupRunner};
-use crate::adapter::template::LookupIdKind;
 use crate::adapter::{
     ChargeListTimeFilter, ListedChargeDetail, LookupConsistency, LookupDefinition,
     LookupResponseShape,
@@ -33,33 +32,33 @@ impl LookupRunner<'_> {
     /// request by id. Each query must have the id and time of its charge.
     pub async fn prefetch_known_charges(&mut self) {
         let adapter = self.adapter;
-        let is_current = |list: &&LookupDefinition| {
-            list.consistency == LookupConsistency::Strong
-                && list.detail == ListedChargeDetail::Whole
-                && list.sorting == ChargeListTimeFilter::Filtered
-                && list.longest_period.is_none()
-        };
-        let by_id = adapter.look_ups.iter().find(|one| {
-            one.matched == Some(LookupIdKind::ProviderRef)
-                && one.object.is_empty()
-                && one.shape == LookupResponseShape::One
+        if self.queries.len() < MIN_CHARGES_TO_PREFETCH {
+            return;
+        }
+        let by_id = adapter.look_ups.iter().find(|lookup| {
+            lookup.is_by_provider_id()
+                && lookup.object.is_empty()
+                && lookup.shape == LookupResponseShape::One
         });
-        let list = adapter.list_by_time(&adapter.main).filter(is_current);
-        let (Some(list), Some(by_id), true) =
-            (list, by_id, self.queries.len() >= MIN_CHARGES_TO_PREFETCH)
-        else {
+        let (Some(list), Some(by_id)) = (adapter.list_by_time(&adapter.main), by_id) else {
             return;
         };
+        // A page stands in for requests by id, so it must show whole charges as they are now, in one request.
+        let can_stand_in = list.consistency == LookupConsistency::Strong
+            && list.detail == ListedChargeDetail::Whole
+            && list.sorting == ChargeListTimeFilter::Filtered
+            && list.longest_period.is_none();
+        if !can_stand_in {
+            return;
+        }
         let mut wanted: Vec<&ProviderLookUpQuery> = self.queries.iter().collect();
         wanted.sort_by_key(|query| (&query.account, Reverse(query.window.map(|at| at.to))));
         let mut reads = Vec::new();
-        for of_account in wanted.chunk_by(|one, next| one.account == next.account) {
+        for of_account in wanted.chunk_by(|query, next| query.account == next.account) {
             for neighbours in of_account.chunks(CHARGES_PER_PREFETCH_GROUP) {
-                let own = self.for_account(neighbours.first().and_then(|one| one.account.clone()));
-                reads.push(async move {
-                    own.fetch_list_pages_with_charges(list, by_id, neighbours)
-                        .await
-                });
+                let account = neighbours.first().and_then(|query| query.account.clone());
+                let runner = self.for_account(account);
+                reads.push(async move { runner.read_pages_with(list, by_id, neighbours).await });
             }
         }
         let found: Vec<ChargeListCache> = stream::iter(reads)
@@ -71,7 +70,7 @@ impl LookupRunner<'_> {
 
     /// Reads one page of the provider's charge list for each charge in `wanted` that no earlier page contained.
     /// `wanted` is sorted newest first.
-    async fn fetch_list_pages_with_charges(
+    async fn read_pages_with(
         &self,
         list: &LookupDefinition,
         by_id: &LookupDefinition,
@@ -85,10 +84,12 @@ impl LookupRunner<'_> {
         };
         let mut found = ChargeListCache::new();
         for next in wanted {
-            let is_unread = key(next).is_some_and(|key| !found.contains_key(&key));
-            let Some(TimeWindow { to, .. }) = next.window.filter(|_| is_unread) else {
+            let (Some(next_key), Some(TimeWindow { to, .. })) = (key(next), next.window) else {
                 continue;
             };
+            if found.contains_key(&next_key) {
+                continue;
+            }
             let from = PREFETCH_PERIOD_BEFORE_CHARGE.before(to);
             let page = self
                 .list_of_time(list, TimeWindow { from, to }, None, 1)
@@ -96,13 +97,12 @@ impl LookupRunner<'_> {
             let before = found.len();
             for query in wanted {
                 let mut charges = page.charges.iter();
-                let charge = charges.find(|one| one.own_id == query.provider_ref);
+                let charge = charges.find(|charge| charge.own_id == query.provider_ref);
                 if let Some((key, charge)) = key(query).zip(charge) {
                     let own = ChargeList {
                         charges: vec![charge.clone()],
-                        completeness: Completeness::Complete,
                         steps: page.steps.clone(),
-                        ..ChargeList::starting_at(None)
+                        ..ChargeList::new()
                     };
                     found.insert(key, own);
                 }

@@ -7,6 +7,7 @@ use tokio::time::timeout_at;
 use payments::evidence::{LookupSubject, LookupTraceEntry, ResponseUse};
 use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
+use payments::time::Seconds;
 
 use super::{Completeness, LookupRunner, no_response};
 use crate::adapter::requests::describe_status_query;
@@ -16,11 +17,13 @@ use crate::adapter::template::{
 use crate::adapter::{LookupConsistency, LookupDefinition, NotFoundPattern, ProviderFilterSupport};
 use crate::lookup::window::ChargeListPeriod;
 use crate::response::answer::classify_response;
-use crate::response::json::{Json, JsonPointer};
+use crate::response::json::Json;
 use crate::transport::breaker::Unanswered;
-use crate::transport::get_only::{LookupRequestKind, PacedRequest};
+use crate::transport::get_only::{LookupRequestKind, PacedRequest, ProviderHttpResponse};
 
-/// The options of one provider request, such as the special meanings that a response other than 200 may have.
+const TOO_SLOW: &str = "timeout: the lookup as a whole took too long";
+
+/// What a request needs besides its path, and what a response other than 200 means for it.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct RequestOptions<'l> {
     pub(super) absent: &'l [NotFoundPattern],
@@ -43,36 +46,52 @@ impl<'l> From<&'l LookupDefinition> for RequestOptions<'l> {
 }
 
 impl LookupRunner<'_> {
-    /// Builds the path and query string of a lookup's request for a payment.
     pub(super) fn request_path(
         &self,
         lookup: &LookupDefinition,
         query: &ProviderLookUpQuery,
-        span: Option<ChargeListPeriod>,
+        period: Option<ChargeListPeriod>,
     ) -> Result<String, LookupSkipReason> {
         let fields = &self.adapter.object_kind_by_name(&lookup.object).fields;
-        let link = lookup.matched.and_then(LookupIdKind::merchant_id_kind);
-        let link = link.and_then(|target| fields.merchant_id_field(target));
-        let path = lookup
+        let metadata_key = lookup.matched.and_then(|id| {
+            fields
+                .merchant_id_field(id.merchant_id_kind()?)?
+                .metadata_key()
+        });
+        lookup
             .path
-            .fill_metadata_key(link.and_then(JsonPointer::metadata_key));
-        let ids = |id: LookupIdKind| id.id_value_of_payment(query, self.adapter.key_encoding);
-        path.fill_placeholders(ids, span.map(|span| span.window), lookup.values)
+            .fill_metadata_key(metadata_key)
+            .fill_placeholders(
+                |id| id.id_value_of_payment(query, self.adapter.key_encoding),
+                period.map(|period| period.window),
+                lookup.values,
+            )
+    }
+
+    /// Sends a GET that is none of the adapter's lookups. It has no declared "not found", so a 404 is a failure.
+    pub(super) async fn get(
+        &self,
+        target: &str,
+        steps: &mut Vec<LookupTraceEntry>,
+    ) -> Result<Option<Json>, Completeness> {
+        self.send_request(RequestOptions::default(), target, steps)
+            .await
     }
 
     /// Sends one request. Returns `None` if the provider says that there is no such object.
     pub(super) async fn send_request(
         &self,
-        expected: RequestOptions<'_>,
+        options: RequestOptions<'_>,
         target: &str,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Option<Json>, Completeness> {
-        let asked = match expected.call {
+        let asked = match options.call {
             LookupRequestKind::Get => format!("GET {target}"),
             LookupRequestKind::Status(query, _) => describe_status_query(query, target),
         };
         let account = match (&self.adapter.account_header, &self.account) {
             (Some(header), Some(account)) => Some((header, account.as_str())),
+            // Without the header, another account would answer, and would not know the charge.
             (None, Some(_)) => {
                 return Err(no_response(
                     "the mapping has `provider_account`, but the adapter has no `account_header`",
@@ -81,28 +100,23 @@ impl LookupRunner<'_> {
             (_, None) => None,
         };
         let sent = self.client.send(PacedRequest {
-            call: expected.call,
+            call: options.call,
             target,
             account,
-            headers: expected.headers,
-            consistency: expected.consistency,
+            headers: options.headers,
+            consistency: options.consistency,
             on_rate_limit: self.on_rate_limit,
         });
-        let reply = match timeout_at(self.deadline, sent).await {
-            Ok(reply) => reply,
-            Err(_) => Err("timeout: the lookup as a whole took too long"
-                .to_owned()
-                .into()),
-        };
+        let reply = timeout_at(self.deadline, sent)
+            .await
+            .unwrap_or_else(|_| Err(TOO_SLOW.to_owned().into()));
         let reply = match reply {
             Ok(reply) => reply,
             Err(Unanswered { why, retry_after_s }) => {
                 steps.push(LookupTraceEntry {
                     asked: LookupSubject::Described(asked),
                     answered: why.clone(),
-                    body_sha256: None,
                     retry_after_s,
-                    request_id: None,
                     ..LookupTraceEntry::default()
                 });
                 return Err(Completeness::NoResponse {
@@ -112,49 +126,64 @@ impl LookupRunner<'_> {
                 });
             }
         };
-        let answer = classify_response(&reply, expected.absent, self.adapter, self.client);
+        let answer = classify_response(&reply, options.absent, self.adapter, self.client);
         let status = reply.status;
-        let (response, answered) = match (&answer, reply.reused_after) {
-            (Ok(Some(_)), None) => (ResponseUse::Read, status.to_string()),
-            (Ok(Some(_)), Some(age)) => (
-                ResponseUse::Reused,
-                format!(
-                    "refused as a repeat; the response of {} s ago is used",
-                    age.0
-                ),
-            ),
-            (Ok(None), _) => (
-                ResponseUse::NoSuchObject,
-                format!("{status}, no such object"),
-            ),
-            (Err(why), _) => (ResponseUse::Unusable { status }, why.clone()),
+        let (response, answered) = describe_answer(&answer, &reply);
+        let retry_after_s = if answer.is_err() {
+            reply.retry_after_s
+        } else {
+            None
         };
-        let retry_after_s = reply.retry_after_s.filter(|_| answer.is_err());
-        let body_sha256 = Some(hex::encode(Sha256::digest(&reply.body)));
         steps.push(LookupTraceEntry {
             asked: LookupSubject::Described(asked),
             answered,
             response: Some(response),
-            body_sha256,
+            body_sha256: Some(hex::encode(Sha256::digest(&reply.body))),
             retry_after_s,
             request_id: reply.request_id,
             ..LookupTraceEntry::default()
         });
+        let why = match answer {
+            Ok(json) => return Ok(json),
+            Err(why) => why,
+        };
         // A wrong secret, a timeout and a rate limit say nothing about the filter.
-        let rejected =
-            matches!(reply.status, 400..=499 | 501) && !matches!(reply.status, 401 | 408 | 429);
-        answer.map_err(|why| match expected.support {
-            ProviderFilterSupport::Optional if rejected => {
-                Completeness::Unsupported(format!("the provider rejects this filter ({why})"))
-            }
-            ProviderFilterSupport::Optional | ProviderFilterSupport::Declared => {
-                Completeness::NoResponse {
-                    why,
-                    retry_after_s,
-                    status: Some(reply.status),
-                }
-            }
+        let is_rejected = matches!(status, 400..=499 | 501) && !matches!(status, 401 | 408 | 429);
+        if is_rejected && options.support == ProviderFilterSupport::Optional {
+            let why = format!("the provider rejects this filter ({why})");
+            return Err(Completeness::Unsupported(why));
+        }
+        Err(Completeness::NoResponse {
+            why,
+            retry_after_s,
+            status: Some(status),
         })
+    }
+}
+
+fn describe_answer(
+    answer: &Result<Option<Json>, String>,
+    reply: &ProviderHttpResponse,
+) -> (ResponseUse, String) {
+    let status = reply.status;
+    match (answer, reply.reused_after) {
+        (Ok(Some(_)), None) => (ResponseUse::Read, status.to_string()),
+        (Ok(Some(_)), Some(Seconds(age))) => (
+            ResponseUse::Reused,
+            format!("refused as a repeat; the response of {age} s ago is used"),
+        ),
+        (Ok(None), _) => (
+            ResponseUse::NoSuchObject,
+            format!("{status}, no such object"),
+        ),
+        (Err(why), _) => (ResponseUse::Unusable { status }, why.clone()),
+    }
+}
+
+/// Adds the requests of a shared list to a trace, unless an earlier use of the list has added them.
+pub(super) fn add_steps_once(steps: &mut Vec<LookupTraceEntry>, shared: &[LookupTraceEntry]) {
+    if !shared.first().is_some_and(|first| steps.contains(first)) {
+        steps.extend_from_slice(shared);
     }
 }
 

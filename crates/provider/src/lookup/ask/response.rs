@@ -1,19 +1,20 @@
 //! Holds what one lookup returned, and how sure it is that nothing is missing.
 
 use payments::evidence::ObservedCharge;
+use payments::ids::ProviderRef;
 
+use crate::adapter::LookupDefinition;
 use crate::adapter::template::LookupSkipReason;
 
-/// The charges that one lookup of a provider adapter returned, and whether there may be more.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LookupResponse {
-    /// The charges that were found and may belong to the payment being looked up.
+#[derive(Debug)]
+pub struct LookupResponse<'a> {
+    pub lookup: &'a LookupDefinition,
+    /// The charges that may belong to the payment.
     pub charges: Vec<ObservedCharge>,
-    /// Whether the provider may have other matching charges besides those in `hits`.
     pub completeness: Completeness,
 }
 
-/// How complete the result of a lookup is. Later variants are worse.
+/// Whether the provider may have further charges. Later variants are worse, so `max` combines two results.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Completeness {
     /// The lookup missed nothing: the provider has no other charges with the requested id or in the requested period.
@@ -45,8 +46,18 @@ pub fn no_response(why: impl Into<String>) -> Completeness {
     }
 }
 
+pub fn refers_to_unknown(id: &ProviderRef) -> Completeness {
+    no_response(format!(
+        "the response refers to {id}, which the provider does not know"
+    ))
+}
+
 impl Completeness {
-    /// Returns the reason why a request has no complete result.
+    /// Whether the lookup could not be sent, or the provider does not offer it. Neither is a failure.
+    pub fn is_inapplicable(&self) -> bool {
+        matches!(self, Self::NotAsked(_) | Self::Unsupported(_))
+    }
+
     pub fn into_reason(self) -> String {
         match self {
             Self::NoResponse { why, .. } => why,

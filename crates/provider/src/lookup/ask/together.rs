@@ -13,7 +13,6 @@ use super::{Completeness, LookupRequestLog, LookupRunner};
 use crate::adapter::template::{self, LookupIdKind};
 use crate::adapter::{LookupConsistency, LookupDefinition, LookupResponseShape};
 use crate::lookup::reply::AttemptPeriodListing;
-use crate::response::read::ParsedCharge;
 use crate::transport::get_only::OnRateLimit;
 use crate::transport::rate_limit::MultiIdSearchSyntax;
 
@@ -78,15 +77,13 @@ impl<'a> LookupRunner<'a> {
             let is_shared = self
                 .periods
                 .covering(query)
-                .is_some_and(|span| span.records > 1);
+                .is_some_and(|period| period.records > 1);
             if !is_shared || self.attempt_period == AttemptPeriodListing::Skip {
                 continue;
             }
             self.account.clone_from(&query.account);
             for lookup in &adapter.look_ups {
-                if lookup.matched.is_none()
-                    && adapter.should_send(lookup, query.provider_ref.as_ref())
-                {
+                if lookup.is_by_time() && adapter.should_send(lookup, query.provider_ref.as_ref()) {
                     // A lookup that cannot be sent is reported when its payment's turn comes.
                     let _ = self
                         .fetch_list_cached(lookup, query, &mut LookupRequestLog::new())
@@ -109,64 +106,52 @@ impl<'a> LookupRunner<'a> {
         target: &str,
         query: &ProviderLookUpQuery,
     ) -> ChargeList {
-        self.read_whole_list(lookup, target, ListFilter::for_lookup(lookup, query, None))
-            .await
+        let filter = ListFilter::for_lookup(lookup, query);
+        self.read_whole_list(lookup, target, filter).await
     }
 
     async fn read_whole_list(
         &self,
         lookup: &LookupDefinition,
         target: &str,
-        wanted: ListFilter<'_>,
+        filter: ListFilter<'_>,
     ) -> ChargeList {
-        let mut list = ChargeList::starting_at(None);
-        let (Ok(rest) | Err(rest)) = self
-            .read_list_pages(lookup, target, self.limits.pages, wanted, &mut list)
+        let mut list = ChargeList::new();
+        let (Ok(completeness) | Err(completeness)) = self
+            .read_list_pages(lookup, target, self.limits.pages, filter, &mut list)
             .await;
-        list.completeness = rest;
+        list.completeness = completeness;
         list
     }
 
     /// Returns the requests that list a payment's charges by one of our own ids.
-    fn search_requests_for_payment(
-        &self,
-        query: &'a ProviderLookUpQuery,
-    ) -> Vec<PaymentSearch<'a>> {
-        let adapter = self.adapter;
-        let applies = |lookup: &&LookupDefinition| {
-            !matches!(lookup.matched, None | Some(LookupIdKind::ProviderRef))
+    fn searches_for(&self, query: &'a ProviderLookUpQuery) -> Vec<PaymentSearch<'a>> {
+        let mut searches = Vec::new();
+        for lookup in &self.adapter.look_ups {
+            if lookup.is_by_our_id()
                 && matches!(lookup.shape, LookupResponseShape::List { .. })
-                && adapter.should_send(lookup, query.provider_ref.as_ref())
-        };
-        let search = |lookup| {
-            let target = self
-                .request_path(lookup, query, self.periods.covering(query))
-                .ok()?;
-            Some(PaymentSearch {
-                key: (query.account.clone(), target),
-                lookup,
-                query,
-            })
-        };
-        adapter
-            .look_ups
-            .iter()
-            .filter(applies)
-            .filter_map(search)
-            .collect()
+                && self
+                    .adapter
+                    .should_send(lookup, query.provider_ref.as_ref())
+                && let Ok(target) = self.request_path(lookup, query, self.periods.covering(query))
+            {
+                let key = (query.account.clone(), target);
+                searches.push(PaymentSearch { key, lookup, query });
+            }
+        }
+        searches
     }
 
-    /// Returns the cached results of those charge searches for a payment that have already been sent.
+    /// Returns the results of a payment's searches that were already sent.
     pub(super) fn cached_search_results(&self, query: &'a ProviderLookUpQuery) -> Vec<&ChargeList> {
-        let searches = self.search_requests_for_payment(query);
+        let searches = self.searches_for(query);
         searches
             .iter()
             .filter_map(|search| self.cached_list(&search.key))
             .collect()
     }
 
-    /// Runs the provider searches for these payments in advance, skipping those that were already run. Once a search
-    /// has found a payment's paid charge, only the search by order id is still run for that payment.
+    /// Runs the searches for these payments in advance, except those that were already run.
     pub(super) async fn prefetch_searches(
         &self,
         queries: &[&'a ProviderLookUpQuery],
@@ -174,27 +159,28 @@ impl<'a> LookupRunner<'a> {
     ) -> ChargeListCache {
         let searches: Vec<Vec<PaymentSearch<'a>>> = queries
             .iter()
-            .map(|query| self.search_requests_for_payment(query))
+            .map(|query| self.searches_for(query))
             .collect();
         let mut lists = ChargeListCache::new();
         for lookup in &self.adapter.look_ups {
             let result = |search: &PaymentSearch<'a>| {
                 self.cached_list(&search.key).or(lists.get(&search.key))
             };
-            let found_paid = |search: &PaymentSearch<'a>| {
-                let mut charges = result(search).into_iter().flat_map(|list| &list.charges);
-                charges.any(|one| {
-                    one.class.has_ever_moved_money() && one.has_any_id_of_payment(search.query)
-                })
-            };
             let mut wanted = BTreeMap::new();
             for of_payment in &searches {
-                let is_needed = lookup.matched == Some(LookupIdKind::Order)
-                    || !of_payment.iter().any(found_paid);
-                let due = of_payment.iter().filter(|search| {
-                    is_needed && std::ptr::eq(search.lookup, lookup) && result(search).is_none()
+                let is_paid = of_payment.iter().any(|search| {
+                    let mut charges = result(search).into_iter().flat_map(|list| &list.charges);
+                    charges.any(|charge| charge.took_money_for(search.query))
                 });
-                wanted.extend(due.map(|search| (search.key.clone(), search.clone())));
+                // Once the paid charge is found, only the search by order can add anything.
+                if is_paid && lookup.matched != Some(LookupIdKind::Order) {
+                    continue;
+                }
+                for search in of_payment {
+                    if std::ptr::eq(search.lookup, lookup) && result(search).is_none() {
+                        wanted.insert(search.key.clone(), search.clone());
+                    }
+                }
             }
             lists.extend(Box::pin(self.run_searches(wanted, which)).await);
         }
@@ -218,9 +204,9 @@ impl<'a> LookupRunner<'a> {
         let mut alone = Vec::new();
         for (key, PaymentSearch { lookup, query, .. }) in wanted {
             if which == SearchesToPrefetch::All && !lists.contains_key(&key) {
-                let own = self.for_account(key.0.clone());
+                let runner = self.for_account(key.0.clone());
                 alone.push(async move {
-                    let list = own.list_charges_for_payment(lookup, &key.1, query).await;
+                    let list = runner.list_charges_for_payment(lookup, &key.1, query).await;
                     (key, list)
                 });
             }
@@ -244,8 +230,7 @@ impl<'a> LookupRunner<'a> {
         let mut alike: BTreeMap<_, Vec<(&str, &PaymentSearch<'a>)>> = BTreeMap::new();
         for ((account, target), search) in wanted {
             if search.lookup.consistency == LookupConsistency::Search
-                && let Some((before, value, after)) =
-                    split_url_around_search_parameter(target, any_of)
+                && let Some((before, value, after)) = split_at_parameter(target, any_of)
             {
                 let kind = (account, &search.lookup.name, before, after);
                 alike.entry(kind).or_default().push((value, search));
@@ -274,32 +259,33 @@ impl<'a> LookupRunner<'a> {
         target: String,
         group: Vec<PaymentSearch<'a>>,
     ) -> ChargeListCache {
-        let Some((first, id)) = group
-            .first()
-            .and_then(|first| Some((first, first.lookup.matched?)))
-        else {
+        let Some(first) = group.first() else {
             return ChargeListCache::new();
         };
-        let own = self.for_account(first.key.0.clone());
-        let mut all = own
+        let Some(id) = first.lookup.matched else {
+            return ChargeListCache::new();
+        };
+        let runner = self.for_account(first.key.0.clone());
+        let mut all = runner
             .read_whole_list(first.lookup, &target, ListFilter::Anything)
             .await;
         let charges = std::mem::take(&mut all.charges);
-        let is_asked_for = |charge: &ParsedCharge| {
+        // A charge that nobody asked for shows that the provider has not understood the combined filter.
+        let are_asked_for = charges.iter().all(|charge| {
             group
                 .iter()
-                .any(|one| charge.matches_query_id(one.query, id) == Some(true))
-        };
-        if all.completeness != Completeness::Complete || !charges.iter().all(is_asked_for) {
+                .any(|search| charge.matches_query_id(search.query, id) == Some(true))
+        });
+        if all.completeness != Completeness::Complete || !are_asked_for {
             return ChargeListCache::new();
         }
         let mut lists = ChargeListCache::new();
         for search in group {
             let mut list = all.clone();
-            let own = charges
+            let matching = charges
                 .iter()
                 .filter(|charge| charge.matches_query_id(search.query, id) == Some(true));
-            list.charges.extend(own.cloned());
+            list.charges.extend(matching.cloned());
             if !list.charges.is_empty() {
                 lists.insert(search.key, list);
             }
@@ -310,7 +296,7 @@ impl<'a> LookupRunner<'a> {
 
 /// Splits a request's path and query at the parameter that can hold several ids. Returns the text before that
 /// parameter's value, the value, and the text after it.
-fn split_url_around_search_parameter<'t>(
+fn split_at_parameter<'t>(
     target: &'t str,
     any_of: &MultiIdSearchSyntax,
 ) -> Option<(&'t str, &'t str, &'t str)> {

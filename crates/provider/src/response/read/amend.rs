@@ -1,12 +1,12 @@
 //! Changes a charge when another object, such as its checkout or its dispute, says more about it.
 
-use payments::evidence::{ChargeStatusClass, DisputeState, RefundState};
+use payments::evidence::{ChargeStatusClass, DisputeState};
 use payments::query::ProviderLookUpQuery;
 
-use super::{ParsedCharge, add_missing_ids, reclassify_if_fully_refunded};
+use super::{ParsedCharge, add_missing_ids, has_pending, reclassify_if_fully_refunded};
 
 impl ParsedCharge {
-    /// Adds what another object of the same payment knows: its provider ids, those of our own ids that this charge lacks,
+    /// Adds what another object of the same payment knows: its provider ids, those of our ids that this charge lacks,
     /// the subtotal, and that the payment was settled in another way.
     pub fn merge_ids_from_related_object(mut self, other: &Self) -> Self {
         add_missing_ids(&mut self.refs, other.refs.iter().cloned());
@@ -22,31 +22,29 @@ impl ParsedCharge {
                     .extend(wrapper.map(|name| (field.clone(), name.clone())));
             }
         }
-        if let Ok(whole) = &mut self.whole {
-            whole.aliases = self.refs.iter().skip(1).cloned().collect();
-            whole.provider_key.clone_from(&self.provider_key);
-            whole.reference.clone_from(&self.reference);
-            whole.order.clone_from(&self.order);
-            whole.details.checkouts.clone_from(&self.checkouts);
-            if let Ok(known) = &other.whole {
-                if known.class == ChargeStatusClass::Settled && whole.is_unpaid() {
-                    (self.class, whole.class) = (known.class, known.class);
-                    whole.raw.clone_from(&known.raw);
-                    whole.details.declined_because = None;
-                }
-                // The subtotal belongs to the total, and not to a part that this charge may have paid.
-                if known.money() == whole.money() {
-                    whole.details.subtotal = known.details.subtotal.or(whole.details.subtotal);
-                }
-                let (own, known) = (&mut whole.details, &known.details);
-                own.refund_by = known.refund_by.clone().or(own.refund_by.take());
-                own.subscription = own
-                    .subscription
-                    .take()
-                    .or_else(|| known.subscription.clone());
-                own.dashboard = own.dashboard.take().or_else(|| known.dashboard.clone());
-            }
+        let Ok(whole) = &mut self.whole else {
+            return self;
+        };
+        whole.aliases = self.refs.iter().skip(1).cloned().collect();
+        whole.provider_key.clone_from(&self.provider_key);
+        whole.reference.clone_from(&self.reference);
+        whole.order.clone_from(&self.order);
+        whole.details.checkouts.clone_from(&self.checkouts);
+        let Ok(other) = &other.whole else { return self };
+        // The checkout or invoice has ended as paid without a charge, so an unpaid attempt does not decide.
+        if other.class == ChargeStatusClass::Settled && whole.is_unpaid() {
+            (self.class, whole.class) = (other.class, other.class);
+            whole.raw.clone_from(&other.raw);
+            whole.details.declined_because = None;
         }
+        // The subtotal belongs to the total, and not to a part that this charge may have paid.
+        if other.money() == whole.money() {
+            whole.details.subtotal = other.details.subtotal.or(whole.details.subtotal);
+        }
+        let (own, other) = (&mut whole.details, &other.details);
+        own.refund_by = other.refund_by.clone().or(own.refund_by.take());
+        own.subscription = own.subscription.take().or(other.subscription.clone());
+        own.dashboard = own.dashboard.take().or(other.dashboard.clone());
         self
     }
 
@@ -67,11 +65,12 @@ impl ParsedCharge {
         }
     }
 
-    /// If this charge is a declined attempt of a payment intent, identifies it by its own id only, so that it stays
-    /// separate from that payment intent.
+    /// Names a declined attempt by its own id only. It says nothing about its payment intent, which a later attempt
+    /// may have paid.
     pub fn detach_from_intent_if_declined(mut self) -> Self {
-        if let (ChargeStatusClass::Failed, Some(_), Some(id)) =
-            (self.class, self.referenced_object_id(), &self.own_id)
+        if self.class == ChargeStatusClass::Failed
+            && self.referenced_object_id().is_some()
+            && let Some(id) = &self.own_id
         {
             if let Ok(whole) = &mut self.whole {
                 whole.provider_ref = id.clone();
@@ -82,21 +81,20 @@ impl ParsedCharge {
         self
     }
 
-    /// Records the state of the charge's dispute, and updates the charge's class to match.
-    pub fn set_dispute_state(&mut self, result: DisputeState) {
+    pub fn set_dispute_state(&mut self, state: DisputeState) {
         let Ok(whole) = &mut self.whole else { return };
-        let mut refunds = whole.details.refunds.iter();
-        whole.class = match result {
+
+        whole.class = match state {
             DisputeState::Open => ChargeStatusClass::Disputed,
             DisputeState::Lost => ChargeStatusClass::ChargedBack,
-            DisputeState::Won if refunds.any(|one| one.state == RefundState::Pending) => {
+            DisputeState::Won if has_pending(&whole.details.refunds) => {
                 ChargeStatusClass::Refunding
             }
             DisputeState::Won => {
                 reclassify_if_fully_refunded(ChargeStatusClass::Succeeded, &whole.money)
             }
         };
-        whole.details.dispute = Some(result);
+        whole.details.dispute = Some(state);
         self.class = whole.class;
     }
 

@@ -3,7 +3,7 @@
 use payments::evidence::{ChargeAmounts, ChargeStatusClass};
 use payments::money::{Currency, Money};
 
-use super::value::read_id_or_status;
+use super::value::try_text_at;
 use crate::adapter::object::{ObjectFieldPointers, ProviderObjectKind, ProviderObjectRole};
 use crate::adapter::{Adapter, CustomerFeeHandling};
 use crate::response::json::{Json, JsonPointer};
@@ -28,7 +28,7 @@ impl<'a> ChargeAmountReader<'a> {
         fields: &'a ObjectFieldPointers,
         json: &'a Json,
     ) -> Result<Self, String> {
-        let code = read_id_or_status(json, fields.currency.as_ref(), "currency")?
+        let code = try_text_at(json, fields.currency.as_ref(), "currency")?
             .or_else(|| adapter.currency.clone())
             .ok_or("the response has a charge without its currency")?;
         Ok(Self {
@@ -62,8 +62,10 @@ impl<'a> ChargeAmountReader<'a> {
     /// The amount of the charge, which may include a fee that the customer paid.
     fn total_amount(&self) -> Result<i64, String> {
         // Without fees, a provider may leave out the amount that it was asked for.
-        let paid = self.fields.paid.iter();
-        let paid = paid.filter(|_| self.adapter.fees == CustomerFeeHandling::InCaptured);
+        let paid = match self.adapter.fees {
+            CustomerFeeHandling::InCaptured => self.fields.paid.as_ref(),
+            CustomerFeeHandling::Separate => None,
+        };
         let amount = self.read_first_present_amount(self.fields.amount.iter().chain(paid))?;
         let amount = amount.ok_or("the response has a charge without its amount")?;
         Ok(amount.saturating_add(self.sum_of_extra_price_components()?))
@@ -128,7 +130,7 @@ pub fn read_observed_money(
     match money {
         // A checkout may have no amount until the customer pays.
         Err(_) if object.role == ProviderObjectRole::Wrapper && !class.has_ever_moved_money() => {
-            let currency = read_id_or_status(json, fields.currency.as_ref(), "currency")?;
+            let currency = try_text_at(json, fields.currency.as_ref(), "currency")?;
             Ok(ChargeAmounts {
                 amount: 0,
                 captured: None,
@@ -146,10 +148,12 @@ fn read_all_amounts(
 ) -> Result<ChargeAmounts, String> {
     let fields = amounts.fields;
     let (total, amount) = (amounts.total_amount()?, amounts.requested_amount()?);
-    let paid = fields
-        .paid
-        .as_ref()
-        .filter(|_| class.has_ever_moved_money());
+    // `paid` also has a value while nothing is captured, so it counts only for a charge that took money.
+    let paid = if class.has_ever_moved_money() {
+        fields.paid.as_ref()
+    } else {
+        None
+    };
     let above_price = (total > amount && class.has_ever_moved_money()).then_some(total);
     let captured = amounts.captured_or_refunded_amount(fields.captured.as_ref().or(paid), total)?;
     let mut captured = captured.or(above_price);

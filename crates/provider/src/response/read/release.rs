@@ -5,7 +5,7 @@
 //! difference, so the refunds themselves have to show which applies.
 
 use payments::evidence::{ChargeAmounts, Refund, RefundState};
-use payments::time::{Seconds, age};
+use payments::time::{Instant, Seconds, age};
 
 use super::value::time_at;
 use crate::adapter::object::ProviderObjectKind;
@@ -26,7 +26,7 @@ pub enum HoldRelease {
 }
 
 impl HoldRelease {
-    pub fn warning_if_refund_taken_as_release(self) -> Option<String> {
+    pub fn warning(self) -> Option<String> {
         (self == Self::Assumed).then(|| {
             "A refund of exactly the uncaptured amount counts as the release of the hold, because \
              the time of the capture could not be read."
@@ -56,13 +56,15 @@ pub fn exclude_released_hold_from_refunds(
     let made = || {
         refunds
             .iter()
-            .filter(|one| one.state != RefundState::Failed)
+            .filter(|refund| refund.state != RefundState::Failed)
     };
-    let listed = made().filter_map(|one| one.amount);
+    let listed = made().filter_map(|refund| refund.amount);
     let is_listed = listed.fold(0, i64::saturating_add) >= back;
-    let first_at = made().map(|one| one.created_at).min().flatten();
-    let first = refunds.iter().position(|one| {
-        one.state != RefundState::Failed && one.created_at == first_at && one.amount == Some(rest)
+    let first_at = made().map(|refund| refund.created_at).min().flatten();
+    let first = refunds.iter().position(|refund| {
+        refund.state != RefundState::Failed
+            && refund.created_at == first_at
+            && refund.amount == Some(rest)
     });
     let in_full = object.fields.refunded_in_full.as_ref();
     let release = if back > taken {
@@ -93,15 +95,14 @@ pub fn exclude_released_hold_from_refunds(
 
 /// Returns the time at which a charge was captured. If the charge shows no sign of a delayed capture, the time at which
 /// it was paid is used.
-fn captured_at(
-    adapter: &Adapter,
-    object: &ProviderObjectKind,
-    json: &Json,
-) -> Option<payments::time::Instant> {
+fn captured_at(adapter: &Adapter, object: &ProviderObjectKind, json: &Json) -> Option<Instant> {
     let fields = &object.fields;
     let parent = object.parent.iter().map(|parent| &parent.id);
     let mut signs = parent.chain(&fields.hold_expires);
     let may_be_later = signs.any(|at| json.value_at(at).is_some());
-    let paid_at = fields.paid_at.as_ref().filter(|_| !may_be_later);
-    time_at(adapter, json, fields.captured_at.as_ref()).or_else(|| time_at(adapter, json, paid_at))
+    let stated = time_at(adapter, json, fields.captured_at.as_ref());
+    if stated.is_some() || may_be_later {
+        return stated;
+    }
+    time_at(adapter, json, fields.paid_at.as_ref())
 }
