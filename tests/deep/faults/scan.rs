@@ -244,6 +244,11 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
+        "crates/engine/src/group/applying/writing.rs",
+        "join",
+        "runs calls that lead on at the same time",
+    ),
+    (
         "crates/engine/src/group/applying.rs",
         "join_all",
         "runs calls that lead on at the same time",
@@ -344,7 +349,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "another task of ours; what it awaits is on the way itself",
     ),
     (
-        "crates/engine/src/group/applying.rs",
+        "crates/engine/src/group/applying/verifying.rs",
         "sleep_for",
         "a wait between two reads, which are steps",
     ),

@@ -8,30 +8,30 @@
 mod resending;
 mod retrying;
 mod trial;
+mod verifying;
+mod writing;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt as _, OptionFuture, Shared, join, join_all};
-use guard::log::Outcome;
-use guard::plan::{Armed, planned_external_command, planned_resend};
-use guard::plan_line::PlanLine;
+use guard::plan::{planned_external_command, planned_resend};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{
     ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction, PlanStepReport, PlanStepResult,
-    PlanStepStatus, SavedPlanStep, VerifiedPlanStepOutcome,
+    PlanStepStatus, SavedPlanStep,
 };
 use monitor::store_error::StoreError;
-use payments::ids::{LogId, PlanHash, ProviderRef, RecordId};
+use payments::ids::{PlanHash, ProviderRef, RecordId};
 use payments::next_step::NextStep;
 use payments::record::Record;
 use store::audit::contradictions::ContradictedChange;
 use store::{MAX_SHARED_RESUMES, RecordUse, WriteSessionKeeper};
 
-use super::canary::{CanaryCheck, RulesSatisfiedBeforeChange, blocking_reason_from_earlier_runs};
+use super::canary::blocking_reason_from_earlier_runs;
 use super::watcher::BatchProgressReporter;
 use super::{BATCH_SIZE, freshness_for_steps};
-use crate::act::executor::{FinalProviderCheck, LookupStorage};
+use crate::act::executor::LookupStorage;
 use crate::act::session::{
     OperatorSession, RecordLookupResult, RecordProcessingError, is_provider_unreachable,
 };
@@ -40,6 +40,7 @@ use crate::lookup::ask_provider::{ChargeReadings, EvidenceFreshness, read_charge
 use crate::lookup::other_purchases;
 use resending::RESEND_BATCH_SIZE;
 use trial::Trial;
+use verifying::{approval_request_result, verified_step_result};
 
 pub use resending::WAIT_FOR_HANDLER;
 pub use retrying::WAIT_FOR_QUEUE;
@@ -472,259 +473,6 @@ impl<'a> ApplyPlanJob<'a> {
         }
         (due, records)
     }
-
-    /// Returns the result of a resume step that an earlier run carried out.
-    fn result_of_already_applied_step(
-        &self,
-        step: &SavedPlanStep,
-        now: Result<RecordWithHistory, RecordProcessingError>,
-    ) -> PlanStepResult {
-        let logged = self
-            .earlier
-            .iter()
-            .find(|change| change.plan_hash == step.hash);
-        let result = match (logged, verify_effects_of_resume_step(step, now)) {
-            (Some(logged), _) => PlanStepResult::new(PlanStepStatus::Contradicted, &logged.detail),
-            (None, VerifiedPlanStepOutcome::Contradicted(rows)) => PlanStepResult::new(
-                PlanStepStatus::Skipped,
-                format!("The rows have changed since then: {rows}."),
-            ),
-            (None, completion) => completion.into(),
-        };
-        result.mark_as_done_by_earlier_run()
-    }
-
-    /// Writes a result that contradicts its planned resume step to the audit log, so that later runs know of it.
-    async fn log_unexpected_step_result(
-        &self,
-        step: &SavedPlanStep,
-        result: &mut PlanStepResult,
-        rule: Option<&str>,
-    ) {
-        if result.status == PlanStepStatus::Contradicted
-            && let Err(why) = self
-                .session
-                .store
-                .log_contradicted_change(step, &result.detail, rule)
-                .await
-        {
-            result.detail = format!(
-                "{} This could not be written to the audit log ({why}), so do not run the plan again.",
-                result.detail
-            );
-        }
-    }
-
-    async fn apply_changes(&mut self, changes: Vec<(&mut PlanStepWithResult<'a>, Armed)>) {
-        let mut slots = Vec::new();
-        let mut together = Vec::new();
-        let (resends, changes): (Vec<_>, Vec<_>) = changes
-            .into_iter()
-            .partition(|(slot, _)| slot.step.resends_webhook());
-        Box::pin(self.resend_webhooks(resends)).await;
-        for (slot, armed) in changes {
-            if self.halted.is_some() || self.is_postponed {
-                break;
-            }
-            let has_command = planned_external_command(&slot.step.promises).is_some();
-            if slot.step.retries_by_command() {
-                Box::pin(self.retry(slot, armed)).await;
-                // A batch usually has one retry. Any further one needs a new lookup and a new search for other purchases.
-                self.is_postponed = true;
-            } else if has_command || !self.verified.contains(&slot.step.kind()) {
-                Box::pin(self.apply_canary_change(slot, armed)).await;
-            } else {
-                slots.push(slot);
-                together.push(armed);
-            }
-        }
-        if self.halted.is_some() || slots.is_empty() {
-            return;
-        }
-        // Writes have their own connection, so the other one is free meanwhile.
-        let next: Vec<&SavedPlanStep> = self.rest.iter().take(BATCH_SIZE).collect();
-        let writing = Box::pin(self.apply_together(slots, together));
-        let ((), rows) = join(writing, Box::pin(self.read_rows_of(&next))).await;
-        self.rows_ahead = rows;
-    }
-
-    async fn apply_together(
-        &self,
-        mut slots: Vec<&mut PlanStepWithResult<'a>>,
-        mut together: Vec<Armed>,
-    ) {
-        let check = self.final_check_in_batch();
-        let mut changed = 0;
-        while !slots.is_empty() {
-            let mut count = self.watcher.next_chunk_size(slots.len());
-            if self.session.store.scans_for_charges() {
-                count = slots.len().min(MAX_SHARED_RESUMES);
-            }
-            let some = slots.drain(..count).collect();
-            self.execute_and_verify(some, together.drain(..count).collect(), check)
-                .await;
-            changed += count;
-            self.watcher.report_sent_count(changed);
-        }
-    }
-
-    fn final_check_in_batch(&self) -> FinalProviderCheck {
-        if self.plan.steps().len() <= SMALL_PLAN_MAX_STEPS {
-            FinalProviderCheck::Separate(EvidenceFreshness::Fresh)
-        } else {
-            FinalProviderCheck::StoredLookup
-        }
-    }
-
-    /// Changes a single payment as a trial before the batches, and checks that the change violates no consistency rule
-    /// that the payment satisfied before.
-    async fn apply_canary_change(&mut self, slot: &mut PlanStepWithResult<'a>, armed: Armed) {
-        let step = slot.step;
-        let has_command = planned_external_command(&step.promises).is_some();
-        // The team's command may write its rows in several steps, so the rules cannot judge it at once.
-        let satisfied = if has_command || self.plan.steps().len() == 1 {
-            None
-        } else {
-            Some(RulesSatisfiedBeforeChange::read_before_change(self.session, &step.id).await)
-        };
-        let check = FinalProviderCheck::Separate(self.required_freshness());
-        self.execute_and_verify(vec![&mut *slot], vec![armed], check)
-            .await;
-        if has_command {
-            self.wait_for_service(&mut [&mut *slot], WAIT_AFTER_COMMAND, 0)
-                .await;
-        }
-        let Some(result) = &mut slot.result else {
-            return;
-        };
-        if result.status == PlanStepStatus::Done
-            && let Some(satisfied) = satisfied
-        {
-            match satisfied.recheck_after_change(self.session, &step.id).await {
-                CanaryCheck::Passed => {}
-                CanaryCheck::Violated { rule, why } => {
-                    *result = PlanStepResult::new(PlanStepStatus::Contradicted, why);
-                    self.log_unexpected_step_result(step, result, Some(&rule))
-                        .await;
-                }
-                // The next payment of this kind becomes the canary.
-                CanaryCheck::Interrupted => return,
-            }
-        }
-        if result.status.stops_plan_execution() {
-            self.halt(UNEXPECTED_RESULT_STOP_MESSAGE);
-        } else if result.status != PlanStepStatus::Skipped {
-            self.verified.insert(step.kind());
-        }
-    }
-
-    /// Reads the payments that wait for the service again, until at most `tolerated` still do or the time is over.
-    async fn wait_for_service(
-        &self,
-        slots: &mut [&mut PlanStepWithResult<'a>],
-        limit: Duration,
-        tolerated: usize,
-    ) {
-        let elapsed = clock::stopwatch();
-        while elapsed() < limit && !self.session.is_interrupted() {
-            let waiting: Vec<_> = slots
-                .iter_mut()
-                .filter(|slot| slot.status() == Some(PlanStepStatus::WaitingForService))
-                .collect();
-            if waiting.len() <= tolerated {
-                return;
-            }
-            clock::sleep_for((elapsed() / 2).clamp(SHORTEST_READ_PAUSE, LONGEST_READ_PAUSE)).await;
-            let ids: Vec<RecordId> = waiting.iter().map(|slot| slot.step.id.clone()).collect();
-            for (slot, after) in waiting
-                .into_iter()
-                .zip(self.session.read_back(&ids, RecordUse::OwnRows).await)
-            {
-                let result = slot.result.insert(verified_step_result(slot.step, after));
-                self.log_unexpected_step_result(slot.step, result, None)
-                    .await;
-            }
-        }
-    }
-
-    /// Changes the payments, and reads them back to verify the results.
-    async fn execute_and_verify(
-        &self,
-        slots: Vec<&mut PlanStepWithResult<'a>>,
-        changes: Vec<Armed>,
-        check: FinalProviderCheck,
-    ) {
-        let results = self.session.execute_validated_changes(changes, check).await;
-        let outcomes = results.into_iter().map(|result| result.outcome).collect();
-        Box::pin(self.verify_outcomes(slots, outcomes, verified_step_result)).await;
-    }
-
-    /// Reads back the payments whose change the database reported as done, and verifies each against its resume step.
-    async fn verify_outcomes(
-        &self,
-        slots: Vec<&mut PlanStepWithResult<'a>>,
-        outcomes: Vec<Outcome>,
-        judge: fn(
-            &SavedPlanStep,
-            Result<RecordWithHistory, RecordProcessingError>,
-        ) -> PlanStepResult,
-    ) {
-        let mut done = Vec::new();
-        let mut is_reachable = true;
-        for (slot, mut outcome) in slots.into_iter().zip(outcomes) {
-            if is_reachable {
-                outcome = self.resolve_lost_response(outcome).await;
-                is_reachable = !matches!(outcome, Outcome::Unknown { .. });
-            }
-            slot.result = PlanStepResult::from_refused_or_unknown_outcome(outcome);
-            if slot.result.is_none() {
-                done.push(slot);
-            }
-        }
-        let ids: Vec<RecordId> = done.iter().map(|slot| slot.step.id.clone()).collect();
-        for (slot, after) in done
-            .into_iter()
-            .zip(self.session.read_back(&ids, RecordUse::OwnRows).await)
-        {
-            let result = slot.result.insert(judge(slot.step, after));
-            self.log_unexpected_step_result(slot.step, result, None)
-                .await;
-        }
-    }
-
-    /// Finds out from the audit log what became of a database call whose response was lost. The call is never repeated.
-    async fn resolve_lost_response(&self, outcome: Outcome) -> Outcome {
-        if let Outcome::Unknown {
-            intent: Some(intent),
-            ..
-        } = outcome
-            && let Some(logged) = self.outcome_from_audit_log(intent).await
-        {
-            return logged;
-        }
-        outcome
-    }
-
-    async fn outcome_from_audit_log(&self, intent: LogId) -> Option<Outcome> {
-        let entry = self
-            .session
-            .store
-            .resolve_unknown_outcome(intent)
-            .await
-            .ok()??;
-        Some(if entry.result.as_deref() == Some("done") {
-            Outcome::Done {
-                log: Some(entry.id),
-                detail: entry.detail,
-            }
-        } else {
-            let why = format!(
-                "The connection was lost, and audit log entry {} shows that nothing was changed.",
-                entry.id
-            );
-            Outcome::Refused { why }
-        })
-    }
 }
 
 /// Returns one set of readings for each provider account.
@@ -742,49 +490,5 @@ async fn alongside<T>(mut work: impl Future<Output = T> + Unpin, other: impl Fut
         biased;
         result = &mut work => result,
         _ = other => work.await,
-    }
-}
-
-fn verified_step_result(
-    step: &SavedPlanStep,
-    after: Result<RecordWithHistory, RecordProcessingError>,
-) -> PlanStepResult {
-    verify_effects_of_resume_step(step, after).into()
-}
-
-fn verify_effects_of_resume_step(
-    step: &SavedPlanStep,
-    after: Result<RecordWithHistory, RecordProcessingError>,
-) -> VerifiedPlanStepOutcome {
-    match after {
-        Ok(after) if after.detail.record.id != step.id => VerifiedPlanStepOutcome::of_relinked_payment(&after),
-Ok(after) => VerifiedPlanStepOutcome::from_planned_effects(&step.promises, &after),
-        Err(RecordProcessingError::NoRecord(_)) if step.promises.contains(&PlanLine::ApplicationMayRefund) => VerifiedPlanStepOutcome::Contradicted(
-            "the payment's row is gone, so the decision has ended. Your application has either recorded \
-             the charge in a new row or refunded it. Look the order up with unstuck triage"
-                .to_owned(),
-        ),
-        Err(why) => VerifiedPlanStepOutcome::NotKnown(why.to_string()),
-    }
-}
-
-fn approval_request_result(
-    step: &SavedPlanStep,
-    after: Result<RecordWithHistory, RecordProcessingError>,
-) -> PlanStepResult {
-    let after = match after {
-        Ok(after) => after,
-        Err(why) => return why.into(),
-    };
-    let own = after
-        .approvals
-        .iter()
-        .filter(|request| request.plan_hash == step.hash);
-    match own.max_by_key(|request| request.number) {
-        Some(request) => PlanStepResult::for_pending_approval(request),
-        None => PlanStepResult::new(
-            PlanStepStatus::NotKnown,
-            "The approval request was sent, but could not be found in the database afterwards.",
-        ),
     }
 }

@@ -140,32 +140,9 @@ pub async fn ask_provider_about_payments(
     if lookup.learned != ProviderChargeCache::default() {
         account.add_evidence(&lookup.learned).await;
     }
-    let finish = |mut found: PartialLookup<'_>| {
-        // A search shows the order's money, but not every attempt. So a sibling's charge must not turn it into a
-        // proof that this payment was never sent.
-        let stays_unproven = freshness != EvidenceFreshness::Saved
-            && found.has_only_charges_of_siblings()
-            && matches!(
-                found.evidence.outcome,
-                LookupOutcome::Found {
-                    others: AbsenceCertainty::MayHaveMissed,
-                    ..
-                }
-            );
-        if let Some(search) = found.order_search {
-            found.evidence = found.evidence.with_order_search(search);
-        }
-        if stays_unproven && let LookupOutcome::Found { others, .. } = &mut found.evidence.outcome {
-            *others = AbsenceCertainty::MayHaveMissed;
-        }
-        found
-            .evidence
-            .mark_incomplete_if_stored_id_not_found(found.subject.own);
-        found
-            .evidence
-            .with_calibration_result(report.calibration.clone())
-    };
-    all.into_iter().map(finish).collect()
+    all.into_iter()
+        .map(|found| found.finish(freshness, &report.calibration))
+        .collect()
 }
 
 impl<'q> PaymentBeingLookedUp<'q> {
@@ -185,6 +162,35 @@ impl<'q> PaymentBeingLookedUp<'q> {
 }
 
 impl PartialLookup<'_> {
+    /// Records in the evidence how far it can be trusted.
+    fn finish(
+        self,
+        freshness: EvidenceFreshness,
+        calibration: &LookUpCalibrationResult,
+    ) -> Evidence {
+        let may_have_missed = matches!(
+            self.evidence.outcome,
+            LookupOutcome::Found {
+                others: AbsenceCertainty::MayHaveMissed,
+                ..
+            }
+        );
+        // A search shows the order's money, but not every attempt. So a sibling's charge must not turn it into a
+        // proof that this payment was never sent.
+        let stays_unproven = may_have_missed
+            && freshness != EvidenceFreshness::Saved
+            && self.has_only_charges_of_siblings();
+        let mut evidence = match self.order_search {
+            Some(search) => self.evidence.with_order_search(search),
+            None => self.evidence,
+        };
+        if stays_unproven && let LookupOutcome::Found { others, .. } = &mut evidence.outcome {
+            *others = AbsenceCertainty::MayHaveMissed;
+        }
+        evidence.mark_incomplete_if_stored_id_not_found(self.subject.own);
+        evidence.with_calibration_result(calibration.clone())
+    }
+
     /// Whether the order is paid by another payment, and no charge carries an id of this one.
     fn has_only_charges_of_siblings(&self) -> bool {
         let subject = &self.subject;

@@ -80,16 +80,7 @@ impl PgStore {
             .collect())
     }
 
-    /// Returns the shared items of a subject, or `None` if this user cannot read any in this database.
-    pub async fn load_open_items(&self, subject: &str) -> Result<Option<StoredItems>, StoreError> {
-        let given = [SqlParameter::Text(subject.to_owned())];
-        let read = self
-            .run_interactive_query(NamedQuery::OpenItems, &given)
-            .await;
-        shared_items(read.map(|(found, _)| found))
-    }
-
-    /// Does the same as [`Self::load_open_items`] after a poll, without opening another connection.
+    /// Returns the shared items of a subject, or `None` if this user cannot read any. It uses the connection of the polls.
     pub async fn load_open_items_beside_polls(
         &self,
         subject: &str,

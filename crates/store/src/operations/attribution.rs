@@ -12,13 +12,11 @@ use mapping::Relation;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::calibration::probe::{self, PaidPaymentSample};
-use payments::environment::Environment;
 use payments::evidence::{
     FirstRow, LinkedRowIds, ObservedCharge, OrderTimeSpan, RowStoringChargeId, SerialIds,
 };
 use payments::ids::{OrderId, PaymentId, ProviderAccount, ProviderName, ProviderRef, Tenant};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
-use payments::policy::Policy;
 use payments::query::ProviderLookUpQuery;
 use payments::terms::{OrderPaymentModel, PaymentRowInsertTiming};
 use payments::time::{Instant, Seconds};

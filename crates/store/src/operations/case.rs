@@ -15,12 +15,10 @@ use crate::watch::poll::data_warning;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
-use payments::ids::{ProviderName, RecordId};
-use payments::query::ProviderLookUpQuery;
+use payments::ids::RecordId;
 use payments::time::Instant;
 use reconcile::RowMatchStrength;
 use triage::case::{NearbyCustomerOrder, Payment, SupportCase};
-use triage::verdict::evidence_from_reports_or_events;
 
 /// The maximum number of rows that a support case reads from one evidence source. A source with more rows is reported
 /// as truncated.

@@ -18,7 +18,6 @@ use mapping::Relation;
 use mapping::named_query::NamedQuery;
 use mapping::profile::{QueryProfile, ResumeFunctionWrites};
 use monitor::store_error::StoreError;
-use payments::application::Redelivery;
 use payments::environment::Environment;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;

@@ -9,7 +9,7 @@ use crate::sql::reading::{ReadOnlyConnection, SqlParameter};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::cause::DoubleChargeCause;
-use payments::ids::{OrderId, RecordId};
+use payments::ids::OrderId;
 use payments::names::PaymentDisplayInfo;
 use payments::record::Record;
 use payments::time::Instant;

@@ -1,0 +1,123 @@
+//! Sends the changes of a batch. The first of each kind goes alone, and is checked before the others follow.
+
+use futures_util::future::join;
+use guard::plan::{Armed, planned_external_command};
+use guard::saved_plan::{PlanStepResult, PlanStepStatus, SavedPlanStep};
+use store::MAX_SHARED_RESUMES;
+
+use super::{
+    ApplyPlanJob, PlanStepWithResult, SMALL_PLAN_MAX_STEPS, UNEXPECTED_RESULT_STOP_MESSAGE,
+    WAIT_AFTER_COMMAND,
+};
+use crate::act::executor::FinalProviderCheck;
+use crate::group::BATCH_SIZE;
+use crate::group::canary::{CanaryCheck, RulesSatisfiedBeforeChange};
+use crate::lookup::ask_provider::EvidenceFreshness;
+
+impl<'a> ApplyPlanJob<'a> {
+    pub(super) async fn apply_changes(
+        &mut self,
+        changes: Vec<(&mut PlanStepWithResult<'a>, Armed)>,
+    ) {
+        let mut slots = Vec::new();
+        let mut together = Vec::new();
+        let (resends, changes): (Vec<_>, Vec<_>) = changes
+            .into_iter()
+            .partition(|(slot, _)| slot.step.resends_webhook());
+        Box::pin(self.resend_webhooks(resends)).await;
+        for (slot, armed) in changes {
+            if self.halted.is_some() || self.is_postponed {
+                break;
+            }
+            let has_command = planned_external_command(&slot.step.promises).is_some();
+            if slot.step.retries_by_command() {
+                Box::pin(self.retry(slot, armed)).await;
+                // A batch usually has one retry. Any further one needs a new lookup and a new search for other purchases.
+                self.is_postponed = true;
+            } else if has_command || !self.verified.contains(&slot.step.kind()) {
+                Box::pin(self.apply_canary_change(slot, armed)).await;
+            } else {
+                slots.push(slot);
+                together.push(armed);
+            }
+        }
+        if self.halted.is_some() || slots.is_empty() {
+            return;
+        }
+        // Writes have their own connection, so the other one is free meanwhile.
+        let next: Vec<&SavedPlanStep> = self.rest.iter().take(BATCH_SIZE).collect();
+        let writing = Box::pin(self.apply_together(slots, together));
+        let ((), rows) = join(writing, Box::pin(self.read_rows_of(&next))).await;
+        self.rows_ahead = rows;
+    }
+
+    async fn apply_together(
+        &self,
+        mut slots: Vec<&mut PlanStepWithResult<'a>>,
+        mut together: Vec<Armed>,
+    ) {
+        let check = self.final_check_in_batch();
+        let mut changed = 0;
+        while !slots.is_empty() {
+            let mut count = self.watcher.next_chunk_size(slots.len());
+            if self.session.store.scans_for_charges() {
+                count = slots.len().min(MAX_SHARED_RESUMES);
+            }
+            let some = slots.drain(..count).collect();
+            self.execute_and_verify(some, together.drain(..count).collect(), check)
+                .await;
+            changed += count;
+            self.watcher.report_sent_count(changed);
+        }
+    }
+
+    pub(super) fn final_check_in_batch(&self) -> FinalProviderCheck {
+        if self.plan.steps().len() <= SMALL_PLAN_MAX_STEPS {
+            FinalProviderCheck::Separate(EvidenceFreshness::Fresh)
+        } else {
+            FinalProviderCheck::StoredLookup
+        }
+    }
+
+    /// Changes a single payment as a trial before the batches, and checks that the change violates no consistency rule
+    /// that the payment satisfied before.
+    async fn apply_canary_change(&mut self, slot: &mut PlanStepWithResult<'a>, armed: Armed) {
+        let step = slot.step;
+        let has_command = planned_external_command(&step.promises).is_some();
+        // The team's command may write its rows in several steps, so the rules cannot judge it at once.
+        let satisfied = if has_command || self.plan.steps().len() == 1 {
+            None
+        } else {
+            Some(RulesSatisfiedBeforeChange::read_before_change(self.session, &step.id).await)
+        };
+        let check = FinalProviderCheck::Separate(self.required_freshness());
+        self.execute_and_verify(vec![&mut *slot], vec![armed], check)
+            .await;
+        if has_command {
+            self.wait_for_service(&mut [&mut *slot], WAIT_AFTER_COMMAND, 0)
+                .await;
+        }
+        let Some(result) = &mut slot.result else {
+            return;
+        };
+        if result.status == PlanStepStatus::Done
+            && let Some(satisfied) = satisfied
+        {
+            match satisfied.recheck_after_change(self.session, &step.id).await {
+                CanaryCheck::Passed => {}
+                CanaryCheck::Violated { rule, why } => {
+                    *result = PlanStepResult::new(PlanStepStatus::Contradicted, why);
+                    self.log_unexpected_step_result(step, result, Some(&rule))
+                        .await;
+                }
+                // The next payment of this kind becomes the canary.
+                CanaryCheck::Interrupted => return,
+            }
+        }
+        if result.status.stops_plan_execution() {
+            self.halt(UNEXPECTED_RESULT_STOP_MESSAGE);
+        } else if result.status != PlanStepStatus::Skipped {
+            self.verified.insert(step.kind());
+        }
+    }
+}
