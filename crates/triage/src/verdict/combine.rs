@@ -1,24 +1,19 @@
 //! Combines the verdicts on single purchases into one answer.
 
+mod several;
+
 use std::collections::BTreeSet;
 
 use super::conclude::{self, PurchaseVerdict};
-use super::forming::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
+use super::forming::by_purchase::{EvidenceByPurchase, Purchase};
 use super::forming::selection::{SelectedCasePurchases, select_purchases_named_in_case};
 use super::remarks::remark::Remark;
 use super::remarks::{declined, nearby, payer, unattributed};
 use super::to_refund::charges_to_refund;
-use super::{
-    Confidence, DoubleChargeVerdict, LooseEnd, OrderBalance, OrderVerdict, SupportCaseVerdict,
-};
-use crate::case::LoggedApiRequest;
+use super::{Confidence, DoubleChargeVerdict, OrderBalance, OrderVerdict, SupportCaseVerdict};
 use payments::evidence::LookUpCalibrationResult;
 use payments::money::Totals;
 use payments::next_step::NextStep;
-use payments::time::{Seconds, age};
-
-/// Two orders this close together may be one purchase that was sent twice.
-const POSSIBLE_DUPLICATE_ORDER_MAX_GAP: Seconds = Seconds(60);
 
 const MAX_REASON_SENTENCES: usize = 24;
 
@@ -82,7 +77,7 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
         verdict == DoubleChargeVerdict::ChargedOnce && charges.len() > 1 && paid.len() > 1;
     let merged = merge_equal_verdicts(same.into_iter().map(|(_, one)| one).collect());
     let one = if several {
-        several_paid_purchases(&paid, merged)
+        several::several_paid_purchases(&paid, merged)
     } else {
         merged
     };
@@ -94,35 +89,6 @@ pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> 
     ]
     .concat();
     case_verdict_from_purchase_verdict(PurchaseVerdict { remarks, ..one }, orders, too_much)
-}
-
-/// Returns the verdict on several purchases that were each charged once.
-fn several_paid_purchases(paid: &[&Purchase<'_>], each: PurchaseVerdict) -> PurchaseVerdict {
-    if !are_distinct_purchases(paid) {
-        let why = "There are several unrefunded charges. An order id is missing, so it is not known \
-         whether they are for one purchase.";
-        return PurchaseVerdict {
-            charges: each.charges,
-            ..PurchaseVerdict::not_known(why.to_owned())
-        };
-    }
-    let duplicate = explain_possible_duplicate_order(paid).map(|why| {
-        Remark::lead(why)
-            .needs(NextStep::Escalate)
-            .at_most(Confidence::Medium)
-            .only_about(LooseEnd::RepeatedOrder)
-    });
-    let count = Remark::lead(format!("{} purchases were paid, each once.", paid.len()));
-    PurchaseVerdict {
-        verdict: DoubleChargeVerdict::TwoOrders,
-        note: None,
-        remarks: duplicate
-            .into_iter()
-            .chain([count])
-            .chain(each.remarks)
-            .collect(),
-        ..each
-    }
 }
 
 fn case_verdict_from_purchase_verdict(
@@ -259,85 +225,4 @@ fn verdict_urgency_rank(verdict: DoubleChargeVerdict) -> u8 {
         DoubleChargeVerdict::ChargedOnce => 6,
         DoubleChargeVerdict::NotCharged => 7,
     }
-}
-
-/// Whether the paid purchases are clearly distinct, by their orders or by their scopes.
-fn are_distinct_purchases(paid: &[&Purchase<'_>]) -> bool {
-    let scopes: BTreeSet<_> = paid.iter().filter_map(|purchase| purchase.scope).collect();
-    if scopes.len() == paid.len() {
-        return true;
-    }
-    let orders: BTreeSet<_> = paid
-        .iter()
-        .filter_map(|purchase| purchase.order.as_deref())
-        .collect();
-    let both: BTreeSet<_> = paid
-        .iter()
-        .map(|purchase| (purchase.order.as_deref(), purchase.scope))
-        .collect();
-    // The same order id in two scopes is two orders. If one of them has no scope, it may be one
-    // order.
-    orders.len() == paid.len()
-        || (both.len() == paid.len()
-            && paid
-                .iter()
-                .all(|purchase| purchase.order.is_some() && purchase.scope.is_some()))
-}
-
-/// Explains why two orders may be one purchase: they have the same amount, and are seconds apart or
-/// the first got an error.
-fn explain_possible_duplicate_order(paid: &[&Purchase<'_>]) -> Option<String> {
-    let mut paid: Vec<(&Purchase<'_>, &LinkedCharge<'_>)> = paid
-        .iter()
-        .filter_map(|purchase| Some((*purchase, purchase.unrefunded_charges().next()?)))
-        .collect();
-    paid.sort_by_key(|(purchase, charge)| (charge.seen.at, &purchase.name));
-    paid.windows(2).find_map(|pair| {
-        let [(first, one), (second, other)] = pair else {
-            return None;
-        };
-        let same = (one.seen.charge.requested())
-            .is_some_and(|money| Some(money) == other.seen.charge.requested())
-            && purchase_customer(first) == purchase_customer(second);
-        let soon = one
-            .seen
-            .at
-            .zip(other.seen.at)
-            .is_some_and(|(one, other)| age(one, other) <= POSSIBLE_DUPLICATE_ORDER_MAX_GAP);
-        let failed = first
-            .requests
-            .iter()
-            .copied()
-            .any(got_server_error_or_timeout)
-            && !first.requests.iter().copied().any(has_2xx_response);
-        let why = match (same, soon, failed) {
-            (true, _, true) => "the customer was shown an error for the first purchase",
-            (true, true, false) => "they have the same amount and were paid within seconds",
-            (true, false, false) | (false, ..) => return None,
-        };
-        let (first, second) = (&first.name, &second.name);
-        Some(format!(
-            "{first} and {second} may be one purchase, because {why}. Ask whether the \
-             customer wanted both."
-        ))
-    })
-}
-
-fn got_server_error_or_timeout(request: &LoggedApiRequest) -> bool {
-    request
-        .status
-        .is_some_and(|status| status >= 500 || status == 408)
-}
-
-fn has_2xx_response(request: &LoggedApiRequest) -> bool {
-    request
-        .status
-        .is_some_and(|status| (200..300).contains(&status))
-}
-
-fn purchase_customer<'a>(purchase: &Purchase<'a>) -> Option<&'a str> {
-    purchase
-        .payments
-        .iter()
-        .find_map(|row| row.customer.as_deref())
 }

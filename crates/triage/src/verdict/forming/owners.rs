@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::by_purchase::{Purchase, group_rows_alone};
+use super::by_purchase::{Purchase, rows::group_rows_alone};
 use super::grouping::PurchaseGroupingKey;
 use super::purchase::live::{LiveRows, Shown};
 use crate::case::{Origin, Payment, SupportCase};
