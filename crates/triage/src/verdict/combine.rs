@@ -10,132 +10,110 @@ use super::forming::selection::{SelectedCasePurchases, select_purchases_named_in
 use super::remarks::remark::Remark;
 use super::remarks::{declined, nearby, payer, unattributed};
 use super::to_refund::charges_to_refund;
-use super::{Confidence, DoubleChargeVerdict, OrderBalance, OrderVerdict, SupportCaseVerdict};
+use super::{DoubleChargeVerdict, OrderBalance, OrderVerdict, SupportCaseVerdict};
+use crate::case::{Charge, SupportCase};
 use payments::evidence::LookUpCalibrationResult;
-use payments::money::Totals;
+use payments::ids::OrderId;
+use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
 
 const MAX_REASON_SENTENCES: usize = 24;
 
-/// Returns the verdict of the most urgent purchase, merged with all others that have the same
-/// verdict.
-pub(super) fn combine_purchase_verdicts(case_facts: &EvidenceByPurchase<'_>) -> SupportCaseVerdict {
-    let purchases = match select_purchases_named_in_case(case_facts) {
+/// Returns the verdict of the most urgent purchase, merged with all others that have the same verdict.
+pub(super) fn combine_purchase_verdicts(evidence: &EvidenceByPurchase<'_>) -> SupportCaseVerdict {
+    let case = evidence.case;
+    let purchases = match select_purchases_named_in_case(evidence) {
         SelectedCasePurchases::Purchases(purchases) => purchases,
+        // A verdict on the other orders would be read as one on the order that was asked about.
         SelectedCasePurchases::Absent(order) => {
-            let why = format!(
+            return case_verdict(PurchaseVerdict::not_known(format!(
                 "Order {order} was not checked: the data of this case covers only other orders."
-            );
-            return case_verdict_from_purchase_verdict(
-                PurchaseVerdict::not_known(why),
-                Vec::new(),
-                Totals::default(),
-            );
+            )));
         }
     };
-    let mut ones: Vec<(&Purchase<'_>, PurchaseVerdict)> = purchases
+    let mut all: Vec<(&Purchase<'_>, PurchaseVerdict)> = purchases
         .iter()
-        .map(|purchase| (*purchase, conclude::judge_purchase(case_facts, purchase)))
+        .map(|purchase| (*purchase, conclude::judge_purchase(evidence, purchase)))
         .collect();
-    ones.sort_by_key(|(_, one)| verdict_urgency_rank(one.verdict));
-    let orders = ones
-        .iter()
-        .map(|(purchase, one)| summarise_order_verdict(purchase, one))
-        .collect();
-    let Some(verdict) = ones.first().map(|(_, one)| one.verdict) else {
-        return case_verdict_from_purchase_verdict(
-            judge_case_without_purchase(case_facts),
-            orders,
-            Totals::default(),
-        );
+    all.sort_by_key(|(_, judged)| rank(judged.verdict));
+    let Some(verdict) = all.first().map(|(_, judged)| judged.verdict) else {
+        return case_verdict(without_purchase(case));
     };
-    let rowless = payer::judge_rowless_charges(case_facts.case);
-    let is_more_urgent =
-        |one: &PurchaseVerdict| verdict_urgency_rank(one.verdict) < verdict_urgency_rank(verdict);
-    if rowless.first().is_some_and(is_more_urgent) {
-        return case_verdict_from_purchase_verdict(
-            merge_equal_verdicts(rowless),
-            Vec::new(),
-            Totals::default(),
-        );
+    // The payer's charges that have no row are in no purchase, so a milder verdict would hide them.
+    let rowless = payer::judge_rowless_charges(case);
+    if let Some(first) = rowless.first()
+        && rank(first.verdict) < rank(verdict)
+    {
+        return case_verdict(merge(rowless));
     }
-    let (same, _): (Vec<_>, Vec<_>) = ones
-        .into_iter()
-        .partition(|(_, one)| one.verdict == verdict);
-    let twice = same
+
+    let orders = all
         .iter()
-        .filter(|(_, one)| one.verdict == DoubleChargeVerdict::ChargedTwice);
-    let too_much = twice
-        .flat_map(|(purchase, _)| purchase.balance.overcharged().iter().collect::<Vec<_>>())
+        .map(|(purchase, judged)| order_verdict(purchase, judged))
         .collect();
-    let paid: Vec<&Purchase<'_>> = same.iter().map(|(purchase, _)| *purchase).collect();
-    let charges: BTreeSet<_> = same
-        .iter()
-        .flat_map(|(_, one)| one.charges.iter().cloned())
-        .collect();
-    let several =
-        verdict == DoubleChargeVerdict::ChargedOnce && charges.len() > 1 && paid.len() > 1;
-    let merged = merge_equal_verdicts(same.into_iter().map(|(_, one)| one).collect());
-    let one = if several {
-        several::several_paid_purchases(&paid, merged)
-    } else {
-        merged
-    };
-    let case = case_facts.case;
-    let remarks = [
-        nearby::remarks(case, &one),
-        payer::remarks(case, &paid, one.verdict),
-        one.remarks,
-    ]
-    .concat();
-    case_verdict_from_purchase_verdict(PurchaseVerdict { remarks, ..one }, orders, too_much)
+    all.retain(|(_, judged)| judged.verdict == verdict);
+    let (purchases, verdicts): (Vec<_>, Vec<_>) = all.into_iter().unzip();
+    let mut merged = merge(verdicts);
+    // A customer who sees several charges must not be told that there was one.
+    let has_several_charges = BTreeSet::from_iter(&merged.charges).len() > 1;
+    if verdict == DoubleChargeVerdict::ChargedOnce && purchases.len() > 1 && has_several_charges {
+        merged = several::judge(&purchases, merged);
+    }
+    let mut remarks = nearby::remarks(case, &merged);
+    remarks.extend(payer::remarks(case, &purchases, merged.verdict));
+    merged.remarks.splice(..0, remarks);
+
+    let mut answer = case_verdict(merged);
+    answer.orders = orders;
+    if verdict == DoubleChargeVerdict::ChargedTwice {
+        answer.too_much = purchases
+            .iter()
+            .flat_map(|purchase| purchase.balance.overcharged().iter().collect::<Vec<_>>())
+            .collect();
+    }
+    answer
 }
 
-fn case_verdict_from_purchase_verdict(
-    one: PurchaseVerdict,
-    orders: Vec<OrderVerdict>,
-    too_much: Totals,
-) -> SupportCaseVerdict {
-    let (next, confidence) = (one.next(), one.confidence());
-    let loose_end = one.loose_end();
-    let mut because = one.because();
+fn case_verdict(mut judged: PurchaseVerdict) -> SupportCaseVerdict {
+    let mut because = judged.because();
     because.truncate(MAX_REASON_SENTENCES);
-    let mut charges = one.charges;
-    charges.sort();
-    charges.dedup();
+    judged.charges.sort();
+    judged.charges.dedup();
     SupportCaseVerdict {
-        verdict: one.verdict,
-        cause: one.cause,
-        note: one.note,
-        charges,
-        next,
-        confidence,
-        story: one.story,
+        verdict: judged.verdict,
+        cause: judged.cause,
+        note: judged.note,
+        next: judged.next(),
+        confidence: judged.confidence(),
+        loose_end: judged.loose_end(),
+        charges: judged.charges,
+        story: judged.story,
         because,
         missing: Vec::new(),
-        too_much,
-        orders,
-        loose_end,
+        too_much: Totals::default(),
+        orders: Vec::new(),
     }
 }
 
-fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) -> OrderVerdict {
-    let next = judged.next();
-    let listed = purchase.charges.iter().filter_map(|one| one.seen.row);
-    let refunded = listed.filter_map(|row| {
-        let money = &row.observed.money;
-        let taken = money.captured.or(row.amount());
-        row.money_of((money.refunded).filter(|back| *back > 0 && Some(*back) == taken))
+fn order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) -> OrderVerdict {
+    let (balance, next) = (&purchase.balance, judged.next());
+    let listed = purchase.charges.iter().filter_map(|linked| linked.seen.row);
+    let statuses = purchase.charges.iter().filter_map(|linked| {
+        let status = linked.payment_in_any_scope()?.status.clone()?;
+        Some((linked.seen.charge.provider_ref.clone(), status))
     });
+    let keep = balance.charge_to_keep();
     OrderVerdict {
-        order: (purchase.order.clone())
-            .filter(|_| !purchase.is_orderless())
-            .map(payments::ids::OrderId::new),
+        order: if purchase.is_orderless() {
+            None
+        } else {
+            purchase.order.clone().map(OrderId::new)
+        },
         order_code: purchase.order_code.cloned(),
         verdict: judged.verdict,
         charges: judged.charges.clone(),
-        taken: purchase.balance.kept.clone(),
-        refunded: refunded.collect(),
+        taken: balance.kept.clone(),
+        refunded: listed.filter_map(full_refund).collect(),
         next,
         to_refund: if next == NextStep::Refund {
             charges_to_refund(purchase)
@@ -144,26 +122,29 @@ fn summarise_order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) ->
         },
         confidence: judged.confidence(),
         balance: OrderBalance {
-            state: purchase.balance.state,
+            state: balance.state,
             is_declined: declined::is_declined(purchase),
-            choices: purchase
-                .balance
-                .choices(purchase.order.as_deref().unwrap_or_default()),
-            payment_statuses: (purchase.charges.iter())
-                .filter_map(|linked| {
-                    let status = linked.payment_in_any_scope()?.status.clone()?;
-                    Some((linked.seen.charge.provider_ref.clone(), status))
-                })
-                .collect(),
-            due: purchase.balance.due.clone(),
-            booked: purchase.balance.booked.clone(),
-            keep: (purchase.balance.charge_to_keep()).map(|one| one.charge.id_for_refund().clone()),
+            choices: balance.choices(purchase.order.as_deref().unwrap_or_default()),
+            payment_statuses: statuses.collect(),
+            due: balance.due.clone(),
+            booked: balance.booked.clone(),
+            keep: keep.map(|entry| entry.charge.id_for_refund().clone()),
         },
     }
 }
 
+fn full_refund(charge: &Charge) -> Option<Money> {
+    let money = &charge.observed.money;
+    let taken = money.captured.or(charge.amount());
+    charge.money_of(
+        money
+            .refunded
+            .filter(|back| *back > 0 && Some(*back) == taken),
+    )
+}
+
 /// Merges the verdicts on several purchases, which all have the same conclusion, into one verdict.
-fn merge_equal_verdicts(all: Vec<PurchaseVerdict>) -> PurchaseVerdict {
+fn merge(all: Vec<PurchaseVerdict>) -> PurchaseVerdict {
     let mut all = all.into_iter();
     let Some(mut first) = all.next() else {
         return PurchaseVerdict::not_known(String::new());
@@ -172,49 +153,40 @@ fn merge_equal_verdicts(all: Vec<PurchaseVerdict>) -> PurchaseVerdict {
         first.remarks.extend(other.remarks);
         first.set_by_money.extend(other.set_by_money);
         first.charges.extend(other.charges);
-        first.cause = first
-            .cause
-            .zip(other.cause)
-            .map(|(one, other)| one.min(other))
-            .or(first.cause)
-            .or(other.cause);
+        // `DoubleChargeCause` lists first the cause that is reported if several apply.
+        first.cause = first.cause.into_iter().chain(other.cause).min();
         first.note = first.note.or(other.note);
         first.story = match (first.story, other.story) {
-            (Some(one), Some(other)) => Some(format!("{one} {other}")),
-            (one, other) => one.or(other),
+            (Some(story), Some(more)) => Some(format!("{story} {more}")),
+            (story, more) => story.or(more),
         };
     }
     first
 }
 
-/// Returns the verdict for a support case in which no purchase was found.
-fn judge_case_without_purchase(case_facts: &EvidenceByPurchase<'_>) -> PurchaseVerdict {
-    let case = case_facts.case;
+fn without_purchase(case: &SupportCase) -> PurchaseVerdict {
+    // A wrong key or account gives an empty response too.
     if let Some(LookUpCalibrationResult::Failed { why }) = &case.calibration {
-        PurchaseVerdict::not_known(why.clone())
-    } else if !case.unattributed.is_empty() {
-        let charges = case.unattributed.iter().take(MAX_REASON_SENTENCES);
-        let remark = |charge| {
-            let text = unattributed::describe(charge);
-            (Remark::detail(text).needs(NextStep::Escalate)).at_most(Confidence::Medium)
-        };
-        PurchaseVerdict::new(DoubleChargeVerdict::NotKnown, charges.map(remark).collect())
-    } else if case.charges.is_some() && case.payments.is_some() {
-        let remark =
-            Remark::lead("Neither the provider nor our database has a charge or a payment.");
-        PurchaseVerdict::new(
-            DoubleChargeVerdict::NotCharged,
-            vec![remark.at_most(Confidence::Medium)],
-        )
-    } else {
-        PurchaseVerdict::not_known(
-            "There is no charge or payment on which to base a verdict.".to_owned(),
-        )
+        return PurchaseVerdict::not_known(why.clone());
     }
+    // A charge that no id ties to anybody may be this customer's.
+    if !case.unattributed.is_empty() {
+        let charges = case.unattributed.iter().take(MAX_REASON_SENTENCES);
+        let texts = charges.map(unattributed::describe);
+        let remarks = texts.map(|text| Remark::detail(text).needs(NextStep::Escalate).unsure());
+        return PurchaseVerdict::new(DoubleChargeVerdict::NotKnown, remarks.collect());
+    }
+    // A source that was not read may have a charge.
+    if case.charges.is_none() || case.payments.is_none() {
+        let why = "There is no charge or payment on which to base a verdict.";
+        return PurchaseVerdict::not_known(why.to_owned());
+    }
+    let remark = Remark::lead("Neither the provider nor our database has a charge or a payment.");
+    PurchaseVerdict::new(DoubleChargeVerdict::NotCharged, vec![remark.unsure()])
 }
 
 /// Ranks verdicts. The most urgent one represents a case with several purchases.
-fn verdict_urgency_rank(verdict: DoubleChargeVerdict) -> u8 {
+fn rank(verdict: DoubleChargeVerdict) -> u8 {
     match verdict {
         DoubleChargeVerdict::ChargedTwice => 0,
         DoubleChargeVerdict::LatentDouble => 1,

@@ -9,6 +9,7 @@ use super::remarks::{
     caveats, exits, findings, labels, note, order, other_method, proof, unattributed,
 };
 use super::{ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd};
+use crate::case::SupportCase;
 use payments::balance::{Balance, Charged, DoubtKind, OpenEnd, Role};
 use payments::evidence::ChargeStatusClass;
 use payments::finding::FindingKind;
@@ -55,12 +56,8 @@ impl PurchaseVerdict {
     }
 
     pub(super) fn next(&self) -> NextStep {
-        let others: Vec<NextStep> = self
-            .remarks
-            .iter()
-            .filter_map(|remark| remark.need)
-            .collect();
-        NextStep::of_purchases(&self.set_by_money, &others)
+        let needs = self.remarks.iter().filter_map(|remark| remark.need);
+        NextStep::of_purchases(&self.set_by_money, &needs.collect::<Vec<_>>())
     }
 
     /// Returns the loose end that every need and every limit on the confidence is about, if there is one.
@@ -68,10 +65,10 @@ impl PurchaseVerdict {
         if !self.set_by_money.is_empty() {
             return None;
         }
-        let mut open = (self.remarks.iter())
-            .filter(|remark| remark.need.is_some() || remark.confidence != Confidence::High);
-        let first = open.next()?.loose_end;
-        first.filter(|_| open.all(|remark| remark.loose_end == first))
+        let mut open = self.remarks.iter().filter(|remark| remark.is_open());
+        let first = open.next()?.loose_end?;
+        open.all(|remark| remark.loose_end == Some(first))
+            .then_some(first)
     }
 
     /// Returns each sentence once, the decisive ones first.
@@ -80,10 +77,7 @@ impl PurchaseVerdict {
         remarks.sort_by_key(|remark| remark.place);
         let mut said = BTreeSet::new();
         remarks.retain(|remark| !remark.text.is_empty() && said.insert(&remark.text));
-        remarks
-            .into_iter()
-            .map(|remark| remark.text.clone())
-            .collect()
+        remarks.iter().map(|remark| remark.text.clone()).collect()
     }
 }
 
@@ -103,14 +97,12 @@ pub(super) fn judge_purchase(
     purchase: &Purchase<'_>,
 ) -> PurchaseVerdict {
     let balance = &purchase.balance;
-    if let Some(doubt) = balance
-        .doubts
-        .iter()
-        .find(|one| one.kind == DoubtKind::Foreign)
-    {
+    // If the charges may be another database's, not even those that were found count.
+    let mut doubts = balance.doubts.iter();
+    if let Some(doubt) = doubts.find(|doubt| doubt.kind == DoubtKind::Foreign) {
         return PurchaseVerdict::not_known(doubt.why.clone());
     }
-    let found = verdict_on_what_was_found(evidence, purchase);
+    let found = verdict_on_what_was_found(evidence.case, balance);
     let ticket = Ticket {
         evidence,
         purchase,
@@ -130,60 +122,84 @@ pub(super) fn judge_purchase(
         unattributed::remarks(ticket),
         caveats::remarks(ticket),
     ];
-    let is_once = ticket.verdict == DoubleChargeVerdict::ChargedOnce;
+    let note = if ticket.verdict == DoubleChargeVerdict::ChargedOnce {
+        note::find_bank_statement_note(evidence, purchase)
+    } else {
+        None
+    };
+    let charges = purchase
+        .unrefunded_charges()
+        .map(|linked| &linked.seen.charge);
     PurchaseVerdict {
         verdict: ticket.verdict,
         cause,
-        note: is_once
-            .then(|| note::find_bank_statement_note(evidence, purchase))
-            .flatten(),
+        note,
         story,
-        charges: (purchase.unrefunded_charges())
-            .map(|one| one.seen.charge.provider_ref.clone())
-            .collect(),
+        charges: charges.map(|charge| charge.provider_ref.clone()).collect(),
         remarks: remarks.concat(),
         set_by_money: Vec::from_iter(NextStep::set_by_money(balance)),
     }
 }
 
-fn verdict_on_what_was_found(
-    evidence: &EvidenceByPurchase<'_>,
-    purchase: &Purchase<'_>,
-) -> DoubleChargeVerdict {
-    let balance = &purchase.balance;
-    let has_end = |is_it: fn(&OpenEnd) -> bool| balance.open_ends.iter().any(is_it);
-    let may_charge_again = has_end(|end| {
-        matches!(
-            end,
-            OpenEnd::Processing(_) | OpenEnd::Checkout(_) | OpenEnd::Attempt(_)
-        )
-    });
-    let is_unrecorded = evidence.case.payments.is_some() && has_unrecorded_charge(balance);
-    let was_refunded = evidence.case.charges.is_some()
-        && (balance.counted()).any(|one| one.charge.status() == ChargeStatusClass::Reversed);
-    let has_open_row = has_end(|end| matches!(end, OpenEnd::Attempt(_) | OpenEnd::Unclosed(_)));
-    match balance.charged {
-        Charged::Twice | Charged::ProbablyTwice => DoubleChargeVerdict::ChargedTwice,
-        Charged::Unclear(_) => DoubleChargeVerdict::NotKnown,
-        // Nobody has tried to pay in an open checkout, so a charge that is not recorded matters more.
-        Charged::Once
-            if may_charge_again && !(is_unrecorded && only_checkouts_are_open(balance)) =>
-        {
-            DoubleChargeVerdict::LatentDouble
-        }
-        Charged::Never if has_end(exits::ends_with_time) || (has_open_row && !was_refunded) => {
-            DoubleChargeVerdict::InDoubt
-        }
-        // The application may still capture the hold.
-        Charged::Never if balance.has(FindingKind::HoldLeftBehind) => DoubleChargeVerdict::InDoubt,
-        _ if balance.basis.is_none() => DoubleChargeVerdict::NotKnown,
-        Charged::Never => DoubleChargeVerdict::NotCharged,
-        _ if is_unrecorded || balance.has(FindingKind::NoOrder) => {
-            DoubleChargeVerdict::PaidNotRecorded
-        }
-        Charged::Once | Charged::InParts(_) => DoubleChargeVerdict::ChargedOnce,
-        Charged::Separately(_) => DoubleChargeVerdict::TwoOrders,
+fn verdict_on_what_was_found(case: &SupportCase, balance: &Balance) -> DoubleChargeVerdict {
+    // No further charge and no missing source could undo a double charge.
+    if balance.charged.is_twice() {
+        return DoubleChargeVerdict::ChargedTwice;
     }
+    // Only a person can tell whether the charges are for one purchase or for several.
+    if matches!(balance.charged, Charged::Unclear(_)) {
+        return DoubleChargeVerdict::NotKnown;
+    }
+    // A charge can be missing from our payments only if they were read.
+    let is_unrecorded = case.payments.is_some() && has_unrecorded_charge(balance);
+    if balance.charged == Charged::Once && balance.open_ends.iter().any(may_become_charge) {
+        // Nobody has tried to pay in an open checkout, so a charge that is not recorded matters more.
+        if !(is_unrecorded && only_checkouts_are_open(balance)) {
+            return DoubleChargeVerdict::LatentDouble;
+        }
+    }
+    // "Not charged" could be wrong a moment later.
+    if balance.charged == Charged::Never && is_outcome_open(case, balance) {
+        return DoubleChargeVerdict::InDoubt;
+    }
+    // Our database alone cannot rule out a further charge.
+    if balance.basis.is_none() {
+        return DoubleChargeVerdict::NotKnown;
+    }
+    if balance.charged == Charged::Never {
+        return DoubleChargeVerdict::NotCharged;
+    }
+    // "Charged once" would hide that the customer has paid and may have got nothing.
+    if is_unrecorded || balance.has(FindingKind::NoOrder) {
+        return DoubleChargeVerdict::PaidNotRecorded;
+    }
+    if matches!(balance.charged, Charged::Separately(_)) {
+        return DoubleChargeVerdict::TwoOrders;
+    }
+    // Parts that together do not exceed the price count as one payment.
+    DoubleChargeVerdict::ChargedOnce
+}
+
+fn may_become_charge(end: &OpenEnd) -> bool {
+    matches!(
+        end,
+        OpenEnd::Processing(_) | OpenEnd::Checkout(_) | OpenEnd::Attempt(_)
+    )
+}
+
+/// Whether a purchase that holds no money may still turn out to be paid.
+fn is_outcome_open(case: &SupportCase, balance: &Balance) -> bool {
+    let mut ends = balance.open_ends.iter();
+    // The application may still capture a hold that was left behind.
+    if ends.clone().any(exits::ends_with_time) || balance.has(FindingKind::HoldLeftBehind) {
+        return true;
+    }
+    // If the provider shows that the money went back, an open row leaves no doubt about it.
+    let mut statuses = balance.counted().map(|entry| entry.charge.status());
+    if case.charges.is_some() && statuses.any(|status| status == ChargeStatusClass::Reversed) {
+        return false;
+    }
+    ends.any(|end| matches!(end, OpenEnd::Attempt(_) | OpenEnd::Unclosed(_)))
 }
 
 fn has_unrecorded_charge(balance: &Balance) -> bool {
@@ -218,29 +234,24 @@ fn verdict_within_coverage(found: DoubleChargeVerdict, balance: &Balance) -> Dou
         | DoubleChargeVerdict::NotCharged
         | DoubleChargeVerdict::TwoOrders => DoubtKind::UnsafeToRefund,
     };
-    if balance.doubts.iter().all(|doubt| doubt.kind >= tolerated)
-        && !balance.has(FindingKind::UnknownId)
-    {
-        found
-    } else {
-        DoubleChargeVerdict::NotKnown
+    // `DoubtKind` lists the gravest doubt first.
+    let has_graver_doubt = balance.doubts.iter().any(|doubt| doubt.kind < tolerated);
+    // An id that the provider does not know may name a charge in another account or mode.
+    if has_graver_doubt || balance.has(FindingKind::UnknownId) {
+        return DoubleChargeVerdict::NotKnown;
     }
+    found
 }
 
 fn cause_and_story(ticket: Ticket<'_, '_>) -> (Option<DoubleChargeCause>, Option<String>) {
-    let Ticket {
-        evidence,
-        purchase,
-        balance,
-        ..
-    } = ticket;
-    let charges = || purchase.charges.iter().zip(&balance.entries);
+    let purchase = ticket.purchase;
     match ticket.verdict {
         DoubleChargeVerdict::ChargedTwice => {
-            let standing =
-                charges().filter(|(_, entry)| matches!(entry.role, Role::Pays | Role::Extra));
+            let standing = purchase
+                .entries()
+                .filter(|(_, entry)| matches!(entry.role, Role::Pays | Role::Extra));
             let (cause, story) = cause::find_double_charge_cause(&DoubleChargedPurchase {
-                case_facts: evidence,
+                case_facts: ticket.evidence,
                 purchase,
                 standing: standing.map(|(charge, _)| charge).collect(),
             });
@@ -255,12 +266,9 @@ fn cause_and_story(ticket: Ticket<'_, '_>) -> (Option<DoubleChargeCause>, Option
             (None, Some(sentence(&story)))
         }
         DoubleChargeVerdict::PaidNotRecorded => {
-            let unrecorded =
-                charges().find(|(_, entry)| entry.role == Role::Pays && entry.booked_by.is_none());
-            let story = unrecorded.map(|(charge, _)| {
-                let status = charge
-                    .payment_in_any_scope()
-                    .and_then(|row| row.status.as_ref());
+            let story = purchase.unrecorded_charge().map(|(charge, _)| {
+                let row = charge.payment_in_any_scope();
+                let status = row.and_then(|row| row.status.as_ref());
                 format!(
                     "The provider charged the customer once ({}, at {}), but our database says {}.",
                     charge.seen.name,

@@ -18,12 +18,12 @@ struct KeyAndPaymentScopes<'a> {
 
 /// Describes, in one sentence, the first request that got the response of another scope (tenant).
 pub(super) fn describe_cross_tenant_response_leak(
-    case_facts: &EvidenceByPurchase<'_>,
+    evidence: &EvidenceByPurchase<'_>,
 ) -> Option<String> {
-    let mut requests: Vec<&LoggedApiRequest> = case_facts.case.requests.iter().flatten().collect();
+    let mut requests: Vec<&LoggedApiRequest> = evidence.case.requests.iter().flatten().collect();
     requests.sort_by_key(|request| (request.at, &request.scope, &request.key));
-    let users = KeyAndPaymentScopes::from_support_case_evidence(case_facts);
-    let sources = case_facts.case.records.is_some() || case_facts.case.payments.is_some();
+    let users = KeyAndPaymentScopes::from_support_case_evidence(evidence);
+    let sources = evidence.case.records.is_some() || evidence.case.payments.is_some();
     requests.into_iter().find_map(|request| {
         let scope = request.scope.as_ref()?;
         let from = users.scope_that_owns_response(request).or_else(|| {
@@ -47,8 +47,8 @@ pub(super) fn describe_cross_tenant_response_leak(
 }
 
 impl<'a> KeyAndPaymentScopes<'a> {
-    fn from_support_case_evidence(case_facts: &EvidenceByPurchase<'a>) -> Self {
-        let case = case_facts.case;
+    fn from_support_case_evidence(evidence: &EvidenceByPurchase<'a>) -> Self {
+        let case = evidence.case;
         let mut users = Self {
             payments: HashMap::new(),
             stored: HashMap::new(),

@@ -16,7 +16,7 @@ pub(super) fn detect_new_key_per_attempt(twice: &DoubleChargedPurchase<'_, '_>) 
             .standing
             .iter()
             .find(|charge| charge.key.as_ref() == Some(key))
-            .and_then(|one| one.seen.at)
+            .and_then(|charge| charge.seen.at)
     };
     let asked = |key| {
         twice

@@ -1,23 +1,19 @@
 //! Judges a customer who has paid several purchases once each. They may still be one purchase that was sent twice.
 
-use crate::case::LoggedApiRequest;
+use std::collections::BTreeSet;
+
 use crate::verdict::conclude::PurchaseVerdict;
 use crate::verdict::forming::by_purchase::{LinkedCharge, Purchase};
 use crate::verdict::remarks::remark::Remark;
-use crate::verdict::{Confidence, DoubleChargeVerdict, LooseEnd};
+use crate::verdict::{DoubleChargeVerdict, LooseEnd};
 use payments::next_step::NextStep;
 use payments::time::{Seconds, age};
-use std::collections::BTreeSet;
 
 /// Two orders this close together may be one purchase that was sent twice.
-const POSSIBLE_DUPLICATE_ORDER_MAX_GAP: Seconds = Seconds(60);
+const MAX_DUPLICATE_GAP: Seconds = Seconds(60);
 
-/// Returns the verdict on several purchases that were each charged once.
-pub(super) fn several_paid_purchases(
-    paid: &[&Purchase<'_>],
-    each: PurchaseVerdict,
-) -> PurchaseVerdict {
-    if !are_distinct_purchases(paid) {
+pub(super) fn judge(paid: &[&Purchase<'_>], each: PurchaseVerdict) -> PurchaseVerdict {
+    if !are_distinct(paid) {
         let why = "There are several unrefunded charges. An order id is missing, so it is not known \
          whether they are for one purchase.";
         return PurchaseVerdict {
@@ -25,78 +21,55 @@ pub(super) fn several_paid_purchases(
             ..PurchaseVerdict::not_known(why.to_owned())
         };
     }
-    let duplicate = explain_possible_duplicate_order(paid).map(|why| {
-        Remark::lead(why)
-            .needs(NextStep::Escalate)
-            .at_most(Confidence::Medium)
-            .only_about(LooseEnd::RepeatedOrder)
-    });
-    let count = Remark::lead(format!("{} purchases were paid, each once.", paid.len()));
+    let mut remarks = Vec::new();
+    if let Some(why) = possible_duplicate(paid) {
+        let remark = Remark::lead(why).needs(NextStep::Escalate).unsure();
+        remarks.push(remark.only_about(LooseEnd::RepeatedOrder));
+    }
+    let count = format!("{} purchases were paid, each once.", paid.len());
+    remarks.push(Remark::lead(count));
+    remarks.extend(each.remarks);
     PurchaseVerdict {
         verdict: DoubleChargeVerdict::TwoOrders,
         note: None,
-        remarks: duplicate
-            .into_iter()
-            .chain([count])
-            .chain(each.remarks)
-            .collect(),
+        remarks,
         ..each
     }
 }
 
-/// Whether the paid purchases are clearly distinct, by their orders or by their scopes.
-fn are_distinct_purchases(paid: &[&Purchase<'_>]) -> bool {
-    let scopes: BTreeSet<_> = paid.iter().filter_map(|purchase| purchase.scope).collect();
-    if scopes.len() == paid.len() {
-        return true;
-    }
-    let orders: BTreeSet<_> = paid
+fn are_distinct(paid: &[&Purchase<'_>]) -> bool {
+    let scopes: BTreeSet<_> = paid.iter().filter_map(|paid| paid.scope).collect();
+    let orders: BTreeSet<_> = paid.iter().filter_map(|paid| paid.order.as_ref()).collect();
+    // The same order id in two scopes is two orders. If one of them has no scope, it may be one order.
+    let pairs: BTreeSet<_> = paid
         .iter()
-        .filter_map(|purchase| purchase.order.as_deref())
+        .filter_map(|paid| paid.order.as_ref().zip(paid.scope))
         .collect();
-    let both: BTreeSet<_> = paid
-        .iter()
-        .map(|purchase| (purchase.order.as_deref(), purchase.scope))
-        .collect();
-    // The same order id in two scopes is two orders. If one of them has no scope, it may be one
-    // order.
-    orders.len() == paid.len()
-        || (both.len() == paid.len()
-            && paid
-                .iter()
-                .all(|purchase| purchase.order.is_some() && purchase.scope.is_some()))
+    [scopes.len(), orders.len(), pairs.len()].contains(&paid.len())
 }
 
 /// Explains why two orders may be one purchase: they have the same amount, and are seconds apart or
 /// the first got an error.
-fn explain_possible_duplicate_order(paid: &[&Purchase<'_>]) -> Option<String> {
+fn possible_duplicate(paid: &[&Purchase<'_>]) -> Option<String> {
     let mut paid: Vec<(&Purchase<'_>, &LinkedCharge<'_>)> = paid
         .iter()
         .filter_map(|purchase| Some((*purchase, purchase.unrefunded_charges().next()?)))
         .collect();
     paid.sort_by_key(|(purchase, charge)| (charge.seen.at, &purchase.name));
     paid.windows(2).find_map(|pair| {
-        let [(first, one), (second, other)] = pair else {
+        let [(first, earlier), (second, later)] = pair else {
             return None;
         };
-        let same = (one.seen.charge.requested())
-            .is_some_and(|money| Some(money) == other.seen.charge.requested())
-            && purchase_customer(first) == purchase_customer(second);
-        let soon = one
-            .seen
-            .at
-            .zip(other.seen.at)
-            .is_some_and(|(one, other)| age(one, other) <= POSSIBLE_DUPLICATE_ORDER_MAX_GAP);
-        let failed = first
-            .requests
-            .iter()
-            .copied()
-            .any(got_server_error_or_timeout)
-            && !first.requests.iter().copied().any(has_2xx_response);
-        let why = match (same, soon, failed) {
-            (true, _, true) => "the customer was shown an error for the first purchase",
-            (true, true, false) => "they have the same amount and were paid within seconds",
-            (true, false, false) | (false, ..) => return None,
+        let amount = earlier.seen.charge.requested()?;
+        if Some(amount) != later.seen.charge.requested() || customer(first) != customer(second) {
+            return None;
+        }
+        let why = if was_shown_error(first) {
+            "the customer was shown an error for the first purchase"
+        } else if age(earlier.seen.at?, later.seen.at?) <= MAX_DUPLICATE_GAP {
+            "they have the same amount and were paid within seconds"
+        } else {
+            return None;
         };
         let (first, second) = (&first.name, &second.name);
         Some(format!(
@@ -106,19 +79,14 @@ fn explain_possible_duplicate_order(paid: &[&Purchase<'_>]) -> Option<String> {
     })
 }
 
-fn got_server_error_or_timeout(request: &LoggedApiRequest) -> bool {
-    request
-        .status
-        .is_some_and(|status| status >= 500 || status == 408)
+/// Whether a request of the purchase ended in a server error or a timeout, and none succeeded.
+fn was_shown_error(purchase: &Purchase<'_>) -> bool {
+    let mut statuses = purchase.requests.iter().filter_map(|row| row.status);
+    let has_succeeded = statuses.clone().any(|status| (200..300).contains(&status));
+    !has_succeeded && statuses.any(|status| status >= 500 || status == 408)
 }
 
-fn has_2xx_response(request: &LoggedApiRequest) -> bool {
-    request
-        .status
-        .is_some_and(|status| (200..300).contains(&status))
-}
-
-fn purchase_customer<'a>(purchase: &Purchase<'a>) -> Option<&'a str> {
+fn customer<'a>(purchase: &Purchase<'a>) -> Option<&'a str> {
     purchase
         .payments
         .iter()

@@ -5,16 +5,16 @@ pub(super) mod rows;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::charge_state::{self, ChargeStateSource, Contradiction, MergedCharge};
-use super::grouping::{CaseRowIndex, ChargeAttribution, PurchaseGroupingKey};
+use super::grouping::{CaseRowIndex, PurchaseGroupingKey};
 use super::instalments::split_into_lowercase_words;
 use super::names::{ChargeAliases, IdPrefixMatch, compare_id_prefixes};
 use super::owners::{CaseOwners, Claim};
 use super::purchase::balance_of;
 use crate::case::{
-    Charge, IdempotencyKeyRecord, LoggedApiRequest, Payment, PaymentStatusChange,
-    RecommendedRecoveryStep, SupportCase, Webhook,
+    IdempotencyKeyRecord, LoggedApiRequest, Payment, PaymentStatusChange, RecommendedRecoveryStep,
+    SupportCase, Webhook,
 };
-use payments::balance::{Balance, UnpaidAttemptState};
+use payments::balance::{Balance, Entry, Role, UnpaidAttemptState};
 use payments::evidence::ChargeStatusClass;
 use payments::ids::{OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
@@ -92,86 +92,33 @@ pub(crate) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
     let mut contradictions = Vec::new();
     let mut names = ChargeAliases::new(case);
     let mut loose_events = Vec::new();
-    let seen =
+    let charges =
         charge_state::merge_case_charges(case, &mut names, &mut contradictions, &mut loose_events);
-    let payments = latest_payment_versions(
-        case.payments.as_deref().unwrap_or_default(),
-        &mut contradictions,
-    );
+    let payments = latest_payment_versions(case, &mut contradictions);
     let index = CaseRowIndex::new(case, &names, &payments);
     let mut purchases = group_rows(case, &index, &payments);
-    let owners = CaseOwners::new(case, &purchases);
-    let only = match (purchases.keys().next(), purchases.len()) {
-        (Some(only), 1) => Some(only.clone()),
-        _ => None,
-    };
-    let mut claims = Vec::new();
-    for (nth, mut one) in seen.into_iter().enumerate() {
-        let ChargeAttribution {
-            place: at,
-            key,
-            payment,
-            claimed_by,
-            warning,
-        } = attribute_charge(case, &index, &owners, &one);
-        one.warning = one.warning.or(warning);
-        claims.extend(claimed_by.into_iter().map(|payment| {
-            (
-                index.purchase_of_payment(payment),
-                payment,
-                one.name.clone(),
-            )
-        }));
-        // A charge with none of our ids is assigned to the case's purchase, if there is only one.
-        if at.is_none() && one.source == ChargeStateSource::Reported && case.charges.is_some() {
-            one.warning = one.warning.or(Some(
-                "a charge in a settlement report or a provider event has none of our ids",
-            ));
-        }
-        let at = at
-            .or_else(|| only.clone())
-            .unwrap_or_else(|| match one.name.as_str() {
-                "" => PurchaseGroupingKey::Charge(format!("without a provider id ({nth})")),
-                name => PurchaseGroupingKey::Charge(name.to_owned()),
-            });
-        purchases.entry(at).or_default().charges.push(LinkedCharge {
-            seen: one,
-            key,
-            payment,
-            other_scope_payment: None,
-        });
-    }
-    for (at, payment, charge) in claims {
-        purchases
-            .entry(at)
-            .or_default()
-            .claims
-            .push((payment, charge));
-    }
-    for (at, purchase) in &mut purchases {
+    add_charges(case, &index, charges, &mut purchases);
+    for (place, purchase) in &mut purchases {
         purchase.name = purchase
             .order_code
-            .map_or_else(|| at.name(), |code| format!("order {code}"));
-        if let Some(id) = purchase.order.as_ref().filter(|_| purchase.is_orderless()) {
+            .map_or_else(|| place.name(), |code| format!("order {code}"));
+        if purchase.is_orderless()
+            && let Some(id) = &purchase.order
+        {
             purchase.name = format!("payment {id}");
         }
         purchase.attempts = purchase
             .recovery_steps(case)
             .filter_map(|step| step.record_id().zip(step.attempt))
             .collect();
-        purchase.order = match at {
-            PurchaseGroupingKey::Order(_, order) => Some(order.clone()),
-            PurchaseGroupingKey::Key(..)
-            | PurchaseGroupingKey::Payment(_)
-            | PurchaseGroupingKey::Charge(_) => None,
-        };
-        purchase.charges.sort_by(|a, b| {
-            (a.seen.at.is_none(), a.seen.at, &a.seen.name).cmp(&(
-                b.seen.at.is_none(),
-                b.seen.at,
-                &b.seen.name,
-            ))
-        });
+        if let PurchaseGroupingKey::Order(_, order) = place {
+            purchase.order = Some(order.clone());
+        }
+        purchase
+            .charges
+            .sort_by_cached_key(|LinkedCharge { seen, .. }| {
+                (seen.at.is_none(), seen.at, seen.name.clone())
+            });
         assign_only_key(case, purchase, &index);
         merge_authorisation_into_capture(purchase);
         purchase.index_charges();
@@ -186,7 +133,8 @@ pub(crate) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
         contradictions,
         loose_events,
     };
-    let balances: Vec<Balance> = (evidence.purchases.iter())
+    let purchases = evidence.purchases.iter();
+    let balances: Vec<_> = purchases
         .map(|purchase| balance_of(&evidence, purchase))
         .collect();
     for (purchase, balance) in evidence.purchases.iter_mut().zip(balances) {
@@ -196,52 +144,85 @@ pub(crate) fn group_into_purchases(case: &SupportCase) -> EvidenceByPurchase<'_>
     evidence
 }
 
-fn attribute_charge<'a>(
-    case: &SupportCase,
+fn add_charges<'a>(
+    case: &'a SupportCase,
     index: &CaseRowIndex<'a>,
-    owners: &CaseOwners<'a>,
-    seen: &MergedCharge<'a>,
-) -> ChargeAttribution<'a> {
-    let claim = (seen.row).map(|row| owners.claim_on(&case.charge_for_balance(row)));
-    match claim {
-        Some(Claim::Owned(owner)) => index.attribute_charge_to_owner(seen, owner),
-        Some(Claim::Contested | Claim::Foreign | Claim::Nobody) | None => {
-            index.attribute_charge_to_purchase(seen)
+    charges: Vec<MergedCharge<'a>>,
+    purchases: &mut BTreeMap<PurchaseGroupingKey, Purchase<'a>>,
+) {
+    let owners = CaseOwners::new(case, purchases);
+    let only = match (purchases.keys().next(), purchases.len()) {
+        (Some(only), 1) => Some(only.clone()),
+        _ => None,
+    };
+    for (nth, mut seen) in charges.into_iter().enumerate() {
+        let charge = seen.row.map(|row| case.charge_for_balance(row));
+        let found = match charge.map(|charge| owners.claim_on(&charge)) {
+            Some(Claim::Owned(owner)) => index.attribute_charge_to_owner(&seen, owner),
+            Some(Claim::Contested | Claim::Foreign | Claim::Nobody) | None => {
+                index.attribute_charge_to_purchase(&seen)
+            }
+        };
+        for payment in found.claimed_by {
+            let place = index.purchase_of_payment(payment);
+            let claims = &mut purchases.entry(place).or_default().claims;
+            claims.push((payment, seen.name.clone()));
         }
+        seen.warning = seen.warning.or(found.warning);
+        if found.place.is_none()
+            && seen.source == ChargeStateSource::Reported
+            && case.charges.is_some()
+        {
+            let warning = "a charge in a settlement report or a provider event has none of our ids";
+            seen.warning.get_or_insert(warning);
+        }
+        // A charge with none of our ids is assigned to the case's purchase, if there is only one.
+        let place = match found.place.or(only.clone()) {
+            Some(place) => place,
+            None if seen.name.is_empty() => {
+                PurchaseGroupingKey::Charge(format!("without a provider id ({nth})"))
+            }
+            None => PurchaseGroupingKey::Charge(seen.name.clone()),
+        };
+        let purchase = purchases.entry(place).or_default();
+        purchase.charges.push(LinkedCharge {
+            seen,
+            key: found.key,
+            payment: found.payment,
+            other_scope_payment: None,
+        });
     }
 }
 
 /// Assigns the purchase's only idempotency key to the charges that name none.
 fn assign_only_key(case: &SupportCase, purchase: &mut Purchase<'_>, index: &CaseRowIndex<'_>) {
-    // If the provider receives our keys, a different provider key belongs to a key that is not in
-    // this case.
-    let reported = purchase.charges.iter().any(|charge| {
-        provider_key_of_charge(charge)
-            .is_some_and(|sent| index.extract_our_idempotency_key(sent).is_some())
-    });
-    let foreign = |charge: &LinkedCharge<'_>| {
-        reported && provider_key_of_charge(charge).is_some_and(|sent| !sent.is_empty())
+    let (Some(only), 1) = (purchase.keys.first(), purchase.keys.len()) else {
+        return;
     };
-    if let (Some(only), 1) = (purchase.keys.first().cloned(), purchase.keys.len()) {
-        // All keys are known only if the requests are available. Otherwise the provider keys have
-        // to share a prefix.
-        let stem = |charge: &LinkedCharge<'_>| {
-            provider_key_of_charge(charge)
-                .and_then(|sent| split_into_lowercase_words(sent).into_iter().next())
-        };
-        let known: Vec<String> = purchase
-            .charges
-            .iter()
-            .filter(|charge| charge.key.as_ref() == Some(&only))
-            .filter_map(stem)
-            .collect();
-        for charge in &mut purchase.charges {
-            let alike = stem(charge).is_some_and(|stem| known.contains(&stem));
-            if (case.requests.is_some() || alike) && !foreign(charge) {
-                charge.key.get_or_insert_with(|| only.clone());
-            }
+    let mut sent_keys = purchase.charges.iter().filter_map(provider_key_of_charge);
+    let sends_our_keys = sent_keys.any(|sent| index.extract_our_idempotency_key(sent).is_some());
+    let known_prefixes: Vec<String> = purchase
+        .charges
+        .iter()
+        .filter(|charge| charge.key.as_ref() == Some(only))
+        .filter_map(provider_key_prefix)
+        .collect();
+    for charge in &mut purchase.charges {
+        // If the provider receives our keys, a different provider key belongs to a key that is not in this case.
+        if sends_our_keys && provider_key_of_charge(charge).is_some_and(|sent| !sent.is_empty()) {
+            continue;
+        }
+        // All keys are known only if the requests are available. Otherwise the provider keys have to share a prefix.
+        let prefix = provider_key_prefix(charge);
+        if case.requests.is_some() || prefix.is_some_and(|word| known_prefixes.contains(&word)) {
+            charge.key.get_or_insert_with(|| only.clone());
         }
     }
+}
+
+fn provider_key_prefix(charge: &LinkedCharge<'_>) -> Option<String> {
+    let words = split_into_lowercase_words(provider_key_of_charge(charge)?);
+    words.into_iter().next()
 }
 
 /// Reads a hold whose id a paid payment stores, and its capture, as one charge. Some providers give a capture an id of
@@ -253,9 +234,10 @@ fn merge_authorisation_into_capture(purchase: &mut Purchase<'_>) {
     };
     drop(standing);
     let is_its_hold = |hold: &LinkedCharge<'_>| {
+        let status = hold.payment.and_then(|row| row.status.as_ref());
         let amounts = hold.seen.charge.requested().zip(capture.seen.charge.kept());
         hold.seen.status() == ChargeStatusClass::Authorised
-            && (hold.payment).is_some_and(|row| row.status == Some(PaymentStatus::Succeeded))
+            && status == Some(&PaymentStatus::Succeeded)
             && compare_id_prefixes(&hold.seen.name, &capture.seen.name) != IdPrefixMatch::Same
             && hold.seen.at <= capture.seen.at
             && amounts.is_some_and(|(limit, kept)| {
@@ -266,11 +248,8 @@ fn merge_authorisation_into_capture(purchase: &mut Purchase<'_>) {
         return;
     };
     let hold = purchase.charges.remove(place);
-    if let Some(capture) = purchase
-        .charges
-        .iter_mut()
-        .find(|one| one.seen.charge.holds_money())
-    {
+    let mut charges = purchase.charges.iter_mut();
+    if let Some(capture) = charges.find(|charge| charge.seen.charge.holds_money()) {
         capture.seen.warning = Some(
             "an authorisation hold and a charge have different ids, although they are most \
              likely one payment",
@@ -304,15 +283,27 @@ impl<'a> Purchase<'a> {
             .filter(|charge| charge.seen.charge.holds_money())
     }
 
-    /// Returns the recovery steps for this purchase's idempotency records.
+    pub(crate) fn has_money(&self) -> bool {
+        self.unrefunded_charges().next().is_some()
+    }
+
+    /// Returns each charge with its entry in the balance.
+    pub(crate) fn entries(&self) -> impl Iterator<Item = (&LinkedCharge<'a>, &Entry)> {
+        self.charges.iter().zip(&self.balance.entries)
+    }
+
+    /// Returns the first charge that pays the purchase although no row books it.
+    pub(crate) fn unrecorded_charge(&self) -> Option<(&LinkedCharge<'a>, &Entry)> {
+        self.entries()
+            .find(|(_, entry)| entry.role == Role::Pays && entry.booked_by.is_none())
+    }
+
     pub(crate) fn recovery_steps<'c>(
         &'c self,
         case: &'c SupportCase,
     ) -> impl Iterator<Item = &'c RecommendedRecoveryStep> {
-        let is_own = |step: &&RecommendedRecoveryStep| {
-            step.record_id().is_some_and(|id| self.keys.contains(&id))
-        };
-        case.steps.iter().filter(is_own)
+        let steps = case.steps.iter();
+        steps.filter(|step| step.record_id().is_some_and(|id| self.keys.contains(&id)))
     }
 
     /// Whether the service may have charged for a request without storing any row, as after a
@@ -328,9 +319,8 @@ impl<'a> Purchase<'a> {
     }
 
     pub(crate) fn charge_for_payment(&self, payment: &Payment) -> Option<&LinkedCharge<'a>> {
-        self.by_payment
-            .get(&std::ptr::from_ref(payment))
-            .and_then(|nth| self.charges.get(*nth))
+        let nth = self.by_payment.get(&std::ptr::from_ref(payment))?;
+        self.charges.get(*nth)
     }
 
     /// Whether the purchase is one payment, to which no order is linked.
@@ -340,19 +330,14 @@ impl<'a> Purchase<'a> {
     }
 
     pub(crate) fn charge_by_provider_id(&self, name: &str) -> Option<&LinkedCharge<'a>> {
-        self.by_name
-            .get(name)
-            .and_then(|nth| self.charges.get(*nth))
+        self.charges.get(*self.by_name.get(name)?)
     }
 
     /// Sets the namespace of the purchase's idempotency keys. If rows name several, the first in alphabetical order
     /// wins, so row order does not matter.
     fn set_idempotency_scope(&mut self, scope: Option<&'a Scope>) {
         let scope = scope.map(Scope::as_str);
-        self.scope = match (self.scope, scope) {
-            (Some(known), Some(new)) => Some(known.min(new)),
-            (known, new) => known.or(new),
-        };
+        self.scope = self.scope.into_iter().chain(scope).min();
     }
 
     /// Stores the balance, and gives each charge the payment that the balance has found for it.
@@ -440,9 +425,5 @@ impl<'a> Purchase<'a> {
 
 /// Returns the idempotency key that was sent to the provider with a charge, or `Some("")` if it was sent without one.
 pub(crate) fn provider_key_of_charge<'a>(charge: &LinkedCharge<'a>) -> Option<&'a str> {
-    charge
-        .seen
-        .row
-        .and_then(|row: &'a Charge| row.observed.provider_key.as_ref())
-        .map(payments::ids::ProviderKey::as_str)
+    Some(charge.seen.row?.observed.provider_key.as_ref()?.as_str())
 }

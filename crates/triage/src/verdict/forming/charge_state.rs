@@ -6,10 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use super::names::{ChargeAliases, non_empty_provider_ref};
+use super::names::ChargeAliases;
 use super::{merge_rows, settlement, webhooks};
 use crate::case::{Charge, SettlementLine, SupportCase, Webhook};
-use payments::evidence::{ChargeStatusClass, ObservedCharge, RefundState};
+use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
@@ -24,18 +24,10 @@ pub(crate) struct Contradiction {
 }
 
 impl Contradiction {
-    /// Creates a contradiction that affects one charge or payment.
-    pub(crate) fn about_charge_or_payment(about: &str, what: String) -> Self {
+    pub(crate) fn about(about: &str, what: String) -> Self {
         Self {
             about: Some(about.to_owned()),
             what,
-        }
-    }
-
-    pub(crate) fn affecting_whole_case(what: &str) -> Self {
-        Self {
-            about: None,
-            what: what.to_owned(),
         }
     }
 }
@@ -110,15 +102,6 @@ impl MergedCharge<'_> {
     pub(crate) fn awaits_customer(&self) -> bool {
         self.status() == ChargeStatusClass::Open
     }
-
-    /// Returns the sum of the charge's failed refunds, in minor units.
-    pub(super) fn failed_refund_amount(&self) -> i64 {
-        let refunds = self.charge.details.refunds.iter();
-        refunds
-            .filter(|refund| refund.state == RefundState::Failed)
-            .filter_map(|refund| refund.amount)
-            .fold(0, i64::saturating_add)
-    }
 }
 
 /// Returns each charge of a case once, with its state.
@@ -145,13 +128,15 @@ pub(crate) fn merge_case_charges<'a>(
     if case.charges.is_none() {
         add_charges_from_database(case, names, &mut all);
     }
-    settlement::apply_settlement_report(case, names, &mut all, contradictions);
-    webhooks::apply_webhook_events(case, names, &mut all, contradictions, loose_events);
+    settlement::apply(case, names, &mut all, contradictions);
+    webhooks::apply(case, names, &mut all, contradictions, loose_events);
     let mut all: Vec<MergedCharge<'a>> = all.into_values().collect();
     if !nameless.is_empty() {
-        contradictions.push(Contradiction::affecting_whole_case(
-            "a charge has no provider id, so it cannot be distinguished from the others",
-        ));
+        let what = "a charge has no provider id, so it cannot be distinguished from the others";
+        contradictions.push(Contradiction {
+            about: None,
+            what: what.to_owned(),
+        });
         // Two charges without an id may be the same one.
         all.extend(nameless.into_iter().map(|charge| MergedCharge {
             charge: ObservedCharge {
@@ -171,43 +156,26 @@ fn add_charges_from_database<'a>(
     names: &ChargeAliases<'a>,
     all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
 ) {
-    let mut paid: Vec<_> = case
-        .payments
-        .iter()
-        .flatten()
-        .filter(|row| row.status == Some(PaymentStatus::Succeeded))
-        .collect();
+    let mut paid: Vec<_> = case.payments.iter().flatten().collect();
+    paid.retain(|row| row.status == Some(PaymentStatus::Succeeded));
     paid.sort_by_key(|row| (row.created_at(), row.id()));
-    for payment in paid {
-        if let Some(name) = non_empty_provider_ref(payment.provider_ref()) {
-            all.entry(names.main(name)).or_insert_with(|| {
-                MergedCharge::new(
-                    names.main(name),
-                    ChargeStateSource::Database,
-                    payment.created_at(),
-                )
-                .with_amount(payment.amount(), payment.currency())
-            });
+    for row in paid {
+        if let Some(name) = names.main_of(row.provider_ref()) {
+            let charge = MergedCharge::new(name, ChargeStateSource::Database, row.created_at());
+            all.entry(name)
+                .or_insert(charge.with_amount(row.amount(), row.currency()));
         }
     }
+    // The records come second, because only a payment has the amount.
     let mut records: Vec<_> = case.records.iter().flatten().collect();
     records.sort_by_key(|record| record.created_at);
     for record in records {
-        let good = record
-            .response_code
-            .is_some_and(|code| (200..300).contains(&code));
-        if let (true, Some("done"), Some(name)) = (
-            good,
-            record.status.as_deref(),
-            non_empty_provider_ref(record.provider_ref.as_ref()),
-        ) {
-            all.entry(names.main(name)).or_insert_with(|| {
-                MergedCharge::new(
-                    names.main(name),
-                    ChargeStateSource::Database,
-                    record.created_at,
-                )
-            });
+        if record.status.as_deref() == Some("done")
+            && matches!(record.response_code, Some(200..300))
+            && let Some(name) = names.main_of(record.provider_ref.as_ref())
+        {
+            let charge = MergedCharge::new(name, ChargeStateSource::Database, record.created_at);
+            all.entry(name).or_insert(charge);
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Collects the reasons to distrust a case's evidence about one purchase. They are inputs of the balance.
+//!
+//! A reason has no text if another part of the answer already gives it.
 
 use super::by_purchase::{EvidenceByPurchase, Purchase};
 use super::charge_state::ChargeStateSource;
 use crate::case::{ChargeWarning, RecommendedRecoveryStep, SupportCase};
 use crate::verdict::remarks::{contradictions, other_method};
 use payments::balance::{Basis, Coverage, Doubt, DoubtKind};
-use payments::evidence::{
-    ChargeStatusClass, LookUpCalibrationResult, ObservedCharge, OrderChargeSearchCoverage,
-};
+use payments::evidence::{ChargeStatusClass, LookUpCalibrationResult, OrderChargeSearchCoverage};
 use payments::ids::RecordId;
 use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
@@ -17,41 +17,28 @@ use payments::time::{Instant, Seconds, age};
 pub(crate) const MAX_FRESH_LOOKUP_AGE: Seconds = Seconds(300);
 
 pub(crate) fn coverage_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Coverage {
-    let of = |kind| move |why: String| Doubt::new(kind, why);
-    let doubts = (foreign_charge(purchase)
-        .into_iter()
-        .map(of(DoubtKind::Foreign)))
-    .chain(
-        unreadable(evidence, purchase)
-            .into_iter()
-            .map(of(DoubtKind::Contradiction)),
-    )
-    .chain(
-        blind_spots(evidence.case, purchase)
-            .into_iter()
-            .map(of(DoubtKind::Blind)),
-    )
-    .chain(
-        unsearched(evidence, purchase)
-            .into_iter()
-            .map(of(DoubtKind::Unsearched)),
-    )
-    .chain(
-        is_unsafe_to_refund(evidence, purchase).then(|| Doubt::new(DoubtKind::UnsafeToRefund, "")),
-    );
+    let mut doubts = Vec::new();
+    for (kind, reasons) in [
+        (DoubtKind::Foreign, Vec::from_iter(foreign_charge(purchase))),
+        (DoubtKind::Contradiction, unreadable(evidence, purchase)),
+        (DoubtKind::Blind, blind_spots(evidence.case, purchase)),
+        (DoubtKind::Unsearched, unsearched(evidence, purchase)),
+    ] {
+        doubts.extend(reasons.into_iter().map(|why| Doubt::new(kind, why)));
+    }
+    if is_unsafe_to_refund(evidence, purchase) {
+        doubts.push(Doubt::new(DoubtKind::UnsafeToRefund, ""));
+    }
     Coverage {
         basis: basis(evidence.case, purchase),
-        doubts: doubts.collect(),
+        doubts,
     }
 }
 
 fn basis(case: &SupportCase, purchase: &Purchase<'_>) -> Option<Basis> {
     // Our database alone cannot rule out a further charge.
-    let sources: Vec<ChargeStateSource> = (purchase
-        .unrefunded_charges()
-        .take(2)
-        .map(|one| one.seen.source))
-    .collect();
+    let charges = purchase.unrefunded_charges().take(2);
+    let sources: Vec<_> = charges.map(|charge| charge.seen.source).collect();
     if case.charges.is_none() && matches!(sources.as_slice(), [] | [ChargeStateSource::Database]) {
         return None;
     }
@@ -74,39 +61,37 @@ pub(crate) fn order_searches<'c>(
     case: &'c SupportCase,
     purchase: &'c Purchase<'_>,
 ) -> impl Iterator<Item = &'c OrderChargeSearchCoverage> {
-    (purchase.recovery_steps(case)).filter_map(|step| step.order_search.as_ref())
+    let steps = purchase.recovery_steps(case);
+    steps.filter_map(|step| step.order_search.as_ref())
 }
 
 fn foreign_charge(purchase: &Purchase<'_>) -> Option<String> {
-    if !purchase
-        .charges
-        .iter()
-        .any(|charge| charge.seen.may_be_foreign)
-    {
-        return None;
-    }
-    let warning = ChargeWarning::OtherDatabase;
-    Some(format!(
-        "The verdict is not certain, because {}.",
-        warning.as_str()
-    ))
+    let mut charges = purchase.charges.iter();
+    let may_be_foreign = charges.any(|charge| charge.seen.may_be_foreign);
+    let warning = ChargeWarning::OtherDatabase.as_str();
+    may_be_foreign.then(|| format!("The verdict is not certain, because {warning}."))
 }
 
 fn unreadable(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Vec<String> {
-    let contradictions = contradictions::find_contradictions(evidence, purchase).into_iter();
-    let lost = (purchase.charges.is_empty() && purchase.may_have_unrecorded_charge()).then(|| {
-        "The service received a request for this purchase, but our database has no payment and \
-         no record for it."
-            .to_owned()
-    });
-    let shared = shared_charge(evidence, purchase).filter(|shared| !shared.is_same_customer);
+    let mut all = Vec::new();
+    for what in contradictions::find_contradictions(evidence, purchase) {
+        all.push(format!("The evidence contradicts itself: {what}."));
+    }
+    if purchase.charges.is_empty() && purchase.may_have_unrecorded_charge() {
+        let why = "The service received a request for this purchase, but our database has no payment and \
+                   no record for it.";
+        all.push(why.to_owned());
+    }
+    if let Some(shared) = shared_charge(evidence, purchase)
+        && !shared.is_same_customer
+    {
+        all.push(shared.sentence);
+    }
     // The list of missing sources says what was cut off.
-    let cut = evidence.case.cut.first().map(|_| String::new());
-    (contradictions.map(|what| format!("The evidence contradicts itself: {what}.")))
-        .chain(lost)
-        .chain(shared.map(|shared| shared.sentence))
-        .chain(cut)
-        .collect()
+    if !evidence.case.cut.is_empty() {
+        all.push(String::new());
+    }
+    all
 }
 
 fn blind_spots(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<String> {
@@ -117,58 +102,52 @@ fn blind_spots(case: &SupportCase, purchase: &Purchase<'_>) -> Vec<String> {
             "An empty response from the provider proves nothing in this case. {why}."
         ));
     }
-    let unknown_id = |step: &RecommendedRecoveryStep| {
-        let id = step.unknown_id.as_ref()?;
-        Some(step.unknown_id_because.clone().unwrap_or_else(|| {
+    for step in purchase.recovery_steps(case) {
+        let Some(id) = &step.unknown_id else { continue };
+        all.push(step.unknown_id_because.clone().unwrap_or_else(|| {
             format!(
                 "The provider does not know {id}, which our database stores. This does not prove \
                  that nothing was charged: the id may belong to another account or mode. Check \
                  the API key under [providers], and for a connected account map \
                  `provider_account` on the payments."
             )
-        }))
-    };
-    all.extend(purchase.recovery_steps(case).filter_map(unknown_id));
-    let is_paid_elsewhere = |charge: &&ObservedCharge| {
-        charge.class == ChargeStatusClass::Settled && charge.money.amount > 0
-    };
-    let settled = purchase
-        .charges
-        .iter()
-        .map(|one| &one.seen.charge)
-        .filter(is_paid_elsewhere);
-    all.extend(settled.map(|charge| {
-        format!(
-            "The provider shows {} ({}) as paid without a charge, as after a bank transfer. Check your bank account.",
-            charge.provider_ref,
-            charge.money()
-        )
-    }));
+        }));
+    }
+    let mut charges = purchase.charges.iter().map(|linked| &linked.seen.charge);
+    for charge in charges.clone() {
+        if charge.class == ChargeStatusClass::Settled && charge.money.amount > 0 {
+            all.push(format!(
+                "The provider shows {} ({}) as paid without a charge, as after a bank transfer. Check your bank account.",
+                charge.provider_ref,
+                charge.money()
+            ));
+        }
+    }
     // The recovery table says why it escalates a status whose meaning nobody knows.
-    let is_unrecognised = purchase.unrefunded_charges().next().is_none()
-        && (purchase.charges.iter())
-            .any(|one| one.seen.status() == ChargeStatusClass::Unrecognised)
-        && (purchase.recovery_steps(case)).any(|step| step.next == Some(NextStep::Escalate));
-    all.extend(is_unrecognised.then(String::new));
+    let mut steps = purchase.recovery_steps(case);
+    if !purchase.has_money()
+        && charges.any(|charge| charge.status() == ChargeStatusClass::Unrecognised)
+        && steps.any(|step| step.next == Some(NextStep::Escalate))
+    {
+        all.push(String::new());
+    }
     all
 }
 
 fn unsearched(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Vec<String> {
-    let is_unasked = unasked_keys(evidence, purchase).next().is_some()
-        || step_without_proof(evidence.case, purchase).is_some();
-    let incomplete = incomplete_search(evidence.case, purchase);
-    (incomplete
-        .map(|why| format!("Another charge cannot be ruled out: {why}."))
-        .into_iter())
-    .chain(is_unasked.then(String::new))
-    .collect()
-}
-
-fn incomplete_search<'c>(case: &'c SupportCase, purchase: &'c Purchase<'_>) -> Option<&'c str> {
-    order_searches(case, purchase).find_map(|search| match search {
-        OrderChargeSearchCoverage::Incomplete { why } => Some(why.as_str()),
-        OrderChargeSearchCoverage::Complete(_) | OrderChargeSearchCoverage::KnownAttempts => None,
-    })
+    let mut all = Vec::new();
+    for search in order_searches(evidence.case, purchase) {
+        if let OrderChargeSearchCoverage::Incomplete { why } = search {
+            all.push(format!("Another charge cannot be ruled out: {why}."));
+            break;
+        }
+    }
+    if unasked_keys(evidence, purchase).next().is_some()
+        || step_without_proof(evidence.case, purchase).is_some()
+    {
+        all.push(String::new());
+    }
+    all
 }
 
 /// Returns the purchase's keys that the provider was not asked about. A key that no row names may be any purchase's.
@@ -177,11 +156,8 @@ pub(crate) fn unasked_keys<'c>(
     purchase: &'c Purchase<'_>,
 ) -> impl Iterator<Item = &'c RecordId> {
     evidence.case.not_asked.iter().filter(|id| {
-        purchase.keys.contains(id)
-            || evidence
-                .purchases
-                .iter()
-                .all(|other| !other.keys.contains(id))
+        let mut others = evidence.purchases.iter();
+        purchase.keys.contains(id) || others.all(|other| !other.keys.contains(id))
     })
 }
 
@@ -191,31 +167,31 @@ pub(crate) fn step_without_proof<'c>(
     case: &'c SupportCase,
     purchase: &'c Purchase<'_>,
 ) -> Option<&'c RecommendedRecoveryStep> {
-    (purchase.recovery_steps(case))
+    if purchase.has_money() {
+        return None;
+    }
+    purchase
+        .recovery_steps(case)
         .filter(|step| step.not_charged == Some(false) && step.unknown_id.is_none())
         .max_by_key(|step| step.look_again)
-        .filter(|_| purchase.unrefunded_charges().next().is_none())
 }
 
 /// Whether one of the purchase's charges may have been refunded, or be somebody else's, without the case showing it.
 fn is_unsafe_to_refund(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
-    let is_unconfirmed = purchase.unrefunded_charges().any(|one| {
-        one.seen.source != ChargeStateSource::Provider
-            || one.seen.row.is_some_and(|row| row.warning.is_some())
-            || !one.seen.charge.details.refund_visibility.is_shown()
+    let is_unconfirmed = purchase.unrefunded_charges().any(|charge| {
+        charge.seen.source != ChargeStateSource::Provider
+            || charge.seen.row.is_some_and(|row| row.warning.is_some())
+            || !charge.seen.charge.details.refund_visibility.is_shown()
     });
     is_unconfirmed
         || !evidence.loose_events.is_empty()
-        || stale_look_up(evidence.case, purchase).is_some()
+        || stale_lookup(evidence.case, purchase).is_some()
 }
 
 /// Returns the time of the purchase's oldest lookup, if that is too long ago.
-pub(crate) fn stale_look_up(case: &SupportCase, purchase: &Purchase<'_>) -> Option<Instant> {
-    let oldest = purchase
-        .charges
-        .iter()
-        .filter_map(|one| one.seen.asked_at)
-        .min()?;
+pub(crate) fn stale_lookup(case: &SupportCase, purchase: &Purchase<'_>) -> Option<Instant> {
+    let charges = purchase.charges.iter();
+    let oldest = charges.filter_map(|charge| charge.seen.asked_at).min()?;
     (age(oldest, case.now?) > MAX_FRESH_LOOKUP_AGE).then_some(oldest)
 }
 
@@ -232,7 +208,7 @@ pub(crate) fn shared_charge(
 ) -> Option<SharedCharge> {
     let (payment, charge) = purchase.claims.first()?;
     let is_final = payment.status.as_ref().is_some_and(PaymentStatus::is_final);
-    if !is_final || purchase.unrefunded_charges().next().is_some() {
+    if !is_final || purchase.has_money() {
         return None;
     }
     let mut others = evidence.purchases.iter();

@@ -12,14 +12,10 @@ pub(crate) fn apply_charge_events(
     seen: &mut MergedCharge<'_>,
     events: &[&Webhook],
 ) -> Option<String> {
-    let mut odd = None;
+    let mut contradiction = None;
     let (read, source) = (seen.charge.clone(), seen.source);
     for event in events {
-        let Some(says) = event
-            .kind
-            .as_deref()
-            .and_then(charge_change_from_webhook_name)
-        else {
+        let Some(says) = change_of(event) else {
             continue;
         };
         let timing = match seen.asked_at.zip(event.at) {
@@ -33,17 +29,21 @@ pub(crate) fn apply_charge_events(
             }
             ChangeEffect::Becomes(status) => seen.charge.class = status,
             ChangeEffect::Contradicts(status) => {
-                odd = Some(describe_event_contradiction(seen, event));
+                contradiction = Some(describe_event_contradiction(seen, event));
                 seen.charge.class = status;
             }
         }
         seen.source = ChargeStateSource::Reported;
     }
     // After a won dispute or a failed refund, the lookup's result is valid again.
-    if seen.status() == read.status() && odd.is_none() {
+    if seen.status() == read.status() && contradiction.is_none() {
         seen.source = source;
     }
-    odd
+    contradiction
+}
+
+pub(super) fn change_of(event: &Webhook) -> Option<ChargeChangeKind> {
+    charge_change_from_webhook_name(event.kind.as_deref()?)
 }
 
 fn describe_event_contradiction(seen: &MergedCharge<'_>, event: &Webhook) -> String {

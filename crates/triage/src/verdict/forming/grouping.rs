@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::charge_state::MergedCharge;
-use super::names::{ChargeAliases, non_empty_provider_ref};
-use super::order_scopes::{NamedOrder, named_orders, resolve_order_scopes};
+use super::names::ChargeAliases;
+use super::order_scopes::{named_orders, resolve_order_scopes};
 use super::owners::CaseOwner;
 use crate::bundle::key_text;
 use crate::case::{Origin, Payment, SupportCase};
@@ -47,17 +47,26 @@ pub(crate) struct ChargeAttribution<'a> {
     /// The payments of other purchases that also store the charge's provider id.
     pub claimed_by: Vec<&'a Payment>,
     pub warning: Option<&'static str>,
+    /// Whether the charge carries one of our payment ids or keys, an order id that our database has, or one in the
+    /// provider's own field for it. Otherwise there is at most free text, which may mean anything.
+    is_by_id: bool,
 }
 
-/// The strength of the link between a charge's ids and our rows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum ChargeIdMatchStrength {
-    /// The charge carries one of our payment ids or idempotency keys.
-    Ours,
-    /// The charge carries an order id that our database has, or that is in the provider's own field for order ids.
-    Order,
-    /// The charge refers to our rows only through free text, which may mean anything.
-    Text,
+impl<'a> ChargeAttribution<'a> {
+    fn by_our_id(
+        place: PurchaseGroupingKey,
+        key: Option<RecordId>,
+        payment: Option<&'a Payment>,
+    ) -> Self {
+        Self {
+            place: Some(place),
+            key,
+            // A payment that stores another charge does not record this one.
+            payment: payment.filter(|row| row.provider_ref().is_none()),
+            is_by_id: true,
+            ..Self::default()
+        }
+    }
 }
 
 /// The database rows of a support case, indexed by their ids.
@@ -89,12 +98,8 @@ impl<'a> CaseRowIndex<'a> {
             ..Self::default()
         };
         for payment in payments {
-            if let Some(of) = non_empty_provider_ref(payment.provider_ref()) {
-                index
-                    .by_ref
-                    .entry(names.main(of))
-                    .or_default()
-                    .push(payment);
+            if let Some(name) = names.main_of(payment.provider_ref()) {
+                index.by_ref.entry(name).or_default().push(payment);
             }
             if let Some(id) = payment.id() {
                 index.by_id.entry(id.as_str()).or_insert(payment);
@@ -104,6 +109,7 @@ impl<'a> CaseRowIndex<'a> {
                 if let Some(order) = payment.order_name() {
                     index.orders.entry(id.clone()).or_insert(order);
                 }
+                // Only a payment that stores no charge yet can record one that is found by its key.
                 let known = index.by_key.entry(id).or_insert(payment);
                 if known.provider_ref().is_some() && payment.provider_ref().is_none() {
                     *known = payment;
@@ -112,12 +118,9 @@ impl<'a> CaseRowIndex<'a> {
         }
         for request in case.requests.as_deref().unwrap_or_default() {
             index.add_idempotency_key(request.key.as_ref(), request.record_id());
-            if let (Some(id), Some(order)) = (
-                request.record_id(),
-                request.order.as_ref().map(OrderId::as_str),
-            ) {
-                // If a key has several orders, choose the smallest id, so that row order does not
-                // matter.
+            if let (Some(id), Some(order)) = (request.record_id(), &request.order) {
+                // If a key has several orders, choose the smallest id, so that row order does not matter.
+                let order = order.as_str();
                 let known = index.orders.entry(id.clone()).or_insert(order);
                 if !index.by_key.contains_key(&id) && order < *known {
                     *known = order;
@@ -130,7 +133,7 @@ impl<'a> CaseRowIndex<'a> {
                 index.orders.entry(id).or_insert(order.as_str());
             }
         }
-        for NamedOrder { order, scope } in named_orders(case, payments) {
+        for (order, scope) in named_orders(case, payments) {
             let at = index.purchase_of_order(order, scope);
             index.places.entry(order).or_default().insert(at);
         }
@@ -158,16 +161,14 @@ impl<'a> CaseRowIndex<'a> {
             storing.extend(record.provider_ref.as_ref().zip(record.record_id()));
         }
         for charge in case.charges.iter().flatten() {
-            let order = (charge.observed.order.as_ref().map(OrderId::as_str))
-                .filter(|order| !order.is_empty());
-            let sent = charge
-                .observed
-                .provider_key
-                .as_ref()
-                .and_then(|sent| self.sender_of(sent.as_str()));
+            let Some(order) = non_empty(charge.observed.order.as_ref()) else {
+                continue;
+            };
+            let sent = charge.observed.provider_key.as_ref();
+            let sender = sent.and_then(|sent| self.sender_of(sent.as_str()));
             let stored = charge.ids().find_map(|id| storing.get(id));
             let without_payment = stored.filter(|id| !self.by_key.contains_key(id));
-            if let (Some(order), Some(id)) = (order, sent.or(without_payment.cloned())) {
+            if let Some(id) = sender.or(without_payment.cloned()) {
                 let known = reported.entry(id).or_insert(order);
                 *known = order.min(*known);
             }
@@ -208,11 +209,10 @@ impl<'a> CaseRowIndex<'a> {
         if let Some(order) = payment.order_name() {
             return self.purchase_of_order(order, payment.scope.as_ref());
         }
-        let id = || payment.id().map(ToString::to_string).unwrap_or_default();
-        payment.record_id().map_or_else(
-            || PurchaseGroupingKey::Payment(id()),
-            |id| self.purchase_of_idempotency_key(&id),
-        )
+        if let Some(key) = payment.record_id() {
+            return self.purchase_of_idempotency_key(&key);
+        }
+        PurchaseGroupingKey::Payment(payment.id().map(ToString::to_string).unwrap_or_default())
     }
 
     /// Attributes a charge to the owner that the balance has found. The text of its provider key only helps to explain
@@ -222,23 +222,32 @@ impl<'a> CaseRowIndex<'a> {
         seen: &MergedCharge<'a>,
         owner: CaseOwner<'a>,
     ) -> ChargeAttribution<'a> {
-        let (_, named) = self.find_purchase_by_ids_on_charge(seen);
+        let named = self.named_on_charge(seen);
         let claims = self.payments_storing(seen);
-        let records_charge = |row: &&Payment| {
+        // A payment that stores another charge does not record this one.
+        let payment = owner.payment.filter(|row| {
             row.provider_ref().is_none() || claims.iter().any(|claim| std::ptr::eq(*claim, *row))
-        };
+        });
         let mut claimed_by = claims.to_vec();
         claimed_by.retain(|row| self.purchase_of_payment(row) != owner.place);
-        let names_row = owner.key.is_some();
+        let mut key = named.key;
+        if key.is_none()
+            && let Some(sent) = charge_provider_key(seen)
+        {
+            key = self.extract_our_idempotency_key(sent);
+        }
         ChargeAttribution {
             place: Some(owner.place),
-            key: named
-                .key
-                .or_else(|| self.extract_our_idempotency_key(charge_provider_key(seen)?))
-                .or(owner.key),
-            payment: owner.payment.filter(records_charge),
+            // How the order is spelled does not matter if the charge is tied to a row.
+            warning: if owner.key.is_some() {
+                None
+            } else {
+                named.warning
+            },
+            key: key.or(owner.key),
+            payment,
             claimed_by,
-            warning: if names_row { None } else { named.warning },
+            ..named
         }
     }
 
@@ -255,134 +264,85 @@ impl<'a> CaseRowIndex<'a> {
         seen: &MergedCharge<'a>,
     ) -> ChargeAttribution<'a> {
         let claims = self.payments_storing(seen);
-        let (sure, named) = self.find_purchase_by_ids_on_charge(seen);
+        let mut owner = self.named_on_charge(seen);
         // If several payments store the charge, prefer the one that it names, then one of the same
         // order, then one that is marked as paid.
-        let fits = |payment: &&&Payment| {
-            let of_key = named.key.is_some() && payment.record_id() == named.key;
-            let of_order = named.place.as_ref() == Some(&self.purchase_of_payment(payment));
-            (
-                of_key,
-                of_order,
-                payment.status == Some(PaymentStatus::Succeeded),
-            )
-        };
-        let mut owner = match claims.iter().rev().max_by_key(fits).copied() {
-            Some(claim)
-                if sure == ChargeIdMatchStrength::Text
-                    || named.place.as_ref() == Some(&self.purchase_of_payment(claim)) =>
-            {
-                ChargeAttribution {
-                    place: Some(self.purchase_of_payment(claim)),
-                    // A payment may store another payment's charge, so prefer the key on the charge
-                    // itself.
-                    key: named.key.or_else(|| claim.record_id()),
-                    payment: Some(claim),
-                    ..ChargeAttribution::default()
-                }
-            }
-            Some(_) | None => named,
-        };
-        let elsewhere = |payment: &&Payment| Some(self.purchase_of_payment(payment)) != owner.place;
-        owner.claimed_by = claims.iter().copied().filter(elsewhere).collect();
+        let best = claims.iter().rev().max_by_key(|row| {
+            let of_key = owner.key.is_some() && row.record_id() == owner.key;
+            let is_paid = row.status == Some(PaymentStatus::Succeeded);
+            (of_key, self.is_in_purchase(row, &owner), is_paid)
+        });
+        if let Some(claim) = best
+            && (!owner.is_by_id || self.is_in_purchase(claim, &owner))
+        {
+            owner.place = Some(self.purchase_of_payment(claim));
+            // A payment may store another payment's charge, so prefer the key on the charge itself.
+            owner.key = owner.key.or(claim.record_id());
+            owner.payment = Some(claim);
+            owner.warning = None;
+        }
+        let mut claimed_by = claims.to_vec();
+        claimed_by.retain(|row| !self.is_in_purchase(row, &owner));
+        owner.claimed_by = claimed_by;
         owner
     }
 
-    /// Attributes a charge to a purchase by the ids that the charge carries, and returns the strength of that link too.
-    fn find_purchase_by_ids_on_charge(
-        &self,
-        seen: &MergedCharge<'a>,
-    ) -> (ChargeIdMatchStrength, ChargeAttribution<'a>) {
-        // A payment that stores another charge does not record this one.
-        let free = |payment: &&Payment| payment.provider_ref().is_none();
-        let reference = seen
-            .row
-            .and_then(|charge| charge.observed.reference.as_ref())
-            .map(|id| id.as_str().trim());
-        let reference = reference.filter(|text| !text.is_empty());
-        if let Some(payment) = reference
-            .and_then(|reference| self.by_id.get(reference))
-            .copied()
-        {
-            let (place, key) = (Some(self.purchase_of_payment(payment)), payment.record_id());
-            return (
-                ChargeIdMatchStrength::Ours,
-                ChargeAttribution {
-                    place,
-                    key,
-                    payment: Some(payment).filter(free),
-                    ..ChargeAttribution::default()
-                },
-            );
+    fn is_in_purchase(&self, payment: &Payment, of: &ChargeAttribution<'_>) -> bool {
+        Some(self.purchase_of_payment(payment)) == of.place
+    }
+
+    /// Attributes a charge by the ids that it carries itself.
+    fn named_on_charge(&self, seen: &MergedCharge<'a>) -> ChargeAttribution<'a> {
+        let reference = seen.row.and_then(|row| row.observed.reference.as_ref());
+        let reference = reference
+            .map(|id| id.as_str().trim())
+            .filter(|text| !text.is_empty());
+        if let Some(&payment) = reference.and_then(|id| self.by_id.get(id)) {
+            let place = self.purchase_of_payment(payment);
+            return ChargeAttribution::by_our_id(place, payment.record_id(), Some(payment));
         }
-        if let Some(id) = charge_provider_key(seen).and_then(|sent| self.sender_of(sent)) {
-            let (place, payment) = (
-                Some(self.purchase_of_idempotency_key(&id)),
-                self.by_key.get(&id).copied().filter(free),
-            );
-            return (
-                ChargeIdMatchStrength::Ours,
-                ChargeAttribution {
-                    place,
-                    key: Some(id),
-                    payment,
-                    ..ChargeAttribution::default()
-                },
-            );
+        if let Some(key) = charge_provider_key(seen).and_then(|sent| self.sender_of(sent)) {
+            let place = self.purchase_of_idempotency_key(&key);
+            let payment = self.by_key.get(&key).copied();
+            return ChargeAttribution::by_our_id(place, Some(key), payment);
         }
-        let on_charge = seen.row.and_then(|charge| charge.observed.order.as_ref());
-        let on_line = seen.line.and_then(|line| line.order.as_ref());
-        let text =
-            |order: Option<&'a OrderId>| order.map(OrderId::as_str).filter(|id| !id.is_empty());
+        if let Some(order) = non_empty(seen.row.and_then(|row| row.observed.order.as_ref())) {
+            return self.order_named_by(order, true);
+        }
         // A report's order column may hold any text of the shop's. It does not outweigh a stored id.
-        match (text(on_charge), text(on_line).or(reference)) {
-            (Some(order), _) => {
-                self.find_order_named_on_charge(order, ChargeIdMatchStrength::Order)
-            }
-            (None, Some(other)) => {
-                self.find_order_named_on_charge(other, ChargeIdMatchStrength::Text)
-            }
-            (None, None) => (ChargeIdMatchStrength::Text, ChargeAttribution::default()),
+        match non_empty(seen.line.and_then(|line| line.order.as_ref())).or(reference) {
+            Some(text) => self.order_named_by(text, false),
+            None => ChargeAttribution::default(),
         }
     }
 
     /// Finds the order that a text on a charge names, in our spelling or a similar one.
-    fn find_order_named_on_charge(
-        &self,
-        text: &str,
-        sure: ChargeIdMatchStrength,
-    ) -> (ChargeIdMatchStrength, ChargeAttribution<'a>) {
-        let unknown = || PurchaseGroupingKey::Order(None, text.to_owned());
-        let only = |places: &BTreeSet<PurchaseGroupingKey>| {
-            places.first().filter(|_| places.len() == 1).cloned()
-        };
-        let at = |place| ChargeAttribution {
-            place: Some(place),
+    fn order_named_by(&self, text: &str, is_in_order_field: bool) -> ChargeAttribution<'a> {
+        let mut found = ChargeAttribution {
+            place: Some(PurchaseGroupingKey::Order(None, text.to_owned())),
+            is_by_id: is_in_order_field,
             ..ChargeAttribution::default()
         };
         if let Some(places) = self.places.get(text) {
-            return (
-                ChargeIdMatchStrength::Order,
-                at(only(places).unwrap_or_else(unknown)),
-            );
+            found.is_by_id = true;
+            // If several scopes have this order id, the charge may pay any of those orders.
+            if places.len() == 1 {
+                found.place = places.first().cloned();
+            }
+            return found;
         }
         let mut similar = self
             .places
             .iter()
             .filter(|(known, _)| compare_order_ids(known, text) == OrderIdSimilarity::Similar);
         if let (Some((_, places)), None) = (similar.next(), similar.next())
-            && let Some(place) = only(places)
+            && places.len() == 1
         {
-            let warning = Some("the provider spells the order id differently from our database");
-            return (
-                ChargeIdMatchStrength::Text,
-                ChargeAttribution {
-                    warning,
-                    ..at(place)
-                },
-            );
+            found.place = places.first().cloned();
+            found.is_by_id = false;
+            found.warning = Some("the provider spells the order id differently from our database");
         }
-        (sure, at(unknown()))
+        found
     }
 
     /// Returns the operation that has sent this provider key.
@@ -410,10 +370,10 @@ fn mapped_provider_keys(case: &SupportCase) -> HashMap<&str, &RecordId> {
 
 /// Returns the idempotency key that was sent to the provider for a charge, if it is not empty.
 fn charge_provider_key<'a>(seen: &MergedCharge<'a>) -> Option<&'a str> {
-    seen.row?
-        .observed
-        .provider_key
-        .as_ref()
-        .map(payments::ids::ProviderKey::as_str)
-        .filter(|sent| !sent.is_empty())
+    let sent = seen.row?.observed.provider_key.as_ref()?.as_str();
+    (!sent.is_empty()).then_some(sent)
+}
+
+fn non_empty(order: Option<&OrderId>) -> Option<&str> {
+    order.map(OrderId::as_str).filter(|id| !id.is_empty())
 }

@@ -19,8 +19,7 @@ pub(crate) fn merge_charge_rows<'a>(
     contradictions: &mut Vec<Contradiction>,
 ) -> Option<MergedCharge<'a>> {
     let main = *rows.iter().max_by_key(|row| row_completeness_rank(row))?;
-    let mut odd =
-        |what: String| contradictions.push(Contradiction::about_charge_or_payment(name, what));
+    let mut odd = |what: String| contradictions.push(Contradiction::about(name, what));
     let classes: Vec<ChargeStatusClass> = rows.iter().map(|row| row.observed.class).collect();
     let class = classes
         .iter()

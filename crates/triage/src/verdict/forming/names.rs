@@ -145,6 +145,11 @@ impl<'a> ChargeAliases<'a> {
         name
     }
 
+    /// Returns the main id of the charge that a row names. An empty id names none.
+    pub(crate) fn main_of(&self, id: Option<&'a ProviderRef>) -> Option<&'a str> {
+        non_empty_provider_ref(id).map(|id| self.main(id))
+    }
+
     /// Merges two ids of one charge. The main id is the one that the provider lists, else the one that we store, else
     /// the first in alphabetical order.
     fn merge_ids(&mut self, one: &'a str, other: &'a str, preferred: &PreferredChargeIds<'_>) {
@@ -175,12 +180,12 @@ impl<'a> ChargeAliases<'a> {
     ) -> BTreeSet<&'a str> {
         let mut free: Vec<&SettlementMatchCandidate<'a>> = known
             .iter()
-            .filter(|one| !lines.contains_key(one.name))
+            .filter(|charge| !lines.contains_key(charge.name))
             .collect();
-        free.sort_by_key(|one| (one.at, one.name));
+        free.sort_by_key(|charge| (charge.at, charge.name));
         let mut strange: Vec<(&'a str, &SettlementLine)> = lines
             .iter()
-            .filter(|(name, _)| known.iter().all(|one| one.name != **name))
+            .filter(|(name, _)| known.iter().all(|charge| charge.name != **name))
             .map(|(name, line)| (*name, *line))
             .collect();
         strange.sort_by_key(|(name, line)| (line.at, *name));
@@ -190,11 +195,11 @@ impl<'a> ChargeAliases<'a> {
             let fitting: Vec<usize> = (0..free.len())
                 .filter(|nth| {
                     free.get(*nth)
-                        .is_some_and(|one| one.may_match_settlement_line(name, line))
+                        .is_some_and(|charge| charge.may_match_settlement_line(name, line))
                 })
                 .collect();
             let apart = |nth: &usize| {
-                let at = free.get(*nth).and_then(|one| one.at);
+                let at = free.get(*nth).and_then(|charge| charge.at);
                 at.zip(line.at)
                     .map_or(u64::MAX, |(made, at)| age(made, at).0.max(age(at, made).0))
             };
@@ -205,7 +210,7 @@ impl<'a> ChargeAliases<'a> {
             let rivals = || {
                 strange.iter().filter(|(other, line)| {
                     free.get(nearest)
-                        .is_some_and(|one| one.may_match_settlement_line(other, line))
+                        .is_some_and(|charge| charge.may_match_settlement_line(other, line))
                 })
             };
             if (fitting.len() > 1 && reduced(name))
@@ -215,14 +220,14 @@ impl<'a> ChargeAliases<'a> {
                     fitting
                         .iter()
                         .filter_map(|nth| free.get(*nth))
-                        .map(|one| one.name),
+                        .map(|charge| charge.name),
                 );
             }
-            let one = free.remove(nearest);
-            if compare_id_prefixes(one.name, name) == IdPrefixMatch::NotKnown {
-                unsure.insert(one.name);
+            let charge = free.remove(nearest);
+            if compare_id_prefixes(charge.name, name) == IdPrefixMatch::NotKnown {
+                unsure.insert(charge.name);
             }
-            self.joined.insert(name, one.name);
+            self.joined.insert(name, charge.name);
         }
         unsure
     }

@@ -1,65 +1,44 @@
 //! Decides whether one order id in several scopes stands for one order or for several.
 
-use crate::case::{Payment, SupportCase};
-use payments::ids::{OrderId, RecordId, Scope, Tenant};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// An order as one row names it.
-pub(super) struct NamedOrder<'a> {
-    pub order: &'a str,
-    pub scope: Option<&'a Scope>,
-}
+use crate::case::{Payment, SupportCase};
+use payments::ids::{OrderId, RecordId, Scope, Tenant};
 
+/// Returns each order that a row names, with the scope of that row.
 pub(super) fn named_orders<'a>(
     case: &'a SupportCase,
     payments: &[&'a Payment],
-) -> Vec<NamedOrder<'a>> {
+) -> Vec<(&'a str, Option<&'a Scope>)> {
     let mut all = Vec::new();
-    for request in case.requests.iter().flatten() {
-        if let Some(order) = &request.order {
-            all.push(NamedOrder {
-                order: order.as_str(),
-                scope: request.scope.as_ref(),
-            });
-        }
+    for row in case.requests.iter().flatten() {
+        all.push((row.order.as_ref().map(OrderId::as_str), &row.scope));
     }
-    for record in case.records.iter().flatten() {
-        if let Some(order) = &record.order {
-            all.push(NamedOrder {
-                order: order.as_str(),
-                scope: record.scope.as_ref(),
-            });
-        }
+    for row in case.records.iter().flatten() {
+        all.push((row.order.as_ref().map(OrderId::as_str), &row.scope));
     }
-    for payment in payments {
-        if let Some(order) = payment.order_name() {
-            all.push(NamedOrder {
-                order,
-                scope: payment.scope.as_ref(),
-            });
-        }
+    all.extend(payments.iter().map(|row| (row.order_name(), &row.scope)));
+    all.into_iter()
+        .filter_map(|(order, scope)| Some((order?, scope.as_ref())))
+        .collect()
+}
+
+/// Whose an order is. Rows with one order id and one owner are of one order, whatever their scopes.
+#[derive(PartialEq, Eq, Hash)]
+enum Owner<'a> {
+    Customer(&'a str),
+    /// The tenant and the buyer according to `purchases.sql`, which reads an order across scopes.
+    Stored(Option<&'a Tenant>, Option<u32>),
+}
+
+fn owners_of<'a>(case: &SupportCase, row: &'a Payment) -> Vec<Owner<'a>> {
+    let mut all = Vec::from_iter(row.customer.as_deref().map(Owner::Customer));
+    // Bundles of earlier releases were not read across scopes.
+    if case.other_scope_payments.is_some() && !row.orderless && !row.lacks_books {
+        let stored = &row.stored;
+        all.push(Owner::Stored(stored.tenant.as_ref(), stored.books.buyer));
     }
     all
-}
-
-/// Whose an order is according to `purchases.sql`, which reads it across scopes.
-#[derive(PartialEq, Eq, Hash)]
-struct StoredOwner<'a> {
-    tenant: Option<&'a Tenant>,
-    buyer: Option<u32>,
-}
-
-impl<'a> StoredOwner<'a> {
-    fn of(case: &SupportCase, row: &'a Payment) -> Option<Self> {
-        // Bundles of earlier releases were not read across scopes.
-        if case.other_scope_payments.is_none() || row.orderless || row.lacks_books {
-            return None;
-        }
-        Some(Self {
-            tenant: row.stored.tenant.as_ref(),
-            buyer: row.stored.books.buyer,
-        })
-    }
 }
 
 /// Returns the scope that each order belongs to. A row without a scope gets its order's only scope,
@@ -69,46 +48,27 @@ pub(super) fn resolve_order_scopes<'a>(
     payments: &[&'a Payment],
 ) -> HashMap<(&'a str, Option<&'a str>), Option<&'a str>> {
     let mut scopes: BTreeMap<&str, BTreeSet<Option<&str>>> = BTreeMap::new();
-    let mut customers: HashMap<(&str, &str), BTreeSet<&str>> = HashMap::new();
-    let mut stored_orders: HashMap<(&str, StoredOwner<'a>), BTreeSet<&str>> = HashMap::new();
-    for NamedOrder { order, scope } in named_orders(case, payments) {
-        scopes
-            .entry(order)
-            .or_default()
-            .insert(scope.map(Scope::as_str));
-    }
-    for row in payments {
-        if let (Some(order), Some(customer), Some(scope)) =
-            (row.order_name(), &row.customer, &row.scope)
-        {
-            customers
-                .entry((order, customer.as_str()))
-                .or_default()
-                .insert(scope.as_str());
-        }
-        if let (Some(order), Some(owner), Some(scope)) =
-            (row.order_name(), StoredOwner::of(case, row), &row.scope)
-        {
-            stored_orders
-                .entry((order, owner))
-                .or_default()
-                .insert(scope.as_str());
-        }
+    for (order, scope) in named_orders(case, payments) {
+        let known = scopes.entry(order).or_default();
+        known.insert(scope.map(Scope::as_str));
     }
     let mut homes = HashMap::new();
     for (order, scopes) in scopes {
-        let known: Vec<&str> = scopes.iter().copied().flatten().collect();
-        if let ([only], true) = (known.as_slice(), scopes.contains(&None)) {
-            homes.insert((order, None), Some(*only));
+        if let [None, only] = Vec::from_iter(scopes).as_slice() {
+            homes.insert((order, None), *only);
         }
     }
-    let of_customers = customers
-        .into_iter()
-        .map(|((order, _), scopes)| (order, scopes));
-    let of_owners = stored_orders
-        .into_iter()
-        .map(|((order, _), scopes)| (order, scopes));
-    for (order, scopes) in of_customers.chain(of_owners) {
+    let mut owned: HashMap<(&str, Owner<'a>), BTreeSet<&str>> = HashMap::new();
+    for row in payments {
+        let (Some(order), Some(scope)) = (row.order_name(), &row.scope) else {
+            continue;
+        };
+        for owner in owners_of(case, row) {
+            let known = owned.entry((order, owner)).or_default();
+            known.insert(scope.as_str());
+        }
+    }
+    for ((order, _), scopes) in owned {
         let first = scopes.first().copied();
         for scope in scopes {
             homes

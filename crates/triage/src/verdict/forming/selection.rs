@@ -14,7 +14,7 @@ pub(crate) enum SelectedCasePurchases<'a, 'b> {
 /// order, key, payment, charge and customer ids, and then other spellings of an order id. A request that names no id
 /// covers all purchases.
 pub(crate) fn select_purchases_named_in_case<'a, 'b>(
-    case_facts: &'b EvidenceByPurchase<'a>,
+    evidence: &'b EvidenceByPurchase<'a>,
 ) -> SelectedCasePurchases<'a, 'b> {
     let real = |purchase: &&Purchase<'_>| {
         !purchase.charges.is_empty()
@@ -23,17 +23,17 @@ pub(crate) fn select_purchases_named_in_case<'a, 'b>(
             || !purchase.records.is_empty()
             || purchase.may_have_unrecorded_charge()
     };
-    let all = || case_facts.purchases.iter().filter(real);
+    let all = || evidence.purchases.iter().filter(real);
     let found: Vec<&Purchase<'_>> = all()
         .filter(|purchase| {
-            case_facts
+            evidence
                 .case
                 .found
                 .iter()
                 .any(|id| purchase.keys.contains(id))
         })
         .collect();
-    if !case_facts.case.found.is_empty() {
+    if !evidence.case.found.is_empty() {
         // All rows were read for the found records, so use them all if none has one of their keys.
         return SelectedCasePurchases::Purchases(if found.is_empty() {
             all().collect()
@@ -41,7 +41,7 @@ pub(crate) fn select_purchases_named_in_case<'a, 'b>(
             found
         });
     }
-    let asked = case_facts.case.asked.as_deref().unwrap_or_default();
+    let asked = evidence.case.asked.as_deref().unwrap_or_default();
     let mut ids = extract_possible_ids(asked);
     // "An order 12 hours ago" names no order.
     let order = extract_order_from_support_question(asked).filter(|word| {
@@ -50,12 +50,12 @@ pub(crate) fn select_purchases_named_in_case<'a, 'b>(
             || ids.iter().any(|id| id == number || id == word)
     });
     ids.extend(order.map(str::to_owned));
-    let exact: Vec<&Purchase<'_>> = case_facts
+    let exact: Vec<&Purchase<'_>> = evidence
         .purchases
         .iter()
         .filter(|purchase| {
             ids.iter()
-                .any(|id| id_refers_to_purchase(case_facts, purchase, id))
+                .any(|id| id_refers_to_purchase(evidence, purchase, id))
         })
         .collect();
     if !exact.is_empty() {
@@ -103,7 +103,7 @@ fn extract_order_from_support_question(asked: &str) -> Option<&str> {
 }
 
 fn id_refers_to_purchase(
-    case_facts: &EvidenceByPurchase<'_>,
+    evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
     id: &str,
 ) -> bool {
@@ -111,7 +111,7 @@ fn id_refers_to_purchase(
         || purchase.order_code.is_some_and(|code| code.as_str() == id)
         || purchase.keys.iter().any(|key| key.key.as_str() == id)
         || purchase
-            .charge_by_provider_id(case_facts.names.main(id))
+            .charge_by_provider_id(evidence.names.main(id))
             .is_some()
         || purchase.payments.iter().any(|payment| {
             payment.id().is_some_and(|known| known.as_str() == id)

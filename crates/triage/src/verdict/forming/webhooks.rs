@@ -1,100 +1,73 @@
 //! Finds the charge that each of the provider's events is about. `events` then applies them to it.
 
-use super::charge_state::{ChargeStateSource, Contradiction, MergedCharge};
-use super::events;
-use super::names::{ChargeAliases, IdPrefixMatch, compare_id_prefixes, non_empty_provider_ref};
-use crate::case::{SupportCase, Webhook};
-use payments::evidence::reported::{ChargeChangeKind, charge_change_from_webhook_name};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// Applies the provider's events to the charges. An event may use an id of its own, such as a refund's. If there is
-/// only one charge, the event applies to that charge.
-pub(super) fn apply_webhook_events<'a>(
+use super::charge_state::{ChargeStateSource, Contradiction, MergedCharge};
+use super::events;
+use super::names::{ChargeAliases, IdPrefixMatch, compare_id_prefixes};
+use crate::case::{Payment, SupportCase, Webhook};
+use payments::evidence::reported::ChargeChangeKind;
+
+pub(super) fn apply<'a>(
     case: &'a SupportCase,
     names: &ChargeAliases<'a>,
     all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
     contradictions: &mut Vec<Contradiction>,
     loose_events: &mut Vec<&'a Webhook>,
 ) {
-    let ours: BTreeSet<&str> = case
-        .payments
-        .iter()
-        .flatten()
-        .filter_map(|row| non_empty_provider_ref(row.provider_ref()))
-        .chain(
-            case.records
-                .iter()
-                .flatten()
-                .filter_map(|row| non_empty_provider_ref(row.provider_ref.as_ref())),
-        )
-        .map(|name| names.main(name))
-        .collect();
-    let mut events: HashMap<&'a str, Vec<&'a Webhook>> = HashMap::new();
-    let mut reported: Vec<(Option<ChargeChangeKind>, &'a Webhook)> = case
-        .webhooks
-        .iter()
-        .flatten()
-        .map(|event| {
-            (
-                event
-                    .kind
-                    .as_deref()
-                    .and_then(charge_change_from_webhook_name),
-                event,
-            )
-        })
-        .collect();
-    // Process captures first, so that later events find their charge.
-    reported.sort_by_key(|(says, event)| {
-        (
-            *says != Some(ChargeChangeKind::Taken),
-            event.at,
-            &event.event,
-        )
+    let payments = case.payments.iter().flatten().map(Payment::provider_ref);
+    let records = case.records.iter().flatten();
+    let stored = payments.chain(records.map(|row| row.provider_ref.as_ref()));
+    let ours: BTreeSet<&str> = stored.filter_map(|id| names.main_of(id)).collect();
+
+    // Captures come first, so that later events find their charge.
+    let mut webhooks: Vec<_> = case.webhooks.iter().flatten().collect();
+    webhooks.sort_by_cached_key(|&event| {
+        let is_capture = events::change_of(event) == Some(ChargeChangeKind::Taken);
+        (!is_capture, event.at, &event.event)
     });
-    for (says, event) in reported {
-        let Some(mut name) =
-            non_empty_provider_ref(event.provider_ref.as_ref()).map(|name| names.main(name))
-        else {
+    let mut events: HashMap<&'a str, Vec<&'a Webhook>> = HashMap::new();
+    for event in webhooks {
+        let Some(name) = names.main_of(event.provider_ref.as_ref()) else {
             continue;
         };
-        if !all.contains_key(name) {
-            let only = all.keys().next().copied().filter(|_| all.len() == 1);
-            match (says, only) {
-                (Some(ChargeChangeKind::Taken), _)
-                    if ours.contains(name)
-                        || (ours.is_empty() && !has_id_with_other_prefix(all, name)) =>
-                {
-                    let seen = MergedCharge::new(name, ChargeStateSource::Reported, event.at)
-                        .with_amount(event.amount, event.currency.as_deref());
-                    all.insert(name, seen);
-                }
-                (Some(ChargeChangeKind::Taken) | None, _) => continue,
-                // Two ids with the same prefix are different charges.
-                (Some(_), _)
-                    if !all.is_empty()
-                        && all.keys().all(|known| {
-                            compare_id_prefixes(known, name) == IdPrefixMatch::Same
-                        }) =>
-                {
-                    continue;
-                }
-                (Some(_), Some(only)) => {
-                    name = only;
-                    if let Some(seen) = all.get_mut(name) {
-                        seen.warning = Some(
-                            "a provider event names a charge by another id, which is most \
-                             likely the same charge",
-                        );
-                    }
-                }
-                (Some(_), None) => {
-                    loose_events.push(event);
-                    continue;
-                }
-            }
+        if all.contains_key(name) {
+            events.entry(name).or_default().push(event);
+            continue;
         }
-        events.entry(name).or_default().push(event);
+        let Some(change) = events::change_of(event) else {
+            continue;
+        };
+        let mut prefixes = all.keys().map(|known| compare_id_prefixes(known, name));
+        if change == ChargeChangeKind::Taken {
+            // Ids with different prefixes may name one charge, as `ch_1` and `pi_1` can, which must not count twice.
+            let is_new = ours.contains(name)
+                || (ours.is_empty() && prefixes.all(|prefix| prefix != IdPrefixMatch::Different));
+            if is_new {
+                let seen = MergedCharge::new(name, ChargeStateSource::Reported, event.at);
+                all.insert(
+                    name,
+                    seen.with_amount(event.amount, event.currency.as_deref()),
+                );
+                events.entry(name).or_default().push(event);
+            }
+            continue;
+        }
+        // Two ids with the same prefix are different charges.
+        if !all.is_empty() && prefixes.all(|prefix| prefix == IdPrefixMatch::Same) {
+            continue;
+        }
+        // An event may use an id of its own, such as a refund's. Only a single charge leaves no choice.
+        if all.len() == 1
+            && let Some((only, seen)) = all.iter_mut().next()
+        {
+            seen.warning = Some(
+                "a provider event names a charge by another id, which is most likely the same charge",
+            );
+            events.entry(only).or_default().push(event);
+        } else {
+            loose_events.push(event);
+        }
     }
     for (name, seen) in all {
         if let Some(events) = events.get_mut(name) {
@@ -103,15 +76,8 @@ pub(super) fn apply_webhook_events<'a>(
                 seen.source = ChargeStateSource::Reported;
             }
             if let Some(what) = events::apply_charge_events(seen, events) {
-                contradictions.push(Contradiction::about_charge_or_payment(name, what));
+                contradictions.push(Contradiction::about(name, what));
             }
         }
     }
-}
-
-/// Whether a known charge has an id whose prefix differs from that of the id `name`. Both ids may then identify the
-/// same charge, as `ch_1` and `pi_1` can.
-fn has_id_with_other_prefix(all: &BTreeMap<&str, MergedCharge<'_>>, name: &str) -> bool {
-    all.keys()
-        .any(|known| compare_id_prefixes(known, name) == IdPrefixMatch::Different)
 }

@@ -1,8 +1,8 @@
 //! Adds the provider's caveats to a verdict, and lowers its confidence where they matter.
 
 use super::remark::Remark;
+use crate::verdict::DoubleChargeVerdict;
 use crate::verdict::conclude::Ticket;
-use crate::verdict::{Confidence, DoubleChargeVerdict};
 use payments::evidence::ChargeStatusClass;
 use payments::next_step::NextStep;
 
@@ -13,7 +13,7 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         DoubleChargeVerdict::PaidNotRecorded | DoubleChargeVerdict::ChargedTwice
     );
     let mut all = Vec::new();
-    for seen in ticket.purchase.charges.iter().map(|one| &one.seen) {
+    for seen in ticket.purchase.charges.iter().map(|charge| &charge.seen) {
         let details = &seen.charge.details;
         let caveats = details.caveats.iter().map(Remark::detail);
         let was_reversed_by_provider = seen.status().has_ever_moved_money()
@@ -23,11 +23,10 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         if seen.charge.holds_money() {
             all.extend(caveats);
             let is_hidden = claims_money && !details.refund_visibility.is_shown();
-            all.extend(is_hidden.then(|| Remark::silent().at_most(Confidence::Medium)));
+            all.extend(is_hidden.then(|| Remark::silent().unsure()));
         } else if was_reversed_by_provider {
             // The merchant may still have a part of such a charge.
-            let to_check =
-                |remark: Remark| remark.needs(NextStep::Escalate).at_most(Confidence::Medium);
+            let to_check = |remark: Remark| remark.needs(NextStep::Escalate).unsure();
             all.extend(caveats.map(to_check));
         }
     }

@@ -9,15 +9,15 @@ use payments::payment::PaymentStatus;
 
 /// Returns the contradictions that affect a purchase.
 pub(crate) fn find_contradictions(
-    case_facts: &EvidenceByPurchase<'_>,
+    evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
 ) -> Vec<String> {
     let paid = purchase
         .payments
         .iter()
         .filter(|row| row.status == Some(PaymentStatus::Succeeded));
-    let mut all = contradictions_between_rows(case_facts, purchase);
-    if purchase.unrefunded_charges().next().is_some() {
+    let mut all = contradictions_between_rows(evidence, purchase);
+    if purchase.has_money() {
         for (row, of) in purchase
             .claims
             .iter()
@@ -35,8 +35,8 @@ pub(crate) fn find_contradictions(
         let Some(of) = row.provider_ref() else {
             continue;
         };
-        match purchase.charge_by_provider_id(case_facts.names.main(of.as_str())) {
-            None if case_facts.case.charges.is_some()
+        match purchase.charge_by_provider_id(evidence.names.main(of.as_str())) {
+            None if evidence.case.charges.is_some()
                 && purchase
                     .claims
                     .iter()
@@ -47,7 +47,7 @@ pub(crate) fn find_contradictions(
                      does not list"
                 ));
             }
-            Some(charge) if findings::paid_row_without_capture(case_facts, charge).is_some() => {}
+            Some(charge) if findings::paid_row_without_capture(evidence, charge).is_some() => {}
             Some(charge) => match charge.seen.status() {
                 ChargeStatusClass::Succeeded
                 | ChargeStatusClass::Refunding
@@ -76,10 +76,10 @@ pub(crate) fn find_contradictions(
 
 /// Returns those contradictions among the support case's evidence rows that affect this purchase's charges or payments.
 fn contradictions_between_rows(
-    case_facts: &EvidenceByPurchase<'_>,
+    evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
 ) -> Vec<String> {
-    if case_facts.contradictions.is_empty() {
+    if evidence.contradictions.is_empty() {
         return Vec::new();
     }
     let ids: BTreeSet<&str> = purchase
@@ -89,11 +89,11 @@ fn contradictions_between_rows(
         .collect();
     let touches =
         |about: &str| purchase.charge_by_provider_id(about).is_some() || ids.contains(about);
-    let all = case_facts
+    let all = evidence
         .contradictions
         .iter()
-        .filter(|one| one.about.as_deref().is_none_or(touches));
-    all.map(|one| one.what.clone()).take(12).collect()
+        .filter(|found| found.about.as_deref().is_none_or(touches));
+    all.map(|found| found.what.clone()).take(12).collect()
 }
 
 /// Describes a charge whose amount or currency differs from its payment's.

@@ -19,59 +19,45 @@ use payments::time::{Seconds, age, format_time_of_day, format_timestamp};
 /// Two equal refunds this close together may be one request that was sent twice.
 const DUPLICATE_REFUND_WINDOW: Seconds = Seconds(600);
 
-/// Whether a provider lookup that passed calibration saw the charge after the payment row last changed. The provider's
-/// state then takes precedence, and a row that differs is reported as a mismatch instead of as contradictory evidence.
-fn is_provider_state_newer_than_row(
-    case_facts: &EvidenceByPurchase<'_>,
-    charge: &LinkedCharge<'_>,
-    row: &Payment,
-) -> bool {
-    let changed_at = row.changed_at().or(row.created_at());
-    case_facts.case.calibration.is_some()
-        && charge.seen.source == ChargeStateSource::Provider
-        && (charge.seen.asked_at.zip(changed_at)).is_none_or(|(asked, changed)| asked >= changed)
-}
-
-/// The payment row of a charge, if that row says paid although the charge has taken no money.
+/// Returns the payment row of a charge, if that row says paid although the charge has taken no money.
 pub(crate) fn paid_row_without_capture<'a>(
-    case_facts: &EvidenceByPurchase<'_>,
+    evidence: &EvidenceByPurchase<'_>,
     charge: &LinkedCharge<'a>,
 ) -> Option<&'a Payment> {
-    charge.payment.filter(|row| {
-        row.status == Some(PaymentStatus::Succeeded)
-            && !charge.seen.status().has_ever_moved_money()
-            && charge.seen.status() != ChargeStatusClass::Settled
-            && is_provider_state_newer_than_row(case_facts, charge, row)
-    })
+    let (row, seen) = (charge.payment?, &charge.seen);
+    if row.status != Some(PaymentStatus::Succeeded) {
+        return None;
+    }
+    // A settled payment was paid without a charge, as by a bank transfer.
+    if seen.status().has_ever_moved_money() || seen.status() == ChargeStatusClass::Settled {
+        return None;
+    }
+    // Only a calibrated lookup after the row's last change outweighs the row. Otherwise either may be right.
+    if evidence.case.calibration.is_none() || seen.source != ChargeStateSource::Provider {
+        return None;
+    }
+    let times = seen.asked_at.zip(row.changed_at().or(row.created_at()));
+    times
+        .is_none_or(|(asked, changed)| asked >= changed)
+        .then_some(row)
 }
 
 pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
-    let Ticket {
-        evidence,
-        purchase,
-        balance,
-        ..
-    } = ticket;
-    let discrepancies = balance.discrepancies.iter();
-    let mut all: Vec<Remark> = discrepancies
-        .filter_map(|one| explain(ticket, one))
-        .collect();
-    all.extend(
-        balance
-            .open_ends
-            .iter()
-            .filter_map(|end| explain_open_end(ticket, *end)),
-    );
-    for (charge, entry) in purchase.charges.iter().zip(&balance.entries) {
+    let (evidence, balance) = (ticket.evidence, ticket.balance);
+    let mut all = Vec::new();
+    for discrepancy in &balance.discrepancies {
+        all.extend(explain(ticket, discrepancy));
+    }
+    for end in &balance.open_ends {
+        all.extend(explain_open_end(ticket, *end));
+    }
+    for (charge, entry) in ticket.purchase.entries() {
         if let Some(row) = paid_row_without_capture(evidence, charge) {
             all.push(paid_without_capture(&charge.seen.charge, row));
         } else if evidence.case.calibration.is_some() && charge.seen.awaits_customer() {
             let decides = ticket.verdict == DoubleChargeVerdict::InDoubt;
             let place = if decides { Place::Lead } else { Place::Detail };
-            all.push(Remark::at(
-                place,
-                describe_charge_still_open_for_payment(&charge.seen.charge),
-            ));
+            all.push(Remark::at(place, describe_payable(&charge.seen.charge)));
         }
         if entry.role == Role::Verification {
             let text = format!(
@@ -79,11 +65,7 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
                  double charge, but it was not refunded.",
                 charge.seen.name
             );
-            all.push(
-                Remark::detail(text)
-                    .needs(NextStep::Escalate)
-                    .at_most(Confidence::Medium),
-            );
+            all.push(Remark::detail(text).needs(NextStep::Escalate).unsure());
         }
         all.extend(charge_details(&charge.seen.charge));
     }
@@ -92,17 +74,8 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
 
 fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> {
     let said = Remark::lead(sentence(&discrepancy.detail));
-    let charge = discrepancy
-        .entry
-        .and_then(|index| ticket.purchase.charges.get(index));
+    let charge = charge_of(ticket, discrepancy);
     let has_no_money = ticket.balance.charged == Charged::Never;
-    let not_shown = || {
-        let text = format!(
-            "Charge {} was refunded, but our database does not show that.",
-            charge?.seen.name
-        );
-        Some(Remark::lead(text).at_most(Confidence::Medium))
-    };
     Some(match discrepancy.kind {
         FindingKind::OtherAmount => match charge.and_then(contradictions::describe_amount_mismatch)
         {
@@ -115,12 +88,10 @@ fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> 
             said.needs(NextStep::Escalate)
         }
         FindingKind::NotRefunded | FindingKind::OtherCharge => said.needs(NextStep::Escalate),
-        FindingKind::Refunded => not_shown()?
-            .needs(NextStep::Escalate)
-            .only_about(unbooked_refund(ticket)),
-        FindingKind::RefundedStillOpen if has_no_money => not_shown()?
-            .needs(ticket.person_unless_resumable())
-            .only_about(unbooked_refund(ticket)),
+        FindingKind::Refunded => refund_not_shown(ticket, charge?).needs(NextStep::Escalate),
+        FindingKind::RefundedStillOpen if has_no_money => {
+            refund_not_shown(ticket, charge?).needs(ticket.person_unless_resumable())
+        }
         FindingKind::HoldLapsed => Remark::lead(format!(
             "The hold for {} has lapsed or was released, but the order is placed and nothing pays \
              for it. Someone has to collect the money or cancel the order.",
@@ -145,103 +116,78 @@ fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> 
     })
 }
 
+fn charge_of<'t, 'a>(ticket: Ticket<'t, 'a>, found: &Discrepancy) -> Option<&'t LinkedCharge<'a>> {
+    ticket.purchase.charges.get(found.entry?)
+}
+
+fn refund_not_shown(ticket: Ticket<'_, '_>, charge: &LinkedCharge<'_>) -> Remark {
+    let name = &charge.seen.name;
+    let text = format!("Charge {name} was refunded, but our database does not show that.");
+    let remark = Remark::lead(text).unsure();
+    remark.only_about(unbooked_refund(ticket))
+}
+
 /// Returns the loose end of a purchase whose rows differ from the provider only by refunds of whole charges.
 pub(crate) fn unbooked_refund(ticket: Ticket<'_, '_>) -> Option<LooseEnd> {
-    let is_whole_refund = |one: &Discrepancy| {
-        let charge = one
-            .entry
-            .and_then(|index| ticket.purchase.charges.get(index));
-        matches!(
-            one.kind,
-            FindingKind::Refunded | FindingKind::RefundedStillOpen
-        ) && charge.is_some_and(|LinkedCharge { seen, .. }| {
-            // A reversal without a refunded amount may be a released hold or a bounced debit.
-            seen.source == ChargeStateSource::Provider
-                && seen.charge.is_fully_refunded()
-                && seen.charge.money.refunded.is_some_and(|minor| minor > 0)
-                && seen.charge.money.captured != Some(0)
-        })
-    };
     let all = &ticket.balance.discrepancies;
-    (!all.is_empty() && all.iter().all(is_whole_refund)).then_some(LooseEnd::UnbookedRefund)
+    for found in all {
+        let is_refund =
+            [FindingKind::Refunded, FindingKind::RefundedStillOpen].contains(&found.kind);
+        let seen = &charge_of(ticket, found)?.seen;
+        // A reversal without a refunded amount may be a released hold or a bounced debit.
+        let is_whole = seen.charge.is_fully_refunded()
+            && seen.charge.money.refunded.is_some_and(|minor| minor > 0)
+            && seen.charge.money.captured != Some(0);
+        if !is_refund || !is_whole || seen.source != ChargeStateSource::Provider {
+            return None;
+        }
+    }
+    (!all.is_empty()).then_some(LooseEnd::UnbookedRefund)
 }
 
 fn explain_open_end(ticket: Ticket<'_, '_>, end: OpenEnd) -> Option<Remark> {
-    match end {
-        OpenEnd::BookedRefund(due) => {
-            let text = format!(
-                "Our database shows a refund that the provider does not have yet. Check again at {}.",
-                format_time_of_day(due)
-            );
-            Some(
-                Remark::lead(text)
-                    .needs(NextStep::Wait)
-                    .at_most(Confidence::Medium),
-            )
-        }
-        OpenEnd::Attempt(_) | OpenEnd::Unclosed(_)
-            if ticket.found == DoubleChargeVerdict::NotCharged =>
-        {
-            // An attempt with an unknown outcome may still turn into a charge.
-            let has_ended = matches!(end, OpenEnd::Unclosed(_));
-            Some(
-                Remark::silent()
-                    .needs(ticket.person_unless_resumable())
-                    .at_most(Confidence::Medium)
-                    .only_about(unbooked_refund(ticket).filter(|_| has_ended)),
-            )
-        }
-        OpenEnd::Refund(_)
-        | OpenEnd::Processing(_)
-        | OpenEnd::Hold(_)
-        | OpenEnd::PlacedHold(_)
-        | OpenEnd::Checkout(_)
-        | OpenEnd::AbandonedCheckout(_)
-        | OpenEnd::OrderUpdate(_)
-        | OpenEnd::Worker(_)
-        | OpenEnd::Attempt(_)
-        | OpenEnd::Unclosed(_) => None,
+    if let OpenEnd::BookedRefund(due) = end {
+        let text = format!(
+            "Our database shows a refund that the provider does not have yet. Check again at {}.",
+            format_time_of_day(due)
+        );
+        return Some(Remark::lead(text).needs(NextStep::Wait).unsure());
     }
+    let is_open_row = matches!(end, OpenEnd::Attempt(_) | OpenEnd::Unclosed(_));
+    if !is_open_row || ticket.found != DoubleChargeVerdict::NotCharged {
+        return None;
+    }
+    let remark = Remark::silent().needs(ticket.person_unless_resumable());
+    // An attempt with an unknown outcome may still turn into a charge, so it is more than a loose end.
+    if matches!(end, OpenEnd::Attempt(_)) {
+        return Some(remark.unsure());
+    }
+    Some(remark.unsure().only_about(unbooked_refund(ticket)))
 }
 
 fn paid_without_capture(charge: &ObservedCharge, row: &Payment) -> Remark {
     let name = &charge.provider_ref;
-    let reason = charge
-        .details
-        .declined_because
-        .as_ref()
-        .map(|why| format!(" ({why})"));
-    let reason = reason.unwrap_or_default();
-    let (finding, need) = if charge.status() == ChargeStatusClass::Authorised {
-        (
-            format!("{name} is only an authorisation hold. Nothing was captured"),
-            NextStep::Escalate,
-        )
+    let mut need = NextStep::Escalate;
+    let finding = if charge.status() == ChargeStatusClass::Authorised {
+        format!("{name} is only an authorisation hold. Nothing was captured")
     } else if charge.is_declined() {
-        let finding = format!(
-            "no money was received: {name} failed, bounced or expired{reason}. The order is \
-             not paid"
-        );
-        (finding, NextStep::Escalate)
+        let reason = charge.details.declined_because.as_ref();
+        let reason = reason.map(|why| format!(" ({why})")).unwrap_or_default();
+        format!(
+            "no money was received: {name} failed, bounced or expired{reason}. The order is not paid"
+        )
     } else if charge.is_unpaid() {
-        (
-            format!("the customer never completed {name}. No money was received"),
-            NextStep::Escalate,
-        )
+        format!("the customer never completed {name}. No money was received")
     } else {
-        (
-            format!("the provider is still processing {name}, and it can still fail"),
-            NextStep::Wait,
-        )
+        need = NextStep::Wait;
+        format!("the provider is still processing {name}, and it can still fail")
     };
     let payment = row.id_for_display();
-    Remark::lead(format!(
-        "Our database says that payment {payment} is paid, but {finding}."
-    ))
-    .needs(need)
+    let text = format!("Our database says that payment {payment} is paid, but {finding}.");
+    Remark::lead(text).needs(need)
 }
 
-fn describe_charge_still_open_for_payment(charge: &ObservedCharge) -> String {
+fn describe_payable(charge: &ObservedCharge) -> String {
     let state = charge.details.declined_because.as_ref().map_or_else(
         || "has not been paid so far".to_owned(),
         |why| format!("was declined ({why})"),
@@ -255,8 +201,8 @@ fn describe_charge_still_open_for_payment(charge: &ObservedCharge) -> String {
 fn charge_details(charge: &ObservedCharge) -> Vec<Remark> {
     let (name, details) = (&charge.provider_ref, &charge.details);
     let mut all = Vec::new();
-    if let (ChargeStatusClass::Authorised, Some(expiry)) =
-        (charge.status(), details.hold_expires_at)
+    if charge.status() == ChargeStatusClass::Authorised
+        && let Some(expiry) = details.hold_expires_at
     {
         all.push(Remark::detail(format!(
             "The authorisation hold {name} expires at {}. After that it cannot be captured.",
@@ -268,16 +214,13 @@ fn charge_details(charge: &ObservedCharge) -> Vec<Remark> {
             "The customer disputed {name}, and the dispute was won, so we keep the money."
         )));
     }
-    all.extend(
-        details
-            .refunds
-            .iter()
-            .map(|refund| Remark::detail(describe_refund(charge, refund))),
-    );
-    let (failed, made): (Vec<&Refund>, Vec<&Refund>) = details
-        .refunds
-        .iter()
-        .partition(|refund| refund.state == RefundState::Failed);
+    for refund in &details.refunds {
+        all.push(Remark::detail(describe_refund(charge, refund)));
+    }
+    let refunds = details.refunds.iter();
+    let (failed, made): (Vec<&Refund>, Vec<&Refund>) =
+        refunds.partition(|refund| refund.state == RefundState::Failed);
+    // The customer is still owed a refund that failed and was not made again.
     let was_made_again = |failed: &&Refund| made.iter().any(|other| other.amount == failed.amount);
     if charge.holds_money() && !failed.iter().all(was_made_again) {
         all.push(Remark::silent().needs(NextStep::Escalate));

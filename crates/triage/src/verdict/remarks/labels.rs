@@ -10,8 +10,8 @@ use payments::evidence::ChargeStatusClass;
 const MAX_DESCRIBED_ROWS: usize = 12;
 
 /// Describes a charge, its state, and the payment or key that it belongs to.
-pub(crate) fn describe_charge(one: &LinkedCharge<'_>) -> String {
-    let seen = &one.seen;
+pub(crate) fn describe_charge(linked: &LinkedCharge<'_>) -> String {
+    let seen = &linked.seen;
     let charge = &seen.charge;
     let amount = (charge.captured_or_requested()).map_or_else(
         || "an unknown amount".to_owned(),
@@ -42,11 +42,11 @@ pub(crate) fn describe_charge(one: &LinkedCharge<'_>) -> String {
         ChargeStateSource::Reported => "the provider's report or event",
         ChargeStateSource::Database => "our database only",
     };
-    let belongs = one
+    let belongs = linked
         .payment_in_any_scope()
         .and_then(|payment| payment.id())
         .map(|id| format!("payment {id}; "))
-        .or_else(|| one.idempotency_key().map(|key| format!("key {key}; ")))
+        .or_else(|| linked.idempotency_key().map(|key| format!("key {key}; ")))
         .unwrap_or_default();
     format!(
         "Charge {} of {amount} at {} {became} ({belongs}source: {says}).",

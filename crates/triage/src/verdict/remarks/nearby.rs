@@ -19,7 +19,7 @@ pub(crate) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> 
         !rows.any(|row| row.purchase_id() == nearby.payment.purchase_id())
     });
     orders.sort_by_key(|nearby| (nearby.payment.purchase_id(), nearby.payment.created_at));
-    orders.dedup_by(|one, other| one.payment.purchase_id() == other.payment.purchase_id());
+    orders.dedup_by(|order, other| order.payment.purchase_id() == other.payment.purchase_id());
     let mut all = Vec::new();
     for nearby in orders {
         let row = &nearby.payment;
@@ -81,7 +81,7 @@ pub(crate) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> 
         all.push(match need.filter(|_| is_all_clear) {
             Some(need) => Remark::lead(sentence)
                 .needs(need)
-                .at_most(Confidence::Medium)
+                .unsure()
                 .only_about((is_separate && is_charged_once).then_some(LooseEnd::RepeatedOrder)),
             None => Remark::detail(sentence),
         });

@@ -13,7 +13,7 @@ type StatementNotePredicate = fn(&EvidenceByPurchase<'_>, &Purchase<'_>) -> bool
 /// Returns the note that best explains a second line on the bank statement of a customer who was charged once. Notes
 /// about money that moved take precedence.
 pub(crate) fn find_bank_statement_note(
-    case_facts: &EvidenceByPurchase<'_>,
+    evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
 ) -> Option<ChargedOnceNote> {
     let rules: [(ChargedOnceNote, StatementNotePredicate); 5] = [
@@ -28,7 +28,7 @@ pub(crate) fn find_bank_statement_note(
     ];
     rules
         .into_iter()
-        .find(|(_, holds)| holds(case_facts, purchase))
+        .find(|(_, holds)| holds(evidence, purchase))
         .map(|(note, _)| note)
 }
 
@@ -50,12 +50,12 @@ fn has_uncaptured_hold(_: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> b
         .any(|charge| charge.seen.status() == ChargeStatusClass::Authorised)
 }
 
-fn was_webhook_applied_twice(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
-    let hooks = case_facts.case.webhooks.as_deref().unwrap_or_default();
+fn was_webhook_applied_twice(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
+    let hooks = evidence.case.webhooks.as_deref().unwrap_or_default();
     let ours = hooks.iter().filter(|hook| {
         hook.provider_ref.as_ref().is_none_or(|of| {
             purchase
-                .charge_by_provider_id(case_facts.names.main(of.as_str()))
+                .charge_by_provider_id(evidence.names.main(of.as_str()))
                 .is_some()
         })
     });
@@ -74,7 +74,7 @@ fn was_webhook_applied_twice(case_facts: &EvidenceByPurchase<'_>, purchase: &Pur
     applied.values().any(|times| *times > 1)
 }
 
-fn has_declined_attempt(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
+fn has_declined_attempt(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
     let refused = purchase
         .charges
         .iter()
@@ -82,24 +82,24 @@ fn has_declined_attempt(case_facts: &EvidenceByPurchase<'_>, purchase: &Purchase
     refused
         || purchase.payments.iter().any(|row| {
             row.status == Some(PaymentStatus::Failed)
-                && !was_marked_failed_by_timeout(case_facts, row)
+                && !was_marked_failed_by_timeout(evidence, row)
         })
 }
 
 /// Whether an attempt without a charge was marked failed after a timeout, and not after a decline.
 pub(crate) fn has_timed_out_attempt(
-    case_facts: &EvidenceByPurchase<'_>,
+    evidence: &EvidenceByPurchase<'_>,
     purchase: &Purchase<'_>,
 ) -> bool {
     purchase.payments.iter().any(|row| {
-        purchase.charge_for_payment(row).is_none() && was_marked_failed_by_timeout(case_facts, row)
+        purchase.charge_for_payment(row).is_none() && was_marked_failed_by_timeout(evidence, row)
     })
 }
 
-fn was_marked_failed_by_timeout(case_facts: &EvidenceByPurchase<'_>, row: &Payment) -> bool {
+fn was_marked_failed_by_timeout(evidence: &EvidenceByPurchase<'_>, row: &Payment) -> bool {
     let changes = row
         .id()
-        .and_then(|id| case_facts.transitions.get(id.as_str()));
+        .and_then(|id| evidence.transitions.get(id.as_str()));
     let last = changes.and_then(|all| {
         all.iter()
             .rfind(|change| change.to == Some(PaymentStatus::Failed))

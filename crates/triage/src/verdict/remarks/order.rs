@@ -1,9 +1,9 @@
 //! Says what became of an order that is not paid although its payment has succeeded.
 
 use super::remark::Remark;
-use crate::case::{OrderStateAfterSuccessfulPayment, Payment};
+use crate::case::{OrderStateAfterSuccessfulPayment as OrderState, Payment};
+use crate::verdict::DoubleChargeVerdict;
 use crate::verdict::conclude::Ticket;
-use crate::verdict::{Confidence, DoubleChargeVerdict};
 use payments::balance::{OpenEnd, Role};
 use payments::evidence::ChargeStatusClass;
 use payments::finding::FindingKind;
@@ -11,102 +11,100 @@ use payments::next_step::NextStep;
 use payments::time::format_time_of_day;
 
 pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
-    let Ticket {
-        purchase, balance, ..
-    } = ticket;
-    let rows = purchase.payments.iter();
+    let balance = ticket.balance;
+    let rows = ticket.purchase.payments.iter();
     let worst = rows
         .filter_map(|row| Some((row.order_state?, *row)))
         .min_by_key(|(state, row)| (*state, row.changed_at(), row.id_for_display()));
-    let paying = || {
-        let charges = balance.with_role(Role::Pays).map(|one| &one.charge);
-        charges.filter(|charge| charge.status() == ChargeStatusClass::Succeeded)
-    };
-    let Some((state, row)) = worst.filter(|_| paying().next().is_some()) else {
+    let Some((state, row)) = worst else {
         return Vec::new();
     };
-    let finding = describe_order_state(state, row);
-    if let Some(OpenEnd::OrderUpdate(end)) =
-        (balance.open_ends.iter()).find(|end| matches!(end, OpenEnd::OrderUpdate(_)))
-    {
-        let end = format_time_of_day(*end);
-        let text =
-            format!("{finding} Your application may still be updating it. Check again at {end}.");
-        return vec![
-            Remark::lead(text)
-                .needs(NextStep::Wait)
-                .at_most(Confidence::Medium),
-        ];
+    // An order need not be paid unless a charge holds money for it.
+    let mut paying: Vec<_> = balance
+        .with_role(Role::Pays)
+        .map(|entry| &entry.charge)
+        .collect();
+    paying.retain(|charge| charge.status() == ChargeStatusClass::Succeeded);
+    if paying.is_empty() {
+        return Vec::new();
     }
-    // A lookup comes first, because it may show that the charge was refunded.
-    let need = ticket.person_unless_resumable().filter(|_| {
-        balance.basis.is_some()
-            && ticket
-                .steps()
-                .all(|step| step.next != Some(NextStep::LookUp))
-    });
+    let finding = describe(state, row);
+    for end in &balance.open_ends {
+        if let OpenEnd::OrderUpdate(until) = end {
+            let at = format_time_of_day(*until);
+            let text = format!(
+                "{finding} Your application may still be updating it. Check again at {at}."
+            );
+            return vec![Remark::lead(text).needs(NextStep::Wait).unsure()];
+        }
+    }
+    if balance.has(FindingKind::NoOrder) {
+        return unserved_customer(ticket, finding);
+    }
     match state {
-        _ if balance.has(FindingKind::NoOrder) => {
-            let advice = (ticket.found == DoubleChargeVerdict::PaidNotRecorded && need.is_some())
-                .then(|| {
-                    "Complete the order in your application, or refund the charge.".to_owned()
-                });
-            let steps = ticket
-                .steps()
-                .filter(|step| !step.next.is_some_and(NextStep::is_resume));
-            let own = steps
-                .filter_map(|step| step.instruction.clone())
-                .filter(|_| advice.is_some());
-            let more: Vec<Remark> = advice
-                .clone()
-                .into_iter()
-                .chain(own)
-                .map(Remark::lead)
-                .collect();
-            [vec![Remark::lead(finding).needs(need)], more].concat()
+        OrderState::UnknownStatus | OrderState::Undecided | OrderState::Refunded => {
+            // The refund of a part explains the order's status.
+            if paying.iter().any(|charge| charge.refunded_minor() != 0) {
+                return Vec::new();
+            }
+            vec![Remark::lead(finding).needs(need(ticket))]
         }
-        OrderStateAfterSuccessfulPayment::UnknownStatus
-        | OrderStateAfterSuccessfulPayment::Undecided
-        | OrderStateAfterSuccessfulPayment::Refunded
-            if paying().all(|charge| charge.refunded_minor() == 0) =>
-        {
-            vec![Remark::lead(finding).needs(need)]
-        }
-        // The refund of a part explains the order's status.
-        OrderStateAfterSuccessfulPayment::UnknownStatus
-        | OrderStateAfterSuccessfulPayment::Undecided
-        | OrderStateAfterSuccessfulPayment::Refunded => Vec::new(),
-        OrderStateAfterSuccessfulPayment::Missing
-        | OrderStateAfterSuccessfulPayment::Cancelled
-        | OrderStateAfterSuccessfulPayment::Unpaid
-        | OrderStateAfterSuccessfulPayment::PartlyPaid
-        | OrderStateAfterSuccessfulPayment::LaterStatus => vec![Remark::detail(finding)],
+        OrderState::Missing
+        | OrderState::Cancelled
+        | OrderState::Unpaid
+        | OrderState::PartlyPaid
+        | OrderState::LaterStatus => vec![Remark::detail(finding)],
     }
 }
 
-fn describe_order_state(state: OrderStateAfterSuccessfulPayment, row: &Payment) -> String {
+fn need(ticket: Ticket<'_, '_>) -> Option<NextStep> {
+    // A lookup comes first, because it may show that the charge was refunded.
+    let mut steps = ticket.steps();
+    if ticket.balance.basis.is_none() || steps.any(|step| step.next == Some(NextStep::LookUp)) {
+        return None;
+    }
+    ticket.person_unless_resumable()
+}
+
+fn unserved_customer(ticket: Ticket<'_, '_>, finding: String) -> Vec<Remark> {
+    let need = need(ticket);
+    let mut all = vec![Remark::lead(finding).needs(need)];
+    if need.is_none() || ticket.found != DoubleChargeVerdict::PaidNotRecorded {
+        return all;
+    }
+    let advice = "Complete the order in your application, or refund the charge.";
+    all.push(Remark::lead(advice));
+    for step in ticket.steps() {
+        if !step.next.is_some_and(NextStep::is_resume) {
+            all.extend(step.instruction.clone().map(Remark::lead));
+        }
+    }
+    all
+}
+
+fn describe(state: OrderState, row: &Payment) -> String {
     let status = row.order_status.as_ref();
     let shown = status.map(|status| format!(" (status {status})"));
     let shown = shown.unwrap_or_default();
     let rest = match state {
-        OrderStateAfterSuccessfulPayment::Missing => "but its order does not exist".to_owned(),
-        OrderStateAfterSuccessfulPayment::Cancelled => format!("but its order is cancelled{shown}"),
-        OrderStateAfterSuccessfulPayment::Unpaid => format!("but its order is not paid{shown}"),
-        OrderStateAfterSuccessfulPayment::UnknownStatus => format!(
+        OrderState::Missing => "but its order does not exist".to_owned(),
+        OrderState::Cancelled => format!("but its order is cancelled{shown}"),
+        OrderState::Unpaid => format!("but its order is not paid{shown}"),
+        OrderState::UnknownStatus => format!(
             "but it is not known whether its order is paid{shown}. If that status means paid, \
              add it to `paid` in the mapping's orders"
         ),
-        OrderStateAfterSuccessfulPayment::Undecided => {
+        OrderState::Undecided => {
             format!("but no paid order was found for it{shown}. Check what the customer received")
         }
-        OrderStateAfterSuccessfulPayment::Refunded => format!(
+        OrderState::Refunded => format!(
             "and our database shows a refund or a return for its order{shown}, but the charge \
              is not known to be refunded in full"
         ),
-        OrderStateAfterSuccessfulPayment::PartlyPaid => {
+        OrderState::PartlyPaid => {
             format!("and its order is not paid in full{shown}")
         }
-        OrderStateAfterSuccessfulPayment::LaterStatus => format!(
+        OrderState::LaterStatus => format!(
             "and its order is at a stage that follows payment{shown}. Add that status to `paid` \
              in the mapping's orders"
         ),

@@ -11,7 +11,7 @@ use payments::payment::PaymentStatus;
 
 /// Returns a sentence about each such payment that may have paid a purchase without a charge.
 pub(crate) fn payments_that_decide(purchase: &Purchase<'_>) -> Vec<String> {
-    if purchase.unrefunded_charges().next().is_some() {
+    if purchase.has_money() {
         return Vec::new();
     }
     let rows = purchase.other_methods.iter().copied();

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::remark::Remark;
 use crate::case::{Charge, PayerCharges, SupportCase};
+use crate::verdict::DoubleChargeVerdict;
 use crate::verdict::conclude::{PurchaseVerdict, judge_purchase};
 use crate::verdict::forming::by_purchase::{Purchase, group_into_purchases};
-use crate::verdict::{Confidence, DoubleChargeVerdict};
 use payments::balance::{Charged, Role, look_alikes};
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderRef;
@@ -31,14 +31,17 @@ pub(crate) fn remarks(
     );
     let doubt = |text: String, need: NextStep| {
         if is_all_clear {
-            Remark::lead(text).needs(need).at_most(Confidence::Medium)
+            Remark::lead(text).needs(need).unsure()
         } else {
             Remark::detail(text)
         }
     };
     let listed = listed_charges(case, payer, purchases);
-    let mut named: BTreeSet<&ProviderRef> =
-        case.nearby.iter().flat_map(|one| &one.charges).collect();
+    let mut named: BTreeSet<&ProviderRef> = case
+        .nearby
+        .iter()
+        .flat_map(|nearby| &nearby.charges)
+        .collect();
     let mut all = Vec::new();
     let series = series_of_payer(purchases, &listed);
     for own in paying_charges(purchases) {
@@ -57,7 +60,7 @@ pub(crate) fn remarks(
     }
     let rest = listed
         .iter()
-        .filter(|one| one.holds_money() && !named.contains(&one.provider_ref));
+        .filter(|charge| charge.holds_money() && !named.contains(&charge.provider_ref));
     all.extend(rest.take(MAX_LISTED_CHARGES).map(|other| {
         let has_no_row = payer.without_row.contains(&other.provider_ref);
         let row = if has_no_row {
@@ -80,7 +83,7 @@ pub(crate) fn remarks(
 fn paying_charges<'p>(purchases: &'p [&Purchase<'_>]) -> impl Iterator<Item = &'p ObservedCharge> {
     let entries = purchases
         .iter()
-        .flat_map(|one| one.balance.with_role(Role::Pays));
+        .flat_map(|purchase| purchase.balance.with_role(Role::Pays));
     entries.map(|entry| &entry.charge)
 }
 
@@ -90,7 +93,11 @@ fn listed_charges(
     payer: &PayerCharges,
     purchases: &[&Purchase<'_>],
 ) -> Vec<ObservedCharge> {
-    let counted = || purchases.iter().flat_map(|one| one.balance.counted());
+    let counted = || {
+        purchases
+            .iter()
+            .flat_map(|purchase| purchase.balance.counted())
+    };
     let others = (payer.charges.iter())
         .filter(|charge| !counted().any(|own| charge.has_id(&own.charge.provider_ref)));
     let mut others: Vec<ObservedCharge> = others
@@ -104,7 +111,7 @@ fn listed_charges(
 /// Returns the payer's charges of other purchases. An order that is paid several times stands for its payer.
 fn series_of_payer(purchases: &[&Purchase<'_>], listed: &[ObservedCharge]) -> Vec<ObservedCharge> {
     let repeated: Vec<&Purchase<'_>> = (purchases.iter().copied())
-        .filter(|one| matches!(one.balance.charged, Charged::Separately(_)))
+        .filter(|purchase| matches!(purchase.balance.charged, Charged::Separately(_)))
         .collect();
     paying_charges(&repeated).chain(listed).cloned().collect()
 }
@@ -140,6 +147,6 @@ pub(crate) fn judge_rowless_charges(case: &SupportCase) -> Vec<PurchaseVerdict> 
     let charges = case.rowless_charges_of_asked_customer().into_iter();
     charges
         .filter_map(judge)
-        .filter(|one| !one.charges.is_empty())
+        .filter(|verdict| !verdict.charges.is_empty())
         .collect()
 }

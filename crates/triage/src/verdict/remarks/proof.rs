@@ -8,106 +8,99 @@ use crate::verdict::forming::doubts;
 use crate::verdict::{Confidence, DoubleChargeVerdict};
 use payments::balance::{Basis, Doubt, DoubtKind};
 use payments::evidence::{LookUpCalibrationResult, OrderChargeSearchCoverage};
-use payments::ids::RecordId;
 use payments::next_step::NextStep;
 use payments::time::{format_time_of_day, format_timestamp};
 
 pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
-    let doubts = ticket
-        .balance
-        .doubts
-        .iter()
-        .map(|doubt| explain(ticket, doubt));
-    doubts
-        .chain(unasked_keys(ticket))
-        .chain(absence_without_proof(ticket))
-        .chain(unanswered_look_ups(ticket))
-        .chain(limits_of_basis(ticket))
-        .chain(uncertain_charges(ticket))
-        .collect()
+    let doubts = ticket.balance.doubts.iter();
+    let mut all: Vec<Remark> = doubts.map(|doubt| explain(ticket, doubt)).collect();
+    if needs_unasked_keys(ticket) {
+        all.push(Remark::silent().needs(NextStep::LookUp));
+    }
+    all.extend(absence_without_proof(ticket));
+    all.extend(unanswered_lookups(ticket));
+    all.extend(limits_of_basis(ticket));
+    all.extend(uncertain_charges(ticket));
+    all
 }
 
 fn explain(ticket: Ticket<'_, '_>, doubt: &Doubt) -> Remark {
     let decides = ticket.verdict == DoubleChargeVerdict::NotKnown;
-    let remark = Remark::at(
-        if decides { Place::Lead } else { Place::Detail },
-        &doubt.why,
-    );
+    let place = if decides { Place::Lead } else { Place::Detail };
+    let remark = Remark::at(place, &doubt.why);
     match doubt.kind {
         DoubtKind::Foreign | DoubtKind::Contradiction => Remark::lead(&doubt.why)
             .needs(NextStep::Escalate)
             .at_most(Confidence::Low),
         // Two charges that were found are a double charge, whatever else there may be.
         DoubtKind::Blind if ticket.verdict == DoubleChargeVerdict::ChargedTwice => remark,
-        DoubtKind::Blind => remark
-            .needs(decides.then_some(NextStep::Escalate))
-            .at_most(Confidence::Medium),
+        DoubtKind::Blind => remark.needs(decides.then_some(NextStep::Escalate)).unsure(),
         DoubtKind::Unsearched => {
             let need = (decides && !doubt.why.is_empty()).then_some(NextStep::LookUp);
-            remark.needs(need).at_most(Confidence::Medium)
+            remark.needs(need).unsure()
         }
         DoubtKind::UnsafeToRefund => remark,
     }
 }
 
-fn unasked_keys(ticket: Ticket<'_, '_>) -> Option<Remark> {
-    let unasked = || doubts::unasked_keys(ticket.evidence, ticket.purchase);
-    let can_resume = |id: &RecordId| {
-        let mut steps = ticket.evidence.case.steps.iter();
-        steps.any(|step| step.belongs_to_record(id) && step.next.is_some_and(NextStep::is_resume))
-    };
-    let is_needed = match ticket.found {
-        DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders => true,
+/// Whether the answer has to wait for a lookup of keys that the provider was not asked about.
+fn needs_unasked_keys(ticket: Ticket<'_, '_>) -> bool {
+    let case = ticket.evidence.case;
+    let mut unasked = doubts::unasked_keys(ticket.evidence, ticket.purchase);
+    match ticket.found {
+        // Any of those keys may have made a further charge.
+        DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders => {
+            unasked.next().is_some()
+        }
+        // If a step lacks proof, `absence_without_proof` says whether to wait or to look up.
         DoubleChargeVerdict::NotCharged => {
-            doubts::step_without_proof(ticket.evidence.case, ticket.purchase).is_none()
+            doubts::step_without_proof(case, ticket.purchase).is_none() && unasked.next().is_some()
         }
         // A list may lag for hours. The recovery table does not wait for it, so neither does the answer.
-        DoubleChargeVerdict::PaidNotRecorded => !unasked().all(can_resume),
+        DoubleChargeVerdict::PaidNotRecorded => !unasked.all(|id| {
+            let mut steps = case.steps.iter().filter(|step| step.belongs_to_record(id));
+            steps.any(|step| step.next.is_some_and(NextStep::is_resume))
+        }),
         DoubleChargeVerdict::ChargedTwice
         | DoubleChargeVerdict::InDoubt
         | DoubleChargeVerdict::LatentDouble
         | DoubleChargeVerdict::NotKnown => false,
-    };
-    (is_needed && unasked().next().is_some()).then(|| Remark::silent().needs(NextStep::LookUp))
+    }
 }
 
 fn absence_without_proof(ticket: Ticket<'_, '_>) -> Option<Remark> {
+    if ticket.found != DoubleChargeVerdict::NotCharged {
+        return None;
+    }
     let case = ticket.evidence.case;
-    let step = doubts::step_without_proof(case, ticket.purchase)
-        .filter(|_| ticket.found == DoubleChargeVerdict::NotCharged)?;
-    let waits = step
-        .look_again
-        .zip(case.now)
-        .is_some_and(|(again, now)| again > now);
-    let until = step
-        .look_again
-        .map(|again| format!(" before {}", format_time_of_day(again)));
-    let text = format!(
+    let again = doubts::step_without_proof(case, ticket.purchase)?.look_again;
+    let until = again.map(|again| format!(" before {}", format_time_of_day(again)));
+    let remark = Remark::detail(format!(
         "The provider found no charge, but that is not proof{}, because one may still appear.",
         until.unwrap_or_default()
-    );
-    Some(Remark::detail(text).needs(if waits {
-        NextStep::Wait
-    } else {
-        NextStep::LookUp
-    }))
+    ));
+    // A lookup before that time would prove no more than the last one.
+    if again.zip(case.now).is_some_and(|(again, now)| again > now) {
+        return Some(remark.needs(NextStep::Wait));
+    }
+    Some(remark.needs(NextStep::LookUp))
 }
 
-fn unanswered_look_ups(ticket: Ticket<'_, '_>) -> Vec<Remark> {
-    let steps = ticket.purchase.recovery_steps(ticket.evidence.case);
-    let silent =
-        steps.filter(|step| step.why.is_none() && ticket.verdict == DoubleChargeVerdict::NotKnown);
-    let remark = |why: &String| {
-        Remark::detail(format!(
-            "The provider did not respond: {}. Run `unstuck doctor` to check its API key and address.",
-            why.trim_end_matches('.')
-        ))
-        .needs(NextStep::LookUp)
-    };
-    silent
-        .filter_map(|step| step.unanswered.as_ref())
-        .map(remark)
-        .collect()
+fn unanswered_lookups(ticket: Ticket<'_, '_>) -> Vec<Remark> {
+    let mut all = Vec::new();
+    if ticket.verdict != DoubleChargeVerdict::NotKnown {
+        return all;
+    }
+    for step in ticket.purchase.recovery_steps(ticket.evidence.case) {
+        if let (None, Some(why)) = (&step.why, &step.unanswered) {
+            let text = format!(
+                "The provider did not respond: {}. Run `unstuck doctor` to check its API key and address.",
+                why.trim_end_matches('.')
+            );
+            all.push(Remark::detail(text).needs(NextStep::LookUp));
+        }
+    }
+    all
 }
 
 fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
@@ -118,76 +111,70 @@ fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             | DoubleChargeVerdict::NotCharged
             | DoubleChargeVerdict::TwoOrders
     );
-    let untested = (case.calibration == Some(LookUpCalibrationResult::NoPaidRows)).then_some(
-        "There is no paid payment with which to test the provider's API key and account, so an \
-         empty response is weaker evidence.",
-    );
-    let is_limited = ticket.balance.basis == Some(Basis::KnownAttempts)
-        && (is_all_clear || ticket.verdict == DoubleChargeVerdict::PaidNotRecorded);
-    let limited = is_limited.then_some(
-        "The provider can neither list its charges nor search them by order. This answer covers \
-         only the attempts that our database knows.",
-    );
+    let is_limited = ticket.balance.basis == Some(Basis::KnownAttempts);
+    let mut all = Vec::new();
+    if case.calibration == Some(LookUpCalibrationResult::NoPaidRows) {
+        let text = "There is no paid payment with which to test the provider's API key and account, so an \
+                    empty response is weaker evidence.";
+        all.push(Remark::detail(text).unsure());
+    }
+    if is_limited && (is_all_clear || ticket.verdict == DoubleChargeVerdict::PaidNotRecorded) {
+        let text = "The provider can neither list its charges nor search them by order. This answer covers \
+                    only the attempts that our database knows.";
+        all.push(Remark::detail(text).unsure());
+    }
+    if is_all_clear && ticket.purchase.is_orderless() {
+        let text = "No order is linked to this payment, so another payment for the same purchase would not be \
+                    seen. Map `order_id` on the payments.";
+        all.push(Remark::detail(text).unsure());
+    }
+    if ticket.balance.is_unknown_to_database {
+        let text = "Our database has no row and no order for this charge, so it may belong to another application.";
+        all.push(Remark::detail(text).unsure());
+    }
     let covered_until =
         doubts::order_searches(case, ticket.purchase).filter_map(|search| match search {
             OrderChargeSearchCoverage::Complete(proof) => proof.covered_until_if_provider_lags(),
             OrderChargeSearchCoverage::KnownAttempts
             | OrderChargeSearchCoverage::Incomplete { .. } => None,
         });
-    let lagging = covered_until.min().filter(|_| is_all_clear && !is_limited).map(|since| {
-        Remark::detail(format!(
+    if is_all_clear
+        && !is_limited
+        && let Some(since) = covered_until.min()
+    {
+        all.push(Remark::detail(format!(
             "The provider shows new charges late, so an attempt after {} that our database does \
              not know would not be seen yet.",
             format_timestamp(since)
-        ))
-    });
-    let unlinked = (is_all_clear && ticket.purchase.is_orderless()).then_some(
-        "No order is linked to this payment, so another payment for the same purchase would not be \
-         seen. Map `order_id` on the payments.",
-    );
-    let foreign = ticket.balance.is_unknown_to_database.then_some("Our database has no row and no order for this charge, so it may belong to another application.");
-    let weak = untested
-        .into_iter()
-        .chain(limited)
-        .chain(unlinked)
-        .chain(foreign);
-    (weak.map(|text| Remark::detail(text).at_most(Confidence::Medium)))
-        .chain(lagging)
-        .collect()
+        )));
+    }
+    all
 }
 
 fn uncertain_charges(ticket: Ticket<'_, '_>) -> Vec<Remark> {
-    let Ticket {
-        evidence, purchase, ..
-    } = ticket;
-    let warnings: BTreeSet<&str> = purchase
-        .charges
-        .iter()
-        .filter_map(|one| one.seen.warning)
-        .collect();
-    let warnings = (warnings.into_iter())
-        .map(|warning| Remark::detail(format!("The verdict is not certain, because {warning}.")));
-    let has_money = purchase.unrefunded_charges().next().is_some();
-    let loose = evidence
-        .loose_events
-        .first()
-        .filter(|_| has_money)
-        .map(|event| {
-            Remark::detail(format!(
-                "The provider reported {}, but it is not known for which charge. Check with the \
+    let (evidence, purchase) = (ticket.evidence, ticket.purchase);
+    let mut all = Vec::new();
+    // The refund or dispute may be about the money that this purchase seems to hold.
+    if purchase.has_money()
+        && let Some(event) = evidence.loose_events.first()
+    {
+        let text = format!(
+            "The provider reported {}, but it is not known for which charge. Check with the \
              provider first.",
-                event.kind.as_deref().unwrap_or("an event")
-            ))
-            .needs(NextStep::Escalate)
-        });
-    let stale = doubts::stale_look_up(evidence.case, purchase).map(|at| {
+            event.kind.as_deref().unwrap_or("an event")
+        );
+        all.push(Remark::detail(text).needs(NextStep::Escalate).unsure());
+    }
+    let charges = purchase.charges.iter();
+    let warnings: BTreeSet<&str> = charges.filter_map(|charge| charge.seen.warning).collect();
+    for warning in warnings {
+        let text = format!("The verdict is not certain, because {warning}.");
+        all.push(Remark::detail(text).unsure());
+    }
+    if let Some(at) = doubts::stale_lookup(evidence.case, purchase) {
         let at = format_time_of_day(at);
-        Remark::detail(format!(
-            "The last lookup was at {at}. Look the payment up again to be sure."
-        ))
-        .needs(NextStep::LookUp)
-    });
-    let all = loose.into_iter().chain(warnings).chain(stale);
-    all.map(|remark| remark.at_most(Confidence::Medium))
-        .collect()
+        let text = format!("The last lookup was at {at}. Look the payment up again to be sure.");
+        all.push(Remark::detail(text).needs(NextStep::LookUp).unsure());
+    }
+    all
 }

@@ -58,6 +58,16 @@ impl Remark {
         Self { confidence, ..self }
     }
 
+    /// Limits the confidence to medium.
+    pub(crate) fn unsure(self) -> Self {
+        self.at_most(Confidence::Medium)
+    }
+
+    /// Whether the remark asks for something or limits the confidence.
+    pub(crate) fn is_open(&self) -> bool {
+        self.need.is_some() || self.confidence != Confidence::High
+    }
+
     pub(crate) fn only_about(self, loose_end: impl Into<Option<LooseEnd>>) -> Self {
         Self {
             loose_end: loose_end.into(),

@@ -1,16 +1,16 @@
 //! Groups our database's payments, requests and idempotency records into purchases.
 
+use std::collections::BTreeMap;
+
 use super::Purchase;
 use crate::case::{Payment, ProviderNotQueryableReason, SupportCase};
 use crate::verdict::forming::charge_state::Contradiction;
 use crate::verdict::forming::grouping::{CaseRowIndex, PurchaseGroupingKey};
 use crate::verdict::forming::names::ChargeAliases;
-use std::collections::BTreeMap;
 
 /// Returns the purchases of a case without their charges.
 pub(crate) fn group_rows_alone(case: &SupportCase) -> BTreeMap<PurchaseGroupingKey, Purchase<'_>> {
-    let rows = case.payments.as_deref().unwrap_or_default();
-    let payments = latest_payment_versions(rows, &mut Vec::new());
+    let payments = latest_payment_versions(case, &mut Vec::new());
     let index = CaseRowIndex::new(case, &ChargeAliases::new(case), &payments);
     group_rows(case, &index, &payments)
 }
@@ -37,19 +37,19 @@ pub(super) fn group_rows<'a>(
     }
     for request in case.requests.as_deref().unwrap_or_default() {
         let id = request.record_id();
-        let at = match (&id, &request.order) {
+        let place = match (&id, &request.order) {
             (_, Some(order)) => index.purchase_of_order(order.as_str(), request.scope.as_ref()),
             (Some(id), None) => index.purchase_of_idempotency_key(id),
             (None, None) => continue,
         };
-        let purchase = purchases.entry(at).or_default();
+        let purchase = purchases.entry(place).or_default();
         purchase.set_idempotency_scope(request.scope.as_ref());
         purchase.keys.extend(id);
         purchase.requests.push(request);
     }
     let mut orders = purchases
         .keys()
-        .filter(|at| matches!(at, PurchaseGroupingKey::Order(..)));
+        .filter(|place| matches!(place, PurchaseGroupingKey::Order(..)));
     let only_order = match (orders.next(), orders.next()) {
         (Some(PurchaseGroupingKey::Order(scope, order)), None) => {
             Some((scope.clone(), order.clone()))
@@ -60,23 +60,21 @@ pub(super) fn group_rows<'a>(
         let Some(id) = record.record_id() else {
             continue;
         };
-        let at = match (index.purchase_of_idempotency_key(&id), &only_order) {
+        let place = match (index.purchase_of_idempotency_key(&id), &only_order) {
             // If the case has only one order, records of the same scope belong to it.
             (PurchaseGroupingKey::Key(mine, _), Some((of, order)))
                 if of.as_ref().is_none_or(|of| *of == mine) =>
             {
                 PurchaseGroupingKey::Order(of.clone(), order.clone())
             }
-            (at, _) => at,
+            (place, _) => place,
         };
-        let purchase = purchases.entry(at).or_default();
+        let purchase = purchases.entry(place).or_default();
         purchase.set_idempotency_scope(record.scope.as_ref());
         purchase.keys.insert(id);
         purchase.records.push(record);
-        let code = record
-            .order
-            .as_ref()
-            .and_then(|order| case.operations.order_codes.get(order));
+        let order = record.order.as_ref();
+        let code = order.and_then(|order| case.operations.order_codes.get(order));
         purchase.order_code = purchase.order_code.or(code);
     }
     for purchase in purchases.values_mut() {
@@ -97,12 +95,12 @@ pub(super) fn group_rows<'a>(
 /// Returns the latest version of each payment. Two different versions with the same time are a
 /// contradiction.
 pub(super) fn latest_payment_versions<'a>(
-    rows: &'a [Payment],
+    case: &'a SupportCase,
     contradictions: &mut Vec<Contradiction>,
 ) -> Vec<&'a Payment> {
     let mut by_id: BTreeMap<&str, &Payment> = BTreeMap::new();
     let mut kept = Vec::new();
-    let mut rows: Vec<&Payment> = rows.iter().collect();
+    let mut rows: Vec<&Payment> = case.payments.iter().flatten().collect();
     rows.sort_by_cached_key(|row| {
         let status = row.status.as_ref().map(ToString::to_string);
         (
@@ -120,12 +118,9 @@ pub(super) fn latest_payment_versions<'a>(
             continue;
         };
         if let Some(before) = by_id.insert(id.as_str(), row) {
-            let later = before
-                .changed_at()
-                .zip(row.changed_at())
-                .is_some_and(|(before, then)| before < then);
-            if before != row && !later {
-                contradictions.push(Contradiction::about_charge_or_payment(
+            let times = before.changed_at().zip(row.changed_at());
+            if before != row && times.is_none_or(|(before, then)| before >= then) {
+                contradictions.push(Contradiction::about(
                     id.as_str(),
                     format!("payment {id} appears twice with different values"),
                 ));

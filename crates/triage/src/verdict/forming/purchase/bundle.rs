@@ -46,7 +46,7 @@ fn assumed_books(case: &SupportCase, purchase: &Purchase<'_>) -> Books {
     let mut lines = case.settlements.iter().flatten();
     let is_imported = lines.any(|line| line.kind.as_deref() == Some("refund"));
     Books {
-        refund_booking: if is_imported || purchase.unrefunded_charges().next().is_some() {
+        refund_booking: if is_imported || purchase.has_money() {
             RefundBooking::None
         } else {
             RefundBooking::Whole

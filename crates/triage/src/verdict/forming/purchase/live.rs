@@ -14,8 +14,11 @@ use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::record::{Decisions, OrderState, PaymentRowState, StoredRow};
 use payments::terms::BookedIn;
 
-/// Stands for the order of a purchase that has none, so that a report line can still be tied to the purchase.
-const NO_ORDER: &str = "this purchase";
+/// A purchase without an order gets a stand-in, so that a report line can still be tied to it.
+fn order_of(purchase: &balance::Purchase) -> OrderId {
+    let order = purchase.order.clone();
+    order.unwrap_or_else(|| OrderId::new("this purchase"))
+}
 
 /// How a ticket shows a row of one purchase.
 #[derive(Debug, Clone, Copy)]
@@ -41,9 +44,10 @@ pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_
     let case = evidence.case;
     let rows = LiveRows::of(case, purchase);
     let stored = rows.without_charges(case);
-    let mut charges: Vec<ObservedCharge> = (purchase.charges.iter())
-        .map(|linked| rows.tied_charge(evidence, &stored, linked))
-        .collect();
+    let mut charges = Vec::new();
+    for linked in &purchase.charges {
+        charges.push(rows.tied_charge(evidence, &stored, linked));
+    }
     for unattributed in &case.unattributed {
         let mut charge = case.charge_for_balance(unattributed);
         // Only a purchase without an order leaves a charge unattributed that names one.
@@ -52,7 +56,7 @@ pub(super) fn input_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_
     }
     let read = |row: LiveRow<'_>| row.with_attempt(evidence, purchase);
     Input {
-        order: stored.order.unwrap_or_else(|| OrderId::new(NO_ORDER)),
+        order: order_of(&stored),
         rows: rows.rows.into_iter().map(read).collect(),
         charges,
     }
@@ -132,6 +136,7 @@ impl<'a> LiveRows<'a> {
             };
             let mut stored = StoredRow::of_record(operation, state);
             let id = &record.provider_ref;
+            // One charge must not pay two rows.
             if self.stored().all(|row| row.provider_ref != *id) {
                 stored.provider_ref.clone_from(id);
             }
@@ -148,13 +153,10 @@ impl<'a> LiveRows<'a> {
     /// Gives each operation's row what only its idempotency record has.
     fn add_operations(&mut self, case: &SupportCase, purchase: &Purchase<'a>) {
         for operation in &case.operations.rows {
-            let Some(key) = &operation.stored.operation else {
-                continue;
-            };
-            if !purchase.keys.contains(key) {
-                continue;
-            }
-            if let Some(row) = self.row_of_operation(key, operation.stored.payment.as_ref()) {
+            if let Some(key) = &operation.stored.operation
+                && purchase.keys.contains(key)
+                && let Some(row) = self.row_of_operation(key, operation.stored.payment.as_ref())
+            {
                 row.add_facts_of_record(operation);
             }
         }
@@ -212,10 +214,10 @@ impl<'a> LiveRows<'a> {
         if stored.owner_of(&charge).is_counted() {
             return charge;
         }
-        let of_key = (linked.key.as_ref())
-            .and_then(|key| self.rows.iter().find(|row| row.has_key(key)))
-            .map(|row| &row.read);
-        charge.order = Some((stored.order.clone()).unwrap_or_else(|| OrderId::new(NO_ORDER)));
+        let key = linked.key.as_ref();
+        let of_key = key.and_then(|key| self.rows.iter().find(|row| row.has_key(key)));
+        let of_key = of_key.map(|row| &row.read);
+        charge.order = Some(order_of(stored));
         charge.provider_key = of_key.and_then(|row| row.provider_key.clone());
         charge.reference = match linked.payment {
             Some(shown) => shown.id().cloned(),
