@@ -20,14 +20,11 @@ pub use step::reported_charge_changes;
 
 use crate::case::{PayerCharges, RecommendedRecoveryStep, SupportCase};
 use crate::verdict::{DoubleChargeVerdict, SupportCaseVerdict, decide_support_case_verdict};
-use key::{latest_lookup_with_response, may_have_missed_another_charge};
 use payments::evidence::{Evidence, LookUpCalibrationResult};
 use payments::ids::RecordId;
 use payments::next_step::NextStep;
 use payments::policy::OperatorContext;
 use payments::time::Instant;
-use step::recovery_step_for_record;
-use warnings::{flag_charges_matched_by_order_only, flag_charges_of_uncertain_owner};
 
 /// The provider lookups that were made when a support ticket was opened, and the time zone for the reply to the
 /// customer.
@@ -50,19 +47,14 @@ pub fn answer_support_question(
     let mut case = read.clone();
     nearby::judge_other_purchases(&mut case, keys, context, now);
     coverage::mark_payments_not_queryable(&mut case, context);
-    let is_own = |id: &RecordId| {
-        !case.is_key_of_customers_other_order(id) && !case.are_all_payments_of_key_offline(id)
-    };
-    let keys: Vec<IdempotencyKeyEvidence<'_>> =
-        keys.iter().filter(|key| is_own(key.id)).copied().collect();
+    let mut keys = keys.to_vec();
+    keys.retain(|key| is_asked_about(&case, key.id));
     let keys = keys.as_slice();
-    case.not_asked = read
-        .not_asked
-        .iter()
-        .filter(|id| is_own(id))
-        .cloned()
-        .collect();
-    case.calibration = worst_calibration_of_latest_lookups(keys).or(case.calibration);
+    let mut not_asked = read.not_asked.clone();
+    not_asked.retain(|id| is_asked_about(&case, id));
+    case.not_asked = not_asked;
+    case.calibration = worst_calibration(keys).or(case.calibration);
+
     let current = outdated::drop_outdated_lookups(&mut case, keys, now);
     for (key, evidence) in keys.iter().zip(&current) {
         let key = &IdempotencyKeyEvidence { evidence, ..*key };
@@ -72,35 +64,41 @@ pub fn answer_support_question(
         for lookup in evidence {
             case.add_provider_lookup_for_key(key.id, lookup);
         }
-        if may_have_missed_another_charge(&case, key, context) && !case.not_asked.contains(key.id) {
+        if key.may_have_missed_another(&case, context) && !case.not_asked.contains(key.id) {
             case.not_asked.push(key.id.clone());
         }
-        let step = recovery_step_for_record(&case, key, context, now);
+        let step = step::recommend(&case, key, context, now);
         case.steps.retain(|known| !known.belongs_to_record(key.id));
         case.steps.push(step);
     }
-    flag_charges_of_uncertain_owner(&mut case, keys);
+
+    warnings::flag_uncertain_owner(&mut case, keys);
     attribution::sort_charges(&mut case);
     if context.policy.unique_orders == Some(false) {
-        flag_charges_matched_by_order_only(&mut case, keys);
+        warnings::flag_matched_by_order_only(&mut case, keys);
     }
     case.now = Some(now);
-    let triage = decide_support_case_verdict(&case);
-    (case, triage)
+    let verdict = decide_support_case_verdict(&case);
+    (case, verdict)
+}
+
+/// The customer's other orders get verdicts of their own, and no provider knows a payment in cash.
+fn is_asked_about(case: &SupportCase, key: &RecordId) -> bool {
+    !case.is_key_of_customers_other_order(key) && !case.are_all_payments_of_key_offline(key)
 }
 
 /// Returns the instructions for finishing a support case's payments in the application itself. They apply if the next
 /// step is to resume the payments or to wait for such a resume, or if only their order is left to complete.
 pub fn application_recovery_instructions<'c>(
     case: &'c SupportCase,
-    triage: &SupportCaseVerdict,
+    verdict: &SupportCaseVerdict,
 ) -> Vec<&'c str> {
-    let is_unserved =
-        triage.verdict == DoubleChargeVerdict::PaidNotRecorded && triage.next == NextStep::Escalate;
+    let is_unserved = verdict.verdict == DoubleChargeVerdict::PaidNotRecorded
+        && verdict.next == NextStep::Escalate;
     let is_due = |step: &&RecommendedRecoveryStep| match step.next {
         None | Some(NextStep::Escalate) => is_unserved,
-        Some(_) if step.being_finished => triage.next == NextStep::Wait,
-        Some(_) => triage.next.is_resume(),
+        Some(_) if step.being_finished => verdict.next == NextStep::Wait,
+        Some(_) => verdict.next.is_resume(),
     };
     let steps = case.steps.iter().filter(is_due);
     steps
@@ -108,13 +106,10 @@ pub fn application_recovery_instructions<'c>(
         .collect()
 }
 
-/// Returns the worst calibration result among the keys' latest provider lookups. Calibration shows whether an empty
-/// response can be trusted.
-fn worst_calibration_of_latest_lookups(
-    keys: &[IdempotencyKeyEvidence<'_>],
-) -> Option<LookUpCalibrationResult> {
+/// Calibration shows whether an empty response can be trusted, so the worst result holds for the whole case.
+fn worst_calibration(keys: &[IdempotencyKeyEvidence<'_>]) -> Option<LookUpCalibrationResult> {
     keys.iter()
-        .filter_map(|key| latest_lookup_with_response(key)?.provider_calibration_result())
+        .filter_map(|key| key.latest_response()?.provider_calibration_result())
         .max_by_key(|calibration| match calibration {
             LookUpCalibrationResult::Confirmed => (0, String::new()),
             LookUpCalibrationResult::NoPaidRows => (1, String::new()),

@@ -3,7 +3,7 @@
 //! The recovery table answers another question: whether a row may be changed. That takes more proof than telling a
 //! customer that a checkout of last week took nothing.
 
-use super::{IdempotencyKeyEvidence, latest_lookup_with_response};
+use super::IdempotencyKeyEvidence;
 use crate::case::{RecommendedRecoveryStep, SupportCase};
 use payments::balance::{CHECKOUT_ABANDONED_AFTER, ChargeOwner, UnpaidAttemptState};
 use payments::evidence::{
@@ -33,7 +33,7 @@ pub(super) struct UnpaidAttempt<'a> {
 impl<'a> UnpaidAttempt<'a> {
     /// Returns the unpaid payment attempt of an idempotency key. Returns `None` if money moved or still may, or if the
     /// provider lookups are not enough to tell.
-    pub(super) fn from_latest_provider_lookup(
+    pub(super) fn of(
         case: &SupportCase,
         key: &IdempotencyKeyEvidence<'a>,
         policy: &'a Policy,
@@ -42,41 +42,45 @@ impl<'a> UnpaidAttempt<'a> {
     ) -> Option<Self> {
         let detail = key.detail?;
         let record = &detail.record;
-        let latest = latest_lookup_with_response(key)?;
-        let is_calibrated = matches!(
-            latest.provider_calibration_result(),
-            Some(LookUpCalibrationResult::Confirmed | LookUpCalibrationResult::NoPaidRows)
-        );
-        let is_fresh = age(latest.started_at, now) <= policy.evidence_freshness
-            && detail
+        let latest = key.latest_response()?;
+        // A wrong key or account gives an empty response too.
+        if let LookUpCalibrationResult::Failed { .. } = latest.provider_calibration_result()? {
+            return None;
+        }
+        // A charge may have been made since the lookup.
+        if age(latest.started_at, now) > policy.evidence_freshness
+            || detail
                 .last_attempt_at
-                .is_none_or(|at| at <= latest.started_at);
+                .is_some_and(|at| at > latest.started_at)
+        {
+            return None;
+        }
+        // Whoever holds the lease may be calling the provider at this moment.
+        if record.lease.is_live(now) {
+            return None;
+        }
         let is_processing = record.status == RecordStatus::Processing;
-        let is_unpaid = match &record.payment_status {
-            Some(PaymentStatus::Succeeded | PaymentStatus::Unrecognised(_)) => false,
-            Some(_) => true,
-            None => is_processing,
+        let may_be_paid = match &record.payment_status {
+            Some(PaymentStatus::Succeeded | PaymentStatus::Unrecognised(_)) => true,
+            Some(_) => false,
+            None => !is_processing,
         };
-        let is_disputed = key.evidence.iter().any(|one| one.disputed.is_some());
-        if !(is_calibrated && is_fresh && is_unpaid) || is_disputed || record.lease.is_live(now) {
+        if may_be_paid || key.evidence.iter().any(|lookup| lookup.disputed.is_some()) {
             return None;
         }
-        let charges: Vec<&ObservedCharge> = latest
-            .charges()
-            .iter()
-            .filter(|hit| may_belong_to_attempt(hit, detail))
-            .collect();
-        let stored = record.provider_ref.as_ref();
-        let knows_stored_id =
-            stored.is_none_or(|id| charges.iter().any(|hit| hit.is_known_by_id(id)));
-        if !charges.iter().all(|hit| hit.is_unpaid()) || !knows_stored_id {
+        let mut charges = Vec::from_iter(latest.charges());
+        charges.retain(|charge| may_belong_to_attempt(charge, detail));
+        if !charges.iter().all(|charge| charge.is_unpaid()) {
             return None;
         }
-        let has_record = case
-            .records
-            .iter()
-            .flatten()
-            .any(|row| row.belongs_to_record(key.id));
+        // A stored id that the lookup does not show may name a charge in another account or mode.
+        if let Some(id) = &record.provider_ref
+            && !charges.iter().any(|charge| charge.is_known_by_id(id))
+        {
+            return None;
+        }
+        let mut records = case.records.iter().flatten();
+        let has_record = records.any(|row| row.belongs_to_record(key.id));
         Some(Self {
             detail,
             latest,
@@ -89,111 +93,104 @@ impl<'a> UnpaidAttempt<'a> {
 
     /// Records in `step` whether the payment attempt is over or can still be paid, and replaces the recommended action
     /// if following it would not resolve the attempt.
-    pub(super) fn update_recommended_action(
-        &self,
-        decided: &RecoveryStep,
-        step: &mut RecommendedRecoveryStep,
-    ) {
-        let open = self
-            .charges
-            .iter()
-            .find(|hit| hit.class == ChargeStatusClass::Open);
-        if matches!(
-            decided,
-            RecoveryStep::FinishAsFailed { .. } | RecoveryStep::FinishAsNotCharged
-        ) {
+    pub(super) fn revise(&self, decided: &RecoveryStep, step: &mut RecommendedRecoveryStep) {
+        // The recovery table has accepted the stricter proof, so its step stands.
+        if let RecoveryStep::FinishAsFailed { .. } | RecoveryStep::FinishAsNotCharged = decided {
             step.attempt = Some(UnpaidAttemptState::Over);
-        } else if self.may_be_retried
-            && is_dead_beside_paid_order(self.detail, self.latest, self.policy, &self.terms)
-        {
-            mark_attempt_not_charged(step);
-        } else if self.may_be_retried {
-            step.attempt = open.map(|_| UnpaidAttemptState::Payable);
-            let is_abandoned =
-                |open: &&ObservedCharge| self.latest.started_at > self.checkout_abandoned_at(open);
-            if step.next == Some(NextStep::Wait) && open.is_some_and(is_abandoned) {
-                set_recommended_action(step, Some(NextStep::Escalate), None, None);
-            }
+            return;
+        }
+        let mut charges = self.charges.iter().copied();
+        let open = charges.find(|charge| charge.class == ChargeStatusClass::Open);
+        if self.may_be_retried {
+            self.revise_retriable(open, step);
         } else if let Some(open) = open {
-            self.recommend_step_for_unfinished_checkout(open, step);
+            self.revise_open_checkout(open, step);
         } else if self.is_lookup_complete() {
-            self.set_advice_for_ended_checkout(step);
+            self.revise_ended_checkout(step);
         }
     }
 
-    fn recommend_step_for_unfinished_checkout(
-        &self,
-        open: &ObservedCharge,
-        step: &mut RecommendedRecoveryStep,
-    ) {
-        if self.is_payment_failed()
-            && self.is_lookup_complete()
-            && self.charges.iter().all(|hit| hit.is_declined())
-        {
-            return mark_attempt_not_charged(step);
+    fn revise_retriable(&self, open: Option<&ObservedCharge>, step: &mut RecommendedRecoveryStep) {
+        if is_dead_beside_paid_order(self.detail, self.latest, self.policy, &self.terms) {
+            return mark_not_charged(step);
         }
-        let abandoned_at = self.checkout_abandoned_at(open);
+        let Some(open) = open else { return };
         step.attempt = Some(UnpaidAttemptState::Payable);
-        if self.latest.started_at > abandoned_at || self.is_payment_failed() {
-            set_recommended_action(step, Some(NextStep::Escalate), None, None);
-        } else {
-            let why = "The customer may still be in the checkout.";
-            set_recommended_action(step, Some(NextStep::Wait), Some(why), Some(abandoned_at));
+        // Waiting does not end a checkout that the customer has left.
+        if step.next == Some(NextStep::Wait) && self.latest.started_at > self.abandoned_at(open) {
+            escalate(step, None);
         }
     }
 
-    fn checkout_abandoned_at(&self, open: &ObservedCharge) -> Instant {
+    fn revise_open_checkout(&self, open: &ObservedCharge, step: &mut RecommendedRecoveryStep) {
+        // Our database and the provider agree that the attempt has failed.
+        let is_declined = self.charges.iter().all(|charge| charge.is_declined());
+        if is_declined && self.is_payment_failed() && self.is_lookup_complete() {
+            return mark_not_charged(step);
+        }
+        step.attempt = Some(UnpaidAttemptState::Payable);
+        // The provider would still accept a payment that nobody expects, so a person has to cancel the checkout.
+        let abandoned_at = self.abandoned_at(open);
+        if self.latest.started_at > abandoned_at || self.is_payment_failed() {
+            return escalate(step, None);
+        }
+        let why = "The customer may still be in the checkout.";
+        wait(step, why, abandoned_at);
+    }
+
+    fn abandoned_at(&self, open: &ObservedCharge) -> Instant {
         let changed_at = self.detail.record.changed_at;
         CHECKOUT_ABANDONED_AFTER.after(open.created_at.map_or(changed_at, |at| at.max(changed_at)))
     }
 
-    fn set_advice_for_ended_checkout(&self, step: &mut RecommendedRecoveryStep) {
-        let settles_at = self.all_charges_visible_at();
-        let knows_the_account = self.latest.provider_calibration_result()
-            == Some(LookUpCalibrationResult::Confirmed)
-            || self
-                .latest
-                .charges()
-                .iter()
-                .any(|hit| belongs_to_payment_or_order(hit, self.detail));
-        if self.latest.started_at <= settles_at {
+    fn revise_ended_checkout(&self, step: &mut RecommendedRecoveryStep) {
+        // A charge may exist that the provider does not show yet.
+        let visible_at = self.all_charges_visible_at();
+        if self.latest.started_at <= visible_at {
             if !self.is_payment_failed() {
                 let why = "The provider shows no payment so far, but the checkout is recent.";
-                set_recommended_action(step, Some(NextStep::Wait), Some(why), Some(settles_at));
+                wait(step, why, visible_at);
             }
-        } else if knows_the_account {
-            mark_attempt_not_charged(step);
-        } else if step.not_charged != Some(true) {
+            return;
+        }
+        // A known paid payment, or any charge of this order, shows that the right account was asked.
+        let calibration = self.latest.provider_calibration_result();
+        let mut owners = self
+            .latest
+            .charges()
+            .iter()
+            .map(|charge| charge.determine_charge_owner(self.detail));
+        if calibration == Some(LookUpCalibrationResult::Confirmed)
+            || owners
+                .any(|owner| matches!(owner, ChargeOwner::ThisPayment | ChargeOwner::ThisOrder))
+        {
+            return mark_not_charged(step);
+        }
+        if step.not_charged != Some(true) {
             let why = "The provider found no charge, but there is no paid payment with which to test \
              the API key and account. Look for the charge in the provider's dashboard.";
-            set_recommended_action(step, Some(NextStep::Escalate), Some(why), None);
+            escalate(step, Some(why));
         }
     }
 
     /// Returns the time after which a provider lookup shows every charge that this payment attempt can have made.
     fn all_charges_visible_at(&self) -> Instant {
         let record = &self.detail.record;
-        let has_final_no = self
+        let mut owners = self
             .charges
             .iter()
-            .any(|hit| hit.determine_charge_owner(self.detail) == ChargeOwner::ThisPayment);
-        let last_sign = if has_final_no {
-            record.changed_at
-        } else {
-            CHECKOUT_ABANDONED_AFTER.after(record.changed_at)
-        };
-        let by_policy = self
-            .policy
-            .last_send_after
-            .filter(|_| !has_final_no)
-            .map(|limit| limit.after(record.created_at));
-        let last_attempt = [by_policy, self.detail.last_attempt_at, record.lease.until]
-            .into_iter()
-            .flatten()
-            .fold(last_sign, Instant::max);
-        self.policy
-            .skew
-            .after(self.terms.settle.after(last_attempt))
+            .map(|charge| charge.determine_charge_owner(self.detail));
+        let mut times = vec![self.detail.last_attempt_at, record.lease.until];
+        let mut last_sign = record.changed_at;
+        // Unless the provider has ended a charge of this payment, the customer or the service may have gone on trying.
+        if !owners.any(|owner| owner == ChargeOwner::ThisPayment) {
+            last_sign = CHECKOUT_ABANDONED_AFTER.after(record.changed_at);
+            let limit = self.policy.last_send_after;
+            times.push(limit.map(|limit| limit.after(record.created_at)));
+        }
+        let last_attempt = times.into_iter().flatten().fold(last_sign, Instant::max);
+        let settled_at = self.terms.settle.after(last_attempt);
+        self.policy.skew.after(settled_at)
     }
 
     fn is_payment_failed(&self) -> bool {
@@ -216,42 +213,34 @@ impl<'a> UnpaidAttempt<'a> {
     }
 }
 
-fn belongs_to_payment_or_order(hit: &ObservedCharge, detail: &RecordDetail) -> bool {
-    matches!(
-        hit.determine_charge_owner(detail),
-        ChargeOwner::ThisPayment | ChargeOwner::ThisOrder
-    )
-}
-
 /// Whether the charge may be the outcome of this payment attempt. The verdict separately handles charges that no id
 /// links to a payment.
-fn may_belong_to_attempt(hit: &ObservedCharge, detail: &RecordDetail) -> bool {
-    match hit.determine_charge_owner(detail) {
+fn may_belong_to_attempt(charge: &ObservedCharge, detail: &RecordDetail) -> bool {
+    match charge.determine_charge_owner(detail) {
         ChargeOwner::ThisPayment | ChargeOwner::Contested { .. } => true,
         ChargeOwner::ThisOrder => !detail.siblings.iter().any(|sibling| {
-            sibling
-                .provider_ref
-                .as_ref()
-                .is_some_and(|stored| hit.is_known_by_id(stored))
-                || hit.reference.as_ref() == Some(&sibling.payment)
+            let stored = sibling.provider_ref.as_ref();
+            stored.is_some_and(|id| charge.is_known_by_id(id))
+                || charge.reference.as_ref() == Some(&sibling.payment)
         }),
         ChargeOwner::Another { .. } | ChargeOwner::Unnamed => false,
     }
 }
 
-fn mark_attempt_not_charged(step: &mut RecommendedRecoveryStep) {
+fn mark_not_charged(step: &mut RecommendedRecoveryStep) {
     step.attempt = Some(UnpaidAttemptState::Over);
     step.not_charged = Some(true);
-    set_recommended_action(step, None, None, None);
+    (step.next, step.why, step.look_again) = (None, None, None);
 }
 
-fn set_recommended_action(
-    step: &mut RecommendedRecoveryStep,
-    next: Option<NextStep>,
-    why: Option<&str>,
-    at: Option<Instant>,
-) {
-    step.next = next;
+fn escalate(step: &mut RecommendedRecoveryStep, why: Option<&str>) {
+    step.next = Some(NextStep::Escalate);
     step.why = why.map(str::to_owned);
-    step.look_again = at;
+    step.look_again = None;
+}
+
+fn wait(step: &mut RecommendedRecoveryStep, why: &str, until: Instant) {
+    step.next = Some(NextStep::Wait);
+    step.why = Some(why.to_owned());
+    step.look_again = Some(until);
 }

@@ -1,10 +1,10 @@
 //! Says what the lookups and rows of one idempotency key show.
 
 use crate::case::{Payment, SupportCase};
-use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
-use payments::ids::{ProviderName, ProviderRef, RecordId};
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, ObservedCharge};
+use payments::ids::{ProviderRef, RecordId};
 use payments::next_step::Underway;
-use payments::policy::{OperatorContext, ProviderGuarantees};
+use payments::policy::{OperatorContext, Policy, ProviderGuarantees};
 use payments::record::{RecordDetail, RecordStatus};
 use payments::time::{Instant, Seconds};
 
@@ -19,105 +19,108 @@ pub struct IdempotencyKeyEvidence<'a> {
     pub underway: Underway,
 }
 
-/// Returns the latest provider lookup of an idempotency key that got a response.
-pub(super) fn latest_lookup_with_response<'a>(
-    key: &IdempotencyKeyEvidence<'a>,
-) -> Option<&'a Evidence> {
-    key.evidence
-        .iter()
-        .filter(|lookup| !matches!(lookup.outcome, LookupOutcome::Unreachable { .. }))
-        .max_by_key(|lookup| (lookup.started_at, lookup.id))
-}
-
-pub(super) fn provider_guarantees_for_key(
-    case: &SupportCase,
-    key: &IdempotencyKeyEvidence<'_>,
-    context: &OperatorContext,
-) -> ProviderGuarantees {
-    let of = |name: &ProviderName| context.terms.get(name).copied();
-    let of_payment = || {
-        let mut rows = case.payments.iter().flatten();
-        rows.find(|row| row.belongs_to_record(key.id))
-            .and_then(|row| of(row.provider.as_ref()?))
-    };
-    key.detail
-        .and_then(|detail| of(detail.record.provider.as_ref()?))
-        .or_else(of_payment)
-        .unwrap_or_default()
-}
-
-/// Returns the latest time at which a charge request may have been sent, according to any source.
-pub(super) fn latest_possible_attempt_time(
-    case: &SupportCase,
-    key: &IdempotencyKeyEvidence<'_>,
-    context: &OperatorContext,
-) -> Option<Instant> {
-    let record = key
-        .detail
-        .and_then(|detail| detail.latest_possible_charge_request_time(&context.policy));
-    let payments = case
-        .payments
-        .iter()
-        .flatten()
-        .filter(|row| row.belongs_to_record(key.id));
-    let requests = case
-        .requests
-        .iter()
-        .flatten()
-        .filter(|row| row.belongs_to_record(key.id));
-    let others = payments
-        .filter_map(Payment::created_at)
-        .chain(requests.filter_map(|row| row.at));
-    record.into_iter().chain(others).max()
-}
-
-/// Whether a provider lookup found one charge but may have missed another, because the provider's search index lags
-/// behind.
-pub(super) fn may_have_missed_another_charge(
-    case: &SupportCase,
-    key: &IdempotencyKeyEvidence<'_>,
-    context: &OperatorContext,
-) -> bool {
-    let Some(latest) = latest_lookup_with_response(key) else {
-        return false;
-    };
-    // A report or an event shows one charge of an unfinished payment, and says nothing about others.
-    let is_unfinished = |detail: &RecordDetail| detail.record.status == RecordStatus::Processing;
-    if latest.is_from_settlement_or_webhooks() && key.detail.is_some_and(is_unfinished) {
-        return true;
+impl<'a> IdempotencyKeyEvidence<'a> {
+    pub(super) fn charges(&self) -> impl Iterator<Item = &'a ObservedCharge> + use<'a> {
+        self.evidence.iter().flat_map(Evidence::charges)
     }
-    let settle = context
-        .policy
-        .skew
-        .0
-        .saturating_add(provider_guarantees_for_key(case, key, context).settle.0);
-    matches!(
-        latest.outcome,
-        LookupOutcome::Found {
-            others: AbsenceCertainty::MayHaveMissed,
-            ..
+
+    /// Returns the latest lookup that got a response.
+    pub(super) fn latest_response(&self) -> Option<&'a Evidence> {
+        self.evidence
+            .iter()
+            .filter(|lookup| !matches!(lookup.outcome, LookupOutcome::Unreachable { .. }))
+            .max_by_key(|lookup| (lookup.started_at, lookup.id))
+    }
+
+    /// Returns why the latest lookup failed, wholly or in part.
+    pub(super) fn latest_failure(&self) -> Option<String> {
+        let lookups = self.evidence.iter();
+        failure(lookups.max_by_key(|lookup| (lookup.started_at, lookup.id))?)
+    }
+
+    /// Whether a lookup has found no charge, and none has found one.
+    pub(super) fn found_nothing(&self) -> bool {
+        let mut outcomes = self.evidence.iter().map(|lookup| &lookup.outcome);
+        outcomes
+            .clone()
+            .any(|outcome| matches!(outcome, LookupOutcome::NotFound { .. }))
+            && !outcomes.any(|outcome| matches!(outcome, LookupOutcome::Found { .. }))
+    }
+
+    /// Returns the stored charge id, if the provider was asked for it and does not know it.
+    pub(super) fn unknown_id(&self) -> Option<ProviderRef> {
+        let record = &self.detail?.record;
+        let stored = record.provider_ref.as_ref()?;
+        let latest = self.latest_response()?;
+        // Only a complete lookup after the record's last change is sure to have asked for the id.
+        let was_asked = latest.started_at >= record.changed_at
+            && !latest.is_from_settlement_or_webhooks()
+            && failure(latest).is_none();
+        let was_found = self.charges().any(|charge| charge.is_known_by_id(stored));
+        (was_asked && !was_found).then(|| stored.clone())
+    }
+
+    /// Returns the guarantees of the record's provider, or else of the payment's.
+    pub(super) fn guarantees(
+        &self,
+        case: &SupportCase,
+        context: &OperatorContext,
+    ) -> ProviderGuarantees {
+        let mut payments = case.payments.iter().flatten();
+        let payment = payments.find(|row| row.belongs_to_record(self.id));
+        let providers = [
+            self.detail
+                .and_then(|detail| detail.record.provider.as_ref()),
+            payment.and_then(|row| row.provider.as_ref()),
+        ];
+        let known = providers
+            .into_iter()
+            .find_map(|name| context.terms.get(name?));
+        known.copied().unwrap_or_default()
+    }
+
+    /// Returns the latest time at which a charge request may have been sent, according to any source.
+    pub(super) fn last_attempt(&self, case: &SupportCase, policy: &Policy) -> Option<Instant> {
+        let payments = case.payments.iter().flatten();
+        let payments = payments.filter(|row| row.belongs_to_record(self.id));
+        let requests = case.requests.iter().flatten();
+        let requests = requests.filter(|row| row.belongs_to_record(self.id));
+        self.detail
+            .and_then(|detail| detail.latest_possible_charge_request_time(policy))
+            .max(payments.filter_map(Payment::created_at).max())
+            .max(requests.filter_map(|row| row.at).max())
+    }
+
+    /// Whether the latest lookup found one charge but may have missed another.
+    pub(super) fn may_have_missed_another(
+        &self,
+        case: &SupportCase,
+        context: &OperatorContext,
+    ) -> bool {
+        let Some(latest) = self.latest_response() else {
+            return false;
+        };
+        // A report or an event shows one charge of an unfinished payment, and says nothing about others.
+        let status = self.detail.map(|detail| &detail.record.status);
+        if latest.is_from_settlement_or_webhooks() && status == Some(&RecordStatus::Processing) {
+            return true;
         }
-    ) && latest_possible_attempt_time(case, key, context)
-        .is_none_or(|last| latest.started_at <= Seconds(settle).after(last))
+        let LookupOutcome::Found { others, .. } = &latest.outcome else {
+            return false;
+        };
+        if !matches!(others, AbsenceCertainty::MayHaveMissed) {
+            return false;
+        }
+        // The provider's search index lags behind, so it shows a charge only after a while.
+        let settle = self.guarantees(case, context).settle;
+        let lag = Seconds(context.policy.skew.0.saturating_add(settle.0));
+        let last_attempt = self.last_attempt(case, &context.policy);
+        last_attempt.is_none_or(|last| latest.started_at <= lag.after(last))
+    }
 }
 
-/// Returns the charge id that is stored for an idempotency key, if a complete provider lookup asked for that id and
-/// did not find it.
-pub(super) fn stored_charge_id_if_not_found(
-    key: &IdempotencyKeyEvidence<'_>,
-) -> Option<ProviderRef> {
-    let record = &key.detail?.record;
-    let stored = record.provider_ref.as_ref()?;
-    let latest = latest_lookup_with_response(key)?;
-    let was_asked = latest.started_at >= record.changed_at
-        && !latest.is_from_settlement_or_webhooks()
-        && provider_lookup_failure_reason(latest).is_none();
-    let mut hits = key.evidence.iter().flat_map(Evidence::charges);
-    (was_asked && !hits.any(|hit| hit.is_known_by_id(stored))).then(|| stored.clone())
-}
-
-pub(super) fn provider_lookup_failure_reason(evidence: &Evidence) -> Option<String> {
-    match &evidence.outcome {
+fn failure(lookup: &Evidence) -> Option<String> {
+    match &lookup.outcome {
         LookupOutcome::Found { unanswered, .. } => unanswered.clone(),
         LookupOutcome::Unreachable { why, .. } => Some(why.clone()),
         LookupOutcome::NotFound { .. } => None,

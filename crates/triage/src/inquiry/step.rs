@@ -1,16 +1,14 @@
 //! Recommends the next step for one idempotency key, starting from the decision of the recovery table.
 
-use super::attempt;
-use super::key::{
-    IdempotencyKeyEvidence, latest_lookup_with_response, latest_possible_attempt_time,
-    provider_guarantees_for_key, provider_lookup_failure_reason, stored_charge_id_if_not_found,
-};
-use crate::case::{OrderStateAfterSuccessfulPayment, RecommendedRecoveryStep, SupportCase};
+use super::attempt::UnpaidAttempt;
+use super::key::IdempotencyKeyEvidence;
+use crate::case::OrderStateAfterSuccessfulPayment as OrderState;
+use crate::case::{RecommendedRecoveryStep, SupportCase};
 use payments::application::FinishViaAppInstruction;
 use payments::evidence::reported::{
     ChargeSettlementLine, ReportedChargeChange, charge_change_from_webhook_name,
 };
-use payments::evidence::{ChargeStatusClass, Evidence, LookupOutcome, UnknownIdReason};
+use payments::evidence::{ChargeStatusClass, Evidence, UnknownIdReason};
 use payments::next_step::{NextStep, Underway, check_resumable};
 use payments::policy::OperatorContext;
 use payments::record::{RecordDetail, RecordStatus};
@@ -22,99 +20,84 @@ use payments::recovery::{
 use payments::refusal::StepRefusal;
 use payments::time::Instant;
 
-pub(super) fn recovery_step_for_record(
+pub(super) fn recommend(
     case: &SupportCase,
     key: &IdempotencyKeyEvidence<'_>,
     context: &OperatorContext,
     now: Instant,
 ) -> RecommendedRecoveryStep {
+    let (policy, latest) = (&context.policy, key.latest_response());
     let mut step = RecommendedRecoveryStep {
         scope: Some(key.id.scope.clone()),
         key: Some(key.id.key.clone()),
-        unknown_id: stored_charge_id_if_not_found(key),
-        unknown_id_because: latest_lookup_with_response(key)
+        unknown_id: key.unknown_id(),
+        unknown_id_because: latest
             .and_then(Evidence::reason_stored_id_not_found)
             .map(UnknownIdReason::into_explanation),
-        unanswered: key
-            .evidence
-            .iter()
-            .max_by_key(|lookup| (lookup.started_at, lookup.id))
-            .and_then(provider_lookup_failure_reason),
-        order_search: latest_lookup_with_response(key)
+        unanswered: key.latest_failure(),
+        order_search: latest
             .and_then(Evidence::order_charge_search_coverage)
             .cloned(),
         ..RecommendedRecoveryStep::default()
     };
-    let terms = provider_guarantees_for_key(case, key, context);
-    let decision = key.detail.map(|detail| {
-        Case {
+    let mut decided = None;
+    if let Some(detail) = key.detail {
+        let decision = Case {
             detail,
             lookups: key.evidence,
             reported: &reported_charge_changes(case),
             requested: None,
             caller: &context.operator_as_lease_holder(),
-            policy: &context.policy,
+            policy,
             guarantees: context.provider_guarantees_for_record(&detail.record),
             now,
         }
-        .decide_in(&context.environment)
-    });
-    if let Some((detail, decision)) = key.detail.zip(decision.as_ref()) {
-        step.instruction = decision
-            .step
-            .instruction(detail, None)
-            .map(|own| own.text_including_command());
-        recommend_next_step(detail, decision, key.underway, &mut step);
-        let is_done = (key.detail).is_some_and(|detail| detail.record.status == RecordStatus::Done);
+        .decide_in(&context.environment);
+        follow_decision(detail, &decision, key.underway, &mut step);
+        let is_done = detail.record.status == RecordStatus::Done;
         if is_done && step.instruction.is_none() && step.next != Some(NextStep::Wait) {
             step.instruction = order_completion_instruction(case, key);
         }
+        decided = Some(decision.step);
     }
-    let found_nothing = key
-        .evidence
-        .iter()
-        .any(|lookup| matches!(lookup.outcome, LookupOutcome::NotFound { .. }))
-        && !key
-            .evidence
-            .iter()
-            .any(|lookup| matches!(lookup.outcome, LookupOutcome::Found { .. }));
-    if found_nothing && let Some(last) = latest_possible_attempt_time(case, key, context) {
-        match evaluate_no_charge_proof(key.evidence, last, &context.policy, &terms, now) {
-            NoChargeVerdict::Proven { .. } => step.not_charged = Some(true),
-            NoChargeVerdict::NotYet { look_again, .. } => {
-                step.not_charged = Some(false);
-                step.look_again = step.look_again.or(Some(look_again));
-                // The recovery table has no step for a finished row. Escalate it too if no lookup
-                // can prove absence.
-                let unprovable = |latest| {
-                    explain_unprovable_charge_absence(latest, last, &context.policy, &terms)
-                };
-                if let (None, Some(why)) = (
-                    step.next,
-                    latest_lookup_with_response(key).and_then(unprovable),
-                ) {
-                    step.next = Some(NextStep::Escalate);
-                    step.why = Some(why);
-                }
+
+    // An empty response is no proof by itself, because a charge may still appear.
+    let terms = key.guarantees(case, context);
+    if key.found_nothing()
+        && let Some(last) = key.last_attempt(case, policy)
+    {
+        let proof = evaluate_no_charge_proof(key.evidence, last, policy, &terms, now);
+        step.not_charged = Some(matches!(proof, NoChargeVerdict::Proven { .. }));
+        if let NoChargeVerdict::NotYet { look_again, .. } = proof {
+            step.look_again = step.look_again.or(Some(look_again));
+            // The recovery table has no step for a finished row. Escalate it too if no lookup can prove absence.
+            if step.next.is_none()
+                && let Some(latest) = latest
+                && let Some(why) = explain_unprovable_charge_absence(latest, last, policy, &terms)
+            {
+                step.next = Some(NextStep::Escalate);
+                step.why = Some(why);
             }
         }
     }
-    let unpaid =
-        attempt::UnpaidAttempt::from_latest_provider_lookup(case, key, &context.policy, terms, now);
-    if let Some((unpaid, decision)) = unpaid.zip(decision) {
-        unpaid.update_recommended_action(&decision.step, &mut step);
+    if let Some(decided) = decided
+        && let Some(attempt) = UnpaidAttempt::of(case, key, policy, terms, now)
+    {
+        attempt.revise(&decided, &mut step);
     }
     step
 }
 
 /// Sets a payment's next step and its reason. The steps are evidence for the ticket's balance, so the verdict adds what
 /// that balance asks for, such as a refund.
-fn recommend_next_step(
+fn follow_decision(
     detail: &RecordDetail,
     decision: &Decision,
     underway: Underway,
     step: &mut RecommendedRecoveryStep,
 ) {
+    let instruction = decision.step.instruction(detail, None);
+    step.instruction = instruction.map(|own| own.text_including_command());
     let next = NextStep::choose(detail, decision, underway, None);
     step.next = (next != NextStep::Nothing).then_some(next);
     let lacks_evidence = matches!(
@@ -145,18 +128,14 @@ fn order_completion_instruction(
         row.belongs_to_record(key.id)
             && matches!(
                 row.order_state,
-                Some(
-                    OrderStateAfterSuccessfulPayment::Unpaid
-                        | OrderStateAfterSuccessfulPayment::Missing
-                )
+                Some(OrderState::Unpaid | OrderState::Missing)
             )
     })?;
     let stored = row.provider_ref()?;
-    let mut charges = latest_lookup_with_response(key)
-        .into_iter()
-        .flat_map(Evidence::charges);
-    let charge = charges
-        .find(|hit| hit.class == ChargeStatusClass::Succeeded && hit.is_known_by_id(stored))?;
+    let mut charges = key.latest_response()?.charges().iter();
+    let charge = charges.find(|charge| {
+        charge.class == ChargeStatusClass::Succeeded && charge.is_known_by_id(stored)
+    })?;
     // Only a resume runs the command of `[finish]`.
     let step = FinishViaAppInstruction::for_recording_charge(key.detail?, charge, None)?
         .sentences
