@@ -3,6 +3,7 @@
 //! A saved plan authorises nothing. It holds the hash of each step's [`Plan`](crate::plan::Plan), and a step runs
 //! only if a plan drawn from a new lookup has the same hash.
 
+mod bulk;
 mod completion;
 mod confirmed;
 mod draft;
@@ -30,15 +31,14 @@ use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
 use payments::policy::OperatorContext;
 use payments::time::{Instant, Now, format_time_of_day};
 
+pub use bulk::{BulkSelection, exclude_unbatchable_steps, select_bulk_steps};
 pub use completion::VerifiedPlanStepOutcome;
 pub use confirmed::{ConfirmedPlan, FirstOrContinuedRun, PlanStepNextAction};
 pub use draft::{ApprovalStanding, DraftPlan};
 pub use file::PlanFileError;
 pub use left_out::{ChargedLeftOut, KnownFinding, LeftOut, LeftOutReason, PurchasesInState};
 pub use progress::BulkTaskProgress;
-pub use proposal::{
-    BulkSelection, ProposedRecoveryStep, exclude_unbatchable_steps, select_bulk_steps,
-};
+pub use proposal::ProposedRecoveryStep;
 pub use result::{PlanStepReport, PlanStepResult, PlanStepStatus};
 pub use retried::RetryEffect;
 pub use review::{ApprovalReview, ApprovalReviewDecision, ApprovalVerdict};

@@ -7,6 +7,7 @@
 mod charge_owner;
 mod count;
 mod discrepancy;
+mod doubts;
 mod holds;
 mod keep;
 mod limits;
@@ -21,9 +22,11 @@ mod purchase;
 mod refund_obstacle;
 mod refunded_doubles;
 mod refunds;
+mod relation;
 mod rows;
 mod state;
 mod stored;
+mod sums;
 mod total;
 
 pub use charge_owner::ChargeOwner;
@@ -276,10 +279,5 @@ impl<'a> Ledger<'a> {
 
     fn has_paying_charge(&self) -> bool {
         self.counted().any(|entry| entry.role == Role::Pays)
-    }
-
-    fn kept(&self) -> Totals {
-        let holding = self.counted().filter(|entry| entry.charge.holds_money());
-        holding.filter_map(|entry| entry.charge.kept()).collect()
     }
 }

@@ -1,8 +1,9 @@
 //! The ways in which a purchase's rows and charges can differ.
 
-use super::State;
+use super::{Entry, Row, State};
 use crate::finding::FindingKind;
 use crate::money::Money;
+use crate::record::PaymentRowState;
 
 /// One difference between a purchase's rows and its charges.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,6 +16,49 @@ pub struct Discrepancy {
     pub money: Option<Money>,
     /// A clause without a full stop.
     pub detail: String,
+}
+
+impl Discrepancy {
+    pub(super) fn about(
+        entry: &Entry,
+        kind: FindingKind,
+        money: Option<Money>,
+        detail: String,
+    ) -> Self {
+        Self {
+            kind,
+            entry: Some(entry.index),
+            row: entry.row,
+            money,
+            detail,
+        }
+    }
+
+    pub(super) fn about_row(index: usize, row: &Row, kind: FindingKind, but: &str) -> Self {
+        Self {
+            kind,
+            entry: None,
+            row: Some(index),
+            money: row.money.clone(),
+            detail: format!("{}, but {but}", row.says()),
+        }
+    }
+}
+
+impl Row {
+    /// Begins a clause about a row that the provider contradicts.
+    pub(super) fn says(&self) -> String {
+        if self.is_only_a_charge() {
+            return "the purchase has no payment row".to_owned();
+        }
+        let state = match self.state {
+            PaymentRowState::Paid => "paid",
+            PaymentRowState::Refunded => "refunded",
+            PaymentRowState::Unfinished | PaymentRowState::Unrecognised => "open",
+            PaymentRowState::Failed => "failed",
+        };
+        format!("{} is {state}", self.name())
+    }
 }
 
 impl FindingKind {

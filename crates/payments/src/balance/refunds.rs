@@ -3,13 +3,13 @@
 //! An ordinary refund is no discrepancy. It becomes one where the shop could have booked it and did not, or booked
 //! it and never sent it.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
 use super::count::Count;
 use super::{Discrepancy, Entry, Ledger, REFUND_SENDING_GRACE, Role, Row};
 use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::finding::FindingKind;
-use crate::money::{Money, Totals};
+use crate::money::Money;
 use crate::record::{OrderState, PaymentRowState, RefundBooking};
 use crate::time::Instant;
 
@@ -30,7 +30,7 @@ impl Row {
     }
 
     /// Whether the shop's tables can show what became of this charge of the row.
-    fn can_book_refund_of(&self, charge: &ObservedCharge) -> bool {
+    pub(super) fn can_book_refund_of(&self, charge: &ObservedCharge) -> bool {
         match self.books.refund_booking {
             RefundBooking::Any => true,
             RefundBooking::Whole => !charge.holds_money(),
@@ -196,64 +196,6 @@ impl<'a> Ledger<'a> {
             money,
             detail,
         ))
-    }
-
-    /// Returns a row's amount less its booked refunds, and less those that the shop cannot book.
-    fn net_amounts(&self) -> Vec<Option<Money>> {
-        let mut amounts: Vec<Option<Money>> = (self.purchase.rows.iter())
-            .map(Row::amount_after_refunds)
-            .collect();
-        for entry in self.counted() {
-            let row = self.row(entry.booked_by);
-            let is_unbookable = row.is_some_and(|row| {
-                row.state == PaymentRowState::Paid
-                    && !row.can_book_refund_of(&entry.charge)
-                    && row.money == entry.charge.captured()
-            });
-            let amount = entry.booked_by.and_then(|index| amounts.get_mut(index));
-            if is_unbookable && let Some(Some(amount)) = amount {
-                let refunded = entry.charge.refunded_or_refunding_minor();
-                amount.minor = amount.minor.saturating_sub(refunded);
-            }
-        }
-        amounts
-    }
-
-    pub(super) fn booked(&self) -> Totals {
-        let rows = self.purchase.rows.iter().zip(self.net_amounts());
-        let paid = rows.filter(|(row, _)| row.was_paid());
-        paid.filter_map(|(_, amount)| amount).collect()
-    }
-
-    pub(super) fn due(&self) -> Totals {
-        if self.purchase.order_state == OrderState::Cancelled {
-            return Totals::default();
-        }
-        let paying = self.counted().filter(|entry| entry.role == Role::Pays);
-        let mut rows: HashSet<usize> = paying.filter_map(|entry| entry.row).collect();
-        if rows.is_empty() {
-            let all = self.purchase.rows.iter().enumerate();
-            let newest = all.max_by_key(|(_, row)| (row.was_paid(), row.created_at));
-            rows.extend(newest.map(|(index, _)| index));
-        }
-        let amounts = self.net_amounts().into_iter().enumerate();
-        if let Some(total) = &self.purchase.total {
-            let mut due = total.clone();
-            for ((index, net), row) in amounts.zip(&self.purchase.rows) {
-                if let (Some(net), Some(gross)) = (net, &row.money)
-                    && rows.contains(&index)
-                    && gross.currency == due.currency
-                {
-                    due.minor = due
-                        .minor
-                        .saturating_sub(gross.minor.saturating_sub(net.minor))
-                        .max(0);
-                }
-            }
-            return [due].into_iter().collect();
-        }
-        let paying = amounts.filter(|(index, _)| rows.contains(index));
-        paying.filter_map(|(_, amount)| amount).collect()
     }
 }
 

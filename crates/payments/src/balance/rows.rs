@@ -13,49 +13,6 @@ use crate::money::Money;
 use crate::record::{OrderState, PaymentRowState};
 use crate::time::{Instant, Seconds};
 
-impl Discrepancy {
-    pub(super) fn about(
-        entry: &Entry,
-        kind: FindingKind,
-        money: Option<Money>,
-        detail: String,
-    ) -> Self {
-        Self {
-            kind,
-            entry: Some(entry.index),
-            row: entry.row,
-            money,
-            detail,
-        }
-    }
-
-    fn about_row(index: usize, row: &Row, kind: FindingKind, but: &str) -> Self {
-        Self {
-            kind,
-            entry: None,
-            row: Some(index),
-            money: row.money.clone(),
-            detail: format!("{}, but {but}", row.says()),
-        }
-    }
-}
-
-impl Row {
-    /// Begins a clause about a row that the provider contradicts.
-    pub(super) fn says(&self) -> String {
-        if self.is_only_a_charge() {
-            return "the purchase has no payment row".to_owned();
-        }
-        let state = match self.state {
-            PaymentRowState::Paid => "paid",
-            PaymentRowState::Refunded => "refunded",
-            PaymentRowState::Unfinished | PaymentRowState::Unrecognised => "open",
-            PaymentRowState::Failed => "failed",
-        };
-        format!("{} is {state}", self.name())
-    }
-}
-
 /// A charge that is recorded as paid, although its order is not served.
 pub(super) struct PaidWithoutOrder<'a> {
     entry: &'a Entry,

@@ -1,6 +1,6 @@
 //! Compares what was paid for an order, by any method, with the order's total.
 
-use super::{Balance, Charged, Entry, Purchase, Row, RowReading};
+use super::{Balance, Entry, Purchase, Row, RowReading};
 use crate::evidence::ObservedCharge;
 use crate::money::Money;
 use crate::record::PaymentRowState;
@@ -85,13 +85,6 @@ pub(super) fn cover(
     }
     Some(Cover::Exceeded)
 }
-
-pub(super) const EXCEEDS_TOTAL: Charged =
-    Charged::Unclear("which payment is too much. Together they exceed the order's total");
-
-pub(super) const REPEATS_BELOW_TOTAL: Charged = Charged::Unclear(
-    "how the rest of the order was paid. The charges repeat, but do not reach its total",
-);
 
 impl Balance {
     /// Returns what has gone back of the paid rows after the first, by our books or by the provider.

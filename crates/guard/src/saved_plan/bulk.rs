@@ -1,0 +1,117 @@
+//! Selects the proposed steps that may run together in one plan.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{MAX_PLAN_STEPS, ProposedRecoveryStep};
+use payments::command_line::CommandLine;
+use payments::ids::{OrderId, ProviderRef, Tenant};
+use payments::resume::UnchargedStep;
+
+/// The proposals of a plan for many payments.
+#[derive(Debug, Clone)]
+pub struct BulkSelection {
+    pub steps: Vec<ProposedRecoveryStep>,
+    /// The corrections that are left to the next plan.
+    pub deferred: Vec<ProposedRecoveryStep>,
+}
+
+/// Selects the steps of a plan for many payments. Corrections wait for an approver and must not hold up other steps, so
+/// they are left out while one of those can be planned. A reversal always waits for an approver too, and is not held up.
+pub fn select_bulk_steps(
+    proposals: Vec<ProposedRecoveryStep>,
+    requested: Option<UnchargedStep>,
+) -> BulkSelection {
+    let (mut corrections, mut others): (Vec<_>, Vec<_>) = proposals
+        .into_iter()
+        .partition(|proposal| proposal.step.correction().is_some());
+    if requested == Some(UnchargedStep::LetRetry) {
+        // The provider has stored no error for their keys, so they show best whether the command works.
+        others.sort_by_key(|proposal| !proposal.record.seems_unsent());
+    }
+    exclude_unbatchable_steps(&mut others, requested);
+    if others
+        .iter()
+        .any(ProposedRecoveryStep::goes_before_corrections)
+    {
+        return BulkSelection {
+            steps: others,
+            deferred: corrections,
+        };
+    }
+    corrections.append(&mut others);
+    exclude_unbatchable_steps(&mut corrections, requested);
+    BulkSelection {
+        steps: corrections,
+        deferred: Vec::new(),
+    }
+}
+
+/// Removes the recovery steps that must not run in bulk from the plan. These are steps without a charge that were
+/// not requested, steps that pay or retry the same order, steps that share a charge, and acknowledged purchases.
+pub fn exclude_unbatchable_steps(
+    proposals: &mut [ProposedRecoveryStep],
+    requested: Option<UnchargedStep>,
+) {
+    let mut retried = BTreeSet::new();
+    let mut orders: BTreeMap<_, usize> = BTreeMap::new();
+    let mut charges: BTreeMap<ProviderRef, usize> = BTreeMap::new();
+    for proposal in &*proposals {
+        if let Some(order) = proposal.order_to_mark_paid() {
+            *orders.entry(order).or_default() += 1;
+        }
+        if let Some(charge) = &proposal.charge {
+            *charges.entry(charge.clone()).or_default() += 1;
+        }
+    }
+    for proposal in &mut *proposals {
+        let shared_order = proposal
+            .order_to_mark_paid()
+            .filter(|order| orders.get(order) > Some(&1));
+        let shared_charge = proposal
+            .charge
+            .as_ref()
+            .filter(|charge| charges.get(*charge) > Some(&1));
+        if proposal.is_acknowledged && proposal.step.resume_kind().is_some() {
+            let resume = CommandLine::resume(&proposal.record.id);
+            proposal.exclude(format!("The purchase was acknowledged, so it may have been settled by hand. If not, plan it alone with {resume}"));
+        } else if let Some((order, _)) = shared_order {
+            proposal
+                .exclude_as_conflict(&format!("Another record of order {order} was charged too."));
+        } else if let Some(charge) = shared_charge {
+            proposal.exclude_as_conflict(&format!("Another record also uses charge {charge}."));
+        } else if let Some(step) = proposal.step.uncharged()
+            && Some(step) != requested
+        {
+            proposal.planned = None;
+            proposal.why = format!(
+                "This step has a plan of its own: unstuck resume --all --step {} --act",
+                step.kind().as_str()
+            );
+        } else if proposal.step.uncharged() == Some(UnchargedStep::LetRetry)
+            && let Some(order) = proposal.record.order.clone()
+            && !retried.insert((order, proposal.order_tenant.clone()))
+        {
+            proposal.exclude("This plan retries another payment of the order.".to_owned());
+        }
+    }
+    let planned = proposals.iter_mut().filter(|one| one.planned.is_some());
+    for proposal in planned.skip(MAX_PLAN_STEPS) {
+        proposal.planned = None;
+        proposal.why =
+            format!("A plan has at most {MAX_PLAN_STEPS} steps. Plan again when it is done.");
+    }
+}
+
+impl ProposedRecoveryStep {
+    fn order_to_mark_paid(&self) -> Option<(OrderId, Option<Tenant>)> {
+        if !self.step.marks_paid() {
+            return None;
+        }
+        Some((self.record.order.clone()?, self.order_tenant.clone()))
+    }
+
+    fn exclude_as_conflict(&mut self, why: &str) {
+        let why = format!("{why} Someone has to decide which record is right. Run unstuck triage.");
+        self.exclude(why);
+    }
+}

@@ -1,0 +1,72 @@
+//! Adds up what is due, what our rows have booked, and what the provider has kept.
+
+use std::collections::HashSet;
+
+use super::{Ledger, Role, Row};
+use crate::money::{Money, Totals};
+use crate::record::{OrderState, PaymentRowState};
+
+impl Ledger<'_> {
+    pub(super) fn kept(&self) -> Totals {
+        let holding = self.counted().filter(|entry| entry.charge.holds_money());
+        holding.filter_map(|entry| entry.charge.kept()).collect()
+    }
+
+    pub(super) fn due(&self) -> Totals {
+        if self.purchase.order_state == OrderState::Cancelled {
+            return Totals::default();
+        }
+        let paying = self.counted().filter(|entry| entry.role == Role::Pays);
+        let mut rows: HashSet<usize> = paying.filter_map(|entry| entry.row).collect();
+        if rows.is_empty() {
+            let all = self.purchase.rows.iter().enumerate();
+            let newest = all.max_by_key(|(_, row)| (row.was_paid(), row.created_at));
+            rows.extend(newest.map(|(index, _)| index));
+        }
+        let amounts = self.net_amounts().into_iter().enumerate();
+        if let Some(total) = &self.purchase.total {
+            let mut due = total.clone();
+            for ((index, net), row) in amounts.zip(&self.purchase.rows) {
+                if let (Some(net), Some(gross)) = (net, &row.money)
+                    && rows.contains(&index)
+                    && gross.currency == due.currency
+                {
+                    due.minor = due
+                        .minor
+                        .saturating_sub(gross.minor.saturating_sub(net.minor))
+                        .max(0);
+                }
+            }
+            return [due].into_iter().collect();
+        }
+        let paying = amounts.filter(|(index, _)| rows.contains(index));
+        paying.filter_map(|(_, amount)| amount).collect()
+    }
+
+    pub(super) fn booked(&self) -> Totals {
+        let rows = self.purchase.rows.iter().zip(self.net_amounts());
+        let paid = rows.filter(|(row, _)| row.was_paid());
+        paid.filter_map(|(_, amount)| amount).collect()
+    }
+
+    /// Returns a row's amount less its booked refunds, and less those that the shop cannot book.
+    fn net_amounts(&self) -> Vec<Option<Money>> {
+        let mut amounts: Vec<Option<Money>> = (self.purchase.rows.iter())
+            .map(Row::amount_after_refunds)
+            .collect();
+        for entry in self.counted() {
+            let row = self.row(entry.booked_by);
+            let is_unbookable = row.is_some_and(|row| {
+                row.state == PaymentRowState::Paid
+                    && !row.can_book_refund_of(&entry.charge)
+                    && row.money == entry.charge.captured()
+            });
+            let amount = entry.booked_by.and_then(|index| amounts.get_mut(index));
+            if is_unbookable && let Some(Some(amount)) = amount {
+                let refunded = entry.charge.refunded_or_refunding_minor();
+                amount.minor = amount.minor.saturating_sub(refunded);
+            }
+        }
+        amounts
+    }
+}
