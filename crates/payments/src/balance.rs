@@ -264,20 +264,23 @@ struct Ledger<'a> {
 }
 
 impl<'a> Ledger<'a> {
-    /// Returns the charges that count towards the purchase.
     fn counted(&self) -> impl Iterator<Item = &'a Entry> + use<'a> {
         self.entries.iter().filter(|entry| entry.is_counted())
     }
 
     fn row(&self, index: Option<usize>) -> Option<&'a Row> {
-        self.purchase.rows.get(index?)
+        self.purchase.row(index)
     }
 
     fn has_paid_row(&self) -> bool {
         self.purchase.rows.iter().any(Row::was_paid)
     }
 
+    fn paying(&self) -> impl Iterator<Item = &'a Entry> + use<'a> {
+        self.counted().filter(|entry| entry.role == Role::Pays)
+    }
+
     fn has_paying_charge(&self) -> bool {
-        self.counted().any(|entry| entry.role == Role::Pays)
+        self.paying().next().is_some()
     }
 }

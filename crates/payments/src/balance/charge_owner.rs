@@ -35,7 +35,7 @@ impl ObservedCharge {
         let stored = detail
             .siblings
             .iter()
-            .filter_map(|one| one.provider_ref.as_ref());
+            .filter_map(|sibling| sibling.provider_ref.as_ref());
         self.order.is_some()
             && self.order == detail.record.order
             && self.reference.is_none()

@@ -1,6 +1,6 @@
-//! Counts how often a purchase was charged, and picks the charge to keep.
+//! Counts how often a purchase was charged, and gives each charge that holds money its role.
 //!
-//! Several charges alone prove nothing: renewals, a deposit and a balance, or two cards at the till look alike.
+//! The charges are put into groups that may each be paid only once. Only a charge of the same group can be too much.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use super::relation::{
     Relation, WHAT_EACH_WAS_FOR, has_own_row_each, have_different_amounts, relate_charges,
     relate_to_order, time_span,
 };
-use super::{Entry, PaymentsPerOrder, Purchase, Role, Row, RowReading};
+use super::{Entry, PaymentsPerOrder, Purchase, Role, RowReading};
 use crate::ids::RecordId;
 use crate::money::Money;
 use crate::record::PaymentRowState;
@@ -50,6 +50,7 @@ impl Charged {
     }
 }
 
+#[derive(Default)]
 pub(super) struct Count {
     pub charged: Charged,
     /// The role of each charge that holds money, by its index.
@@ -74,13 +75,7 @@ enum Group<'a> {
 }
 
 pub(super) fn count_charges(purchase: &Purchase, entries: &[Entry]) -> Count {
-    let mut count = Count {
-        charged: Charged::Never,
-        roles: BTreeMap::new(),
-        parts: Vec::new(),
-        unclear: Vec::new(),
-        misses_total: false,
-    };
+    let mut count = Count::default();
     let groups = group_kept_charges(purchase, entries);
     for (group, members) in &groups {
         let mut kept = count.without_verifications(members);
@@ -105,54 +100,67 @@ pub(super) fn count_charges(purchase: &Purchase, entries: &[Entry]) -> Count {
             "whether the order's paid payment still holds its money, because its charge was not read",
         ));
     }
-    if (purchase.rows.iter()).any(|row| row.reading == RowReading::Shared) {
+    // The customer did pay, although the charge that such a row stores counts for another order.
+    if purchase.has_row_with_shared_charge() {
         count.raise_to(Charged::Once);
     }
     count
 }
 
-/// Whether money is kept that no row records, while a paid row has a charge that was not read.
+/// Whether money that no row records may be a second payment, because the charge of a paid row was not read.
 fn may_be_paid_by_unread_row(purchase: &Purchase, entries: &[Entry]) -> bool {
-    let is_unbooked = |entry: &Entry| {
-        entry.is_counted() && entry.charge.holds_money() && entry.booked_by.is_none()
-    };
-    let is_unread = |(index, row): (usize, &Row)| {
+    if purchase.terms.payments_per_order != PaymentsPerOrder::Once {
+        return false;
+    }
+    if !kept_charges(entries).any(|entry| entry.booked_by.is_none()) {
+        return false;
+    }
+    purchase.rows.iter().enumerate().any(|(index, row)| {
         row.state == PaymentRowState::Paid
             && row.reading == RowReading::Unread
             && row.books.buyer.is_none()
             && row.amount_after_refunds().is_none_or(|rest| rest.minor > 0)
             && entries.iter().all(|entry| entry.row != Some(index))
-    };
-    purchase.terms.payments_per_order == PaymentsPerOrder::Once
-        && entries.iter().any(is_unbooked)
-        && purchase.rows.iter().enumerate().any(is_unread)
+    })
+}
+
+fn kept_charges(entries: &[Entry]) -> impl Iterator<Item = &Entry> {
+    entries
+        .iter()
+        .filter(|entry| entry.is_counted() && entry.charge.holds_money())
 }
 
 fn group_kept_charges<'a>(
     purchase: &'a Purchase,
     entries: &'a [Entry],
 ) -> BTreeMap<Group<'a>, Vec<&'a Entry>> {
-    let buyers: BTreeSet<u32> = (purchase.rows.iter())
-        .filter_map(|row| row.books.buyer)
-        .collect();
-    let is_paid_several_times = purchase.terms.payments_per_order == PaymentsPerOrder::Several;
+    let rows = &purchase.rows;
+    let buyers: BTreeSet<u32> = rows.iter().filter_map(|row| row.books.buyer).collect();
     let mut groups: BTreeMap<Group<'_>, Vec<&Entry>> = BTreeMap::new();
-    for entry in entries {
-        if !entry.is_counted() || !entry.charge.holds_money() {
-            continue;
-        }
-        let row = entry.row.and_then(|at| Some((at, purchase.rows.get(at)?)));
-        let group = match row {
-            _ if !is_paid_several_times && buyers.len() < 2 => Group::Order,
-            None => Group::Unknown,
-            Some((at, row)) if is_paid_several_times => {
-                (row.operation.as_ref()).map_or(Group::Row(at), Group::Operation)
-            }
-            Some((_, row)) => Group::Buyer(row.books.buyer),
-        };
+    for entry in kept_charges(entries) {
+        let group = group_of(purchase, entry, buyers.len());
         groups.entry(group).or_default().push(entry);
     }
     groups
+}
+
+fn group_of<'a>(purchase: &'a Purchase, entry: &Entry, buyers: usize) -> Group<'a> {
+    let is_paid_several_times = purchase.terms.payments_per_order == PaymentsPerOrder::Several;
+    if !is_paid_several_times && buyers < 2 {
+        return Group::Order;
+    }
+    let (Some(index), Some(row)) = (entry.row, purchase.row(entry.row)) else {
+        return Group::Unknown;
+    };
+    // Each operation of such an order is a purchase of its own.
+    if is_paid_several_times {
+        return row
+            .operation
+            .as_ref()
+            .map_or(Group::Row(index), Group::Operation);
+    }
+    // Different customers who use one order id have made separate purchases.
+    Group::Buyer(row.books.buyer)
 }
 
 /// Relates charges that were made for different operations or customers under one order id.
@@ -166,20 +174,18 @@ fn relate_groups(purchase: &Purchase, groups: &BTreeMap<Group<'_>, Vec<&Entry>>)
     // A guest who pays again may have become a second customer.
     let mut firsts: Vec<&Entry> = groups
         .values()
-        .filter_map(|all| all.first().copied())
+        .filter_map(|members| members.first().copied())
         .collect();
     firsts.sort_by_key(|entry| (entry.charge.money.amount, entry.charge.made_at()));
-    let is_repeated = |pair: &[&Entry]| {
-        !have_different_amounts(pair) && time_span(pair) < MAX_GAP_BETWEEN_ATTEMPTS
-    };
-    if firsts.windows(2).any(is_repeated) {
-        Charged::Unclear(
-            "whether one person made both. They share an order id, an amount and a day, but our \
-             database has them under different customers",
-        )
-    } else {
-        Charged::Separately("Different customers have an order with this id")
+    for pair in firsts.windows(2) {
+        if !have_different_amounts(pair) && time_span(pair) < MAX_GAP_BETWEEN_ATTEMPTS {
+            return Charged::Unclear(
+                "whether one person made both. They share an order id, an amount and a day, but our \
+                 database has them under different customers",
+            );
+        }
     }
+    Charged::Separately("Different customers have an order with this id")
 }
 
 impl Count {
@@ -189,23 +195,27 @@ impl Count {
         }
     }
 
+    /// Sets aside the charges that only tested the card, which would otherwise look like a double charge.
     fn without_verifications<'a>(&mut self, members: &[&'a Entry]) -> Vec<&'a Entry> {
         let amounts = members.iter().filter_map(|entry| entry.charge.captured());
         let largest = amounts.max_by_key(|money| money.minor);
         let mut kept = Vec::new();
         for &entry in members {
-            match (entry.charge.captured(), &largest) {
-                (Some(small), Some(price)) if is_card_verification(&small, price) => {
-                    self.roles.insert(entry.index, Role::Verification);
-                }
-                _ => kept.push(entry),
+            if let Some(price) = &largest
+                && let Some(amount) = entry.charge.captured()
+                && is_card_verification(&amount, price)
+            {
+                self.roles.insert(entry.index, Role::Verification);
+            } else {
+                kept.push(entry);
             }
         }
         kept
     }
 
     fn add_group(&mut self, purchase: &Purchase, kept: &[&Entry], mut relation: Relation) {
-        if relation.charged.is_twice() && may_include_another_s_charge(purchase, kept) {
+        // A double charge leads to a refund, so it is not claimed while a charge may be somebody else's.
+        if relation.charged.is_twice() && may_include_foreign_charge(purchase, kept) {
             relation.charged = Charged::Unclear(
                 "whose each charge is. Several payments in our database have the same id",
             );
@@ -238,7 +248,7 @@ impl Count {
 }
 
 /// Whether a charge that no row stores may have come here through a payment id that another customer has too.
-fn may_include_another_s_charge(purchase: &Purchase, kept: &[&Entry]) -> bool {
+fn may_include_foreign_charge(purchase: &Purchase, kept: &[&Entry]) -> bool {
     purchase.rows.iter().any(|row| row.books.is_id_shared)
         && kept.iter().any(|entry| !entry.is_stored())
 }

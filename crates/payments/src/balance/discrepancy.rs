@@ -18,34 +18,34 @@ pub struct Discrepancy {
     pub detail: String,
 }
 
-impl Discrepancy {
-    pub(super) fn about(
-        entry: &Entry,
+impl Entry {
+    pub(super) fn report(
+        &self,
         kind: FindingKind,
         money: Option<Money>,
         detail: String,
-    ) -> Self {
-        Self {
+    ) -> Discrepancy {
+        Discrepancy {
             kind,
-            entry: Some(entry.index),
-            row: entry.row,
+            entry: Some(self.index),
+            row: self.row,
             money,
             detail,
-        }
-    }
-
-    pub(super) fn about_row(index: usize, row: &Row, kind: FindingKind, but: &str) -> Self {
-        Self {
-            kind,
-            entry: None,
-            row: Some(index),
-            money: row.money.clone(),
-            detail: format!("{}, but {but}", row.says()),
         }
     }
 }
 
 impl Row {
+    pub(super) fn report(&self, index: usize, kind: FindingKind, but: &str) -> Discrepancy {
+        Discrepancy {
+            kind,
+            entry: None,
+            row: Some(index),
+            money: self.money.clone(),
+            detail: format!("{}, but {but}", self.says()),
+        }
+    }
+
     /// Begins a clause about a row that the provider contradicts.
     pub(super) fn says(&self) -> String {
         if self.is_only_a_charge() {

@@ -6,23 +6,8 @@ use crate::evidence::REUSED_ID;
 impl Ledger<'_> {
     /// Returns the doubts that were passed in, and those about charges that may or may not be this purchase's.
     pub(super) fn doubts(&self) -> Vec<Doubt> {
-        let possible = (self.entries.iter())
-            .filter(|entry| entry.role == Role::Possible && !entry.charge.details.has_reused_id)
-            .count();
-        let subject = match possible {
-            1 => "One charge at the provider".to_owned(),
-            count => format!("{count} charges at the provider"),
-        };
-        let unattributed = (possible > 0).then(|| {
-            let why = format!(
-                "{subject} may be for this purchase, but no id confirms that. Check in the \
-                 provider's dashboard. If your application sends its order number, name that \
-                 field in `links` under [providers]."
-            );
-            Doubt::new(DoubtKind::Blind, why)
-        });
-        let given = self.purchase.coverage.doubts.iter().cloned();
-        let mut doubts: Vec<Doubt> = given.chain(unattributed).collect();
+        let mut doubts = self.purchase.coverage.doubts.clone();
+        doubts.extend(self.doubt_about_possible_charges());
         for entry in self.entries {
             if entry.role == Role::None || !entry.charge.details.has_reused_id {
                 continue;
@@ -39,5 +24,23 @@ impl Ledger<'_> {
             ));
         }
         doubts
+    }
+
+    fn doubt_about_possible_charges(&self) -> Option<Doubt> {
+        let possible = self
+            .entries
+            .iter()
+            .filter(|entry| entry.role == Role::Possible && !entry.charge.details.has_reused_id);
+        let subject = match possible.count() {
+            0 => return None,
+            1 => "One charge at the provider".to_owned(),
+            count => format!("{count} charges at the provider"),
+        };
+        let why = format!(
+            "{subject} may be for this purchase, but no id confirms that. Check in the \
+             provider's dashboard. If your application sends its order number, name that \
+             field in `links` under [providers]."
+        );
+        Some(Doubt::new(DoubtKind::Blind, why))
     }
 }

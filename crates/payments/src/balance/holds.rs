@@ -19,8 +19,7 @@ impl Ledger<'_> {
     pub(super) fn hold_discrepancies(&self) -> Vec<Discrepancy> {
         let rows = &self.purchase.rows;
         let order = OrderOfHold {
-            is_paid: self.has_paying_charge()
-                || rows.iter().any(|row| row.state == PaymentRowState::Paid),
+            is_paid: self.has_paying_charge() || self.purchase.has_row_in(PaymentRowState::Paid),
             has_paid_row: self.has_paid_row(),
             has_only_failed_rows: !rows.is_empty()
                 && rows.iter().all(|row| row.state == PaymentRowState::Failed),
@@ -40,12 +39,7 @@ impl Ledger<'_> {
                 "{name} is authorised in our database, but the provider holds no money for it any more ({})",
                 charge.raw
             );
-            return Some(Discrepancy::about(
-                entry,
-                FindingKind::HoldLapsed,
-                money,
-                detail,
-            ));
+            return Some(entry.report(FindingKind::HoldLapsed, money, detail));
         }
         if charge.status() != ChargeStatusClass::Authorised {
             return None;
@@ -57,12 +51,7 @@ impl Ledger<'_> {
             }
             let expiry = format_timestamp(expires_at);
             let detail = format!("the hold of {name} is not captured, and expires at {expiry}");
-            return Some(Discrepancy::about(
-                entry,
-                FindingKind::HoldExpiring,
-                money,
-                detail,
-            ));
+            return Some(entry.report(FindingKind::HoldExpiring, money, detail));
         }
         let detail = if row.is_some_and(|row| row.state == PaymentRowState::Failed) {
             format!("{name} has failed, but its hold still reserves the money")
@@ -73,29 +62,25 @@ impl Ledger<'_> {
         } else {
             return None;
         };
-        Some(Discrepancy::about(
-            entry,
-            FindingKind::HoldLeftBehind,
-            money,
-            detail,
-        ))
+        Some(entry.report(FindingKind::HoldLeftBehind, money, detail))
     }
 
     /// Whether the order was placed on this charge's hold, which has ended, and nothing else may pay it.
     pub(super) fn has_lapsed_hold(&self, entry: &Entry) -> bool {
-        let may_pay =
-            |other: &Entry| other.charge.holds_money() || other.charge.may_still_take_money();
-        let has_ended = matches!(
-            entry.charge.status(),
-            ChargeStatusClass::Failed | ChargeStatusClass::Reversed
-        );
-        let is_its_hold = |row: &Row| {
-            row.placement == UncapturedOrderState::HoldRecorded
-                && (entry.is_stored() || row.provider_ref.is_none())
+        let Some(row) = self.row(entry.row) else {
+            return false;
         };
-        has_ended
-            && self.row(entry.row).is_some_and(is_its_hold)
-            && !self.counted().any(may_pay)
+        let status = entry.charge.status();
+        if status != ChargeStatusClass::Failed && status != ChargeStatusClass::Reversed {
+            return false;
+        }
+        // A row that stores another charge was not placed on this one.
+        let is_its_hold = entry.is_stored() || row.provider_ref.is_none();
+        if row.placement != UncapturedOrderState::HoldRecorded || !is_its_hold {
+            return false;
+        }
+        let mut charges = self.counted().map(|other| &other.charge);
+        !charges.any(|charge| charge.holds_money() || charge.may_still_take_money())
             && !self.has_paid_row()
     }
 }
@@ -106,11 +91,9 @@ pub(super) fn is_hold_of_placed_order(
     row: Option<&Row>,
     has_paid_row: bool,
 ) -> bool {
-    row.is_some_and(|row| {
-        if row.was_paid() {
-            entry.booked_by.is_some() || row.provider_ref.is_none()
-        } else {
-            row.placement != UncapturedOrderState::None && !has_paid_row
-        }
-    })
+    let Some(row) = row else { return false };
+    if row.was_paid() {
+        return entry.booked_by.is_some() || row.provider_ref.is_none();
+    }
+    row.placement != UncapturedOrderState::None && !has_paid_row
 }

@@ -37,7 +37,7 @@ pub fn look_alikes<'c>(own: &ObservedCharge, all: &'c [ObservedCharge]) -> Vec<&
 fn usual_interval(mut times: Vec<Instant>) -> Seconds {
     times.sort_unstable();
     let pairs = times.iter().zip(times.iter().skip(1));
-    let mut gaps: Vec<Seconds> = pairs.map(|(one, next)| age(*one, *next)).collect();
+    let mut gaps: Vec<Seconds> = pairs.map(|(time, next)| age(*time, *next)).collect();
     gaps.sort_unstable();
     gaps.get(gaps.len() / 2).copied().unwrap_or_default()
 }

@@ -1,5 +1,7 @@
 //! Finds what may still change in a purchase without anybody's help.
 
+use std::collections::HashSet;
+
 use super::holds::is_hold_of_placed_order;
 use super::{
     Basis, CHECKOUT_ABANDONED_AFTER, Entry, Ledger, RecordState, Row, RowReading,
@@ -38,27 +40,24 @@ pub enum OpenEnd {
 
 impl Ledger<'_> {
     pub(super) fn open_ends(&self) -> Vec<OpenEnd> {
+        let rows = &self.purchase.rows;
         let purchase = PurchaseProgress {
             has_paid_row: self.has_paid_row(),
-            has_open_row: self
-                .purchase
-                .rows
-                .iter()
-                .any(|row| row.is_open() && !is_over(row)),
+            has_open_row: rows.iter().any(|row| row.is_open() && !is_over(row)),
             has_ended: self.has_ended(),
         };
-        let of_charges = self
-            .counted()
-            .filter_map(|entry| self.open_end_of_charge(entry, purchase));
-        let unsent = self.unsent_refunds().filter_map(|refund| refund.due_at);
-        let order = self
-            .paid_without_order()
-            .and_then(|paid| paid.update_due_at);
-        of_charges
-            .chain(unsent.map(OpenEnd::BookedRefund))
-            .chain(order.map(OpenEnd::OrderUpdate))
-            .chain(self.open_ends_of_rows())
-            .collect()
+        let mut ends = Vec::new();
+        for entry in self.counted() {
+            ends.extend(self.open_end_of_charge(entry, purchase));
+        }
+        for refund in self.unsent_refunds() {
+            ends.extend(refund.due_at.map(OpenEnd::BookedRefund));
+        }
+        if let Some(paid) = self.paid_without_order() {
+            ends.extend(paid.update_due_at.map(OpenEnd::OrderUpdate));
+        }
+        ends.extend(self.open_ends_of_rows());
+        ends
     }
 
     fn open_end_of_charge(&self, entry: &Entry, purchase: PurchaseProgress) -> Option<OpenEnd> {
@@ -73,12 +72,11 @@ impl Ledger<'_> {
                 Some(OpenEnd::PlacedHold(index))
             }
             ChargeStatusClass::Authorised => purchase.has_open_row.then_some(OpenEnd::Hold(index)),
-            ChargeStatusClass::Open if !self.is_abandoned(entry) => {
-                (!purchase.has_ended).then_some(OpenEnd::Checkout(index))
+            ChargeStatusClass::Open if purchase.has_ended => None,
+            ChargeStatusClass::Open if self.is_abandoned(entry) => {
+                Some(OpenEnd::AbandonedCheckout(index))
             }
-            ChargeStatusClass::Open => {
-                (!purchase.has_ended).then_some(OpenEnd::AbandonedCheckout(index))
-            }
+            ChargeStatusClass::Open => Some(OpenEnd::Checkout(index)),
             ChargeStatusClass::Refunding => Some(OpenEnd::Refund(index)),
             ChargeStatusClass::Succeeded
             | ChargeStatusClass::Failed
@@ -91,39 +89,43 @@ impl Ledger<'_> {
 
     /// Whether the customer has left a checkout. At the provider, such a checkout stays open indefinitely.
     fn is_abandoned(&self, entry: &Entry) -> bool {
-        let began = (entry.charge.created_at).or_else(|| self.row(entry.row)?.changed_at);
-        let times = began.zip(self.now);
-        let is_idle = times.is_some_and(|(at, now)| CHECKOUT_ABANDONED_AFTER.after(at) < now);
         // An old bundle does not tell a checkout from a charge that is being processed.
-        self.purchase.coverage.basis != Some(Basis::Bundle)
-            && (is_idle || entry.charge.is_declined())
+        if self.purchase.coverage.basis == Some(Basis::Bundle) {
+            return false;
+        }
+        let row_changed_at = self.row(entry.row).and_then(|row| row.changed_at);
+        entry.charge.is_declined() || self.is_idle_since(entry.charge.created_at.or(row_changed_at))
+    }
+
+    fn is_idle_since(&self, since: Option<Instant>) -> bool {
+        let times = since.zip(self.now);
+        times.is_some_and(|(since, now)| CHECKOUT_ABANDONED_AFTER.after(since) < now)
     }
 
     /// Whether the purchase is over without money, although the provider would still accept a payment for it: its
     /// attempt is over, its debit has bounced, or it was paid in another way and refunded.
     fn has_ended(&self) -> bool {
-        let rows = || self.purchase.rows.iter();
-        let has_bounced = |entry: &Entry| {
-            let row = self.row(entry.row);
-            entry.charge.is_declined() && row.is_some_and(|row| row.state == PaymentRowState::Paid)
-        };
-        let has_end = rows().any(|row| is_over(row) || row.state == PaymentRowState::Refunded)
-            || self.counted().any(has_bounced);
-        let may_go_on = |row: &Row| {
-            row.attempt == Some(UnpaidAttemptState::Payable)
-                || (!is_over(row) && (row.is_open() || row.record != RecordState::Closed))
-        };
-        self.purchase.coverage.basis != Some(Basis::Bundle)
-            && has_end
-            && !self.has_paying_charge()
-            && !rows().any(may_go_on)
+        let rows = &self.purchase.rows;
+        if self.purchase.coverage.basis == Some(Basis::Bundle) {
+            return false;
+        }
+        if self.has_paying_charge() || rows.iter().any(may_go_on) {
+            return false;
+        }
+        rows.iter().any(is_over)
+            || self.purchase.has_row_in(PaymentRowState::Refunded)
+            || self.counted().any(|entry| self.has_bounced(entry))
+    }
+
+    fn has_bounced(&self, entry: &Entry) -> bool {
+        let row = self.row(entry.row);
+        entry.charge.is_declined() && row.is_some_and(|row| row.state == PaymentRowState::Paid)
     }
 
     /// Whether the customer has left an open row long ago, and a proof shows that the order has no charge but those seen.
     fn was_left(&self, row: &Row) -> bool {
         let coverage = &self.purchase.coverage;
-        let times = row.changed_at.zip(self.now);
-        times.is_some_and(|(at, now)| CHECKOUT_ABANDONED_AFTER.after(at) < now)
+        self.is_idle_since(row.changed_at)
             && row.state == PaymentRowState::Unfinished
             && row.reading == RowReading::Read
             && row.record == RecordState::Closed
@@ -132,28 +134,27 @@ impl Ledger<'_> {
             && self.has_paying_charge()
     }
 
+    fn shows_outcome(&self, entry: &Entry) -> bool {
+        let status = entry.charge.status();
+        status.has_ever_moved_money()
+            || status == ChargeStatusClass::Failed
+            || status == ChargeStatusClass::Settled
+            || (status == ChargeStatusClass::Open && self.is_abandoned(entry))
+    }
+
     fn open_ends_of_rows(&self) -> Vec<OpenEnd> {
-        let rows = &self.purchase.rows;
-        let mut has_outcome: Vec<bool> = rows.iter().map(|row| row.attempt.is_some()).collect();
-        let mut has_money = vec![false; rows.len()];
+        let mut rows_with_outcome = HashSet::new();
+        let mut rows_with_money = HashSet::new();
         for entry in self.counted() {
-            let status = entry.charge.status();
-            let has_ended = status.has_ever_moved_money()
-                || matches!(
-                    status,
-                    ChargeStatusClass::Failed | ChargeStatusClass::Settled
-                )
-                || (status == ChargeStatusClass::Open && self.is_abandoned(entry));
-            if let Some(known) = entry.row.and_then(|index| has_outcome.get_mut(index)) {
-                *known |= has_ended;
+            if self.shows_outcome(entry) {
+                rows_with_outcome.extend(entry.row);
             }
-            if let Some(known) = entry.row.and_then(|index| has_money.get_mut(index)) {
-                *known |= entry.charge.holds_money();
+            if entry.charge.holds_money() {
+                rows_with_money.extend(entry.row);
             }
         }
         let mut ends = Vec::new();
-        let facts = has_outcome.into_iter().zip(has_money);
-        for (index, (row, (has_outcome, has_money))) in rows.iter().zip(facts).enumerate() {
+        for (index, row) in self.purchase.rows.iter().enumerate() {
             // An awaited bank transfer is no attempt that could still turn into a charge.
             let is_offline =
                 row.reading == RowReading::Elsewhere && row.record == RecordState::Closed;
@@ -163,9 +164,10 @@ impl Ledger<'_> {
             if row.record == RecordState::Leased {
                 ends.push(OpenEnd::Worker(index));
             }
+            let has_outcome = row.attempt.is_some() || rows_with_outcome.contains(&index);
             if row.is_open() && !has_outcome && !self.was_left(row) {
                 ends.push(OpenEnd::Attempt(index));
-            } else if !has_money && (row.is_open() || row.record != RecordState::Closed) {
+            } else if !rows_with_money.contains(&index) && is_unclosed(row) {
                 ends.push(OpenEnd::Unclosed(index));
             }
         }
@@ -182,4 +184,12 @@ struct PurchaseProgress {
 
 fn is_over(row: &Row) -> bool {
     row.attempt == Some(UnpaidAttemptState::Over)
+}
+
+fn is_unclosed(row: &Row) -> bool {
+    row.is_open() || row.record != RecordState::Closed
+}
+
+fn may_go_on(row: &Row) -> bool {
+    row.attempt == Some(UnpaidAttemptState::Payable) || (!is_over(row) && is_unclosed(row))
 }

@@ -22,21 +22,15 @@ use crate::time::Instant;
 impl Balance {
     /// Judges an operation's purchase by one lookup. The first row is the operation's own, and the others are the
     /// other payments of its order. The entries are the lookup's charges, in their order.
-    pub fn of_operation(detail: &RecordDetail, look_up: &Evidence, now: Instant) -> Self {
+    pub fn of_operation(detail: &RecordDetail, lookup: &Evidence, now: Instant) -> Self {
         let mut own = ReadRow::of_operation(detail);
         if own.record == RecordState::Open && detail.record.lease.is_live(now) {
             own.record = RecordState::Leased;
         }
-        if has_answered_every_request(look_up) {
+        if has_answered_every_request(lookup) {
             own.reading = RowReading::Read;
         }
-        purchase_around(
-            own,
-            detail,
-            look_up.charges(),
-            Coverage::of_look_up(look_up),
-        )
-        .judge(Some(now))
+        purchase_around(own, detail, lookup.charges(), Coverage::of_lookup(lookup)).judge(Some(now))
     }
 }
 
@@ -205,27 +199,27 @@ fn stand_in_for_sibling(sibling: &SiblingPayment) -> ReadRow {
     }
 }
 
-fn has_answered_every_request(look_up: &Evidence) -> bool {
-    match &look_up.outcome {
+fn has_answered_every_request(lookup: &Evidence) -> bool {
+    match &lookup.outcome {
         LookupOutcome::Found { unanswered, .. } => {
-            unanswered.is_none() && !look_up.is_from_settlement_or_webhooks()
+            unanswered.is_none() && !lookup.is_from_settlement_or_webhooks()
         }
-        LookupOutcome::NotFound { .. } => look_up.provider_calibration_result().is_some(),
+        LookupOutcome::NotFound { .. } => lookup.provider_calibration_result().is_some(),
         LookupOutcome::Unreachable { .. } => false,
     }
 }
 
 impl Coverage {
-    fn of_look_up(look_up: &Evidence) -> Self {
+    fn of_lookup(lookup: &Evidence) -> Self {
         let unsearched = |why: &str| Doubt::new(DoubtKind::Unsearched, why);
         let mut doubts = Vec::new();
-        let objection = look_up.describe_operator_objection();
+        let objection = lookup.describe_operator_objection();
         doubts.extend(objection.map(|why| Doubt::new(DoubtKind::Contradiction, why)));
-        if let Some(LookUpCalibrationResult::Failed { why }) = look_up.provider_calibration_result()
+        if let Some(LookUpCalibrationResult::Failed { why }) = lookup.provider_calibration_result()
         {
             doubts.push(Doubt::new(DoubtKind::Blind, why));
         }
-        let may_have_missed = match &look_up.outcome {
+        let may_have_missed = match &lookup.outcome {
             LookupOutcome::Unreachable { why, .. }
             | LookupOutcome::Found {
                 unanswered: Some(why),
@@ -239,7 +233,7 @@ impl Coverage {
                 *seen == AbsenceCertainty::MayHaveMissed
             }
         };
-        if look_up
+        if lookup
             .charges()
             .iter()
             .any(|charge| charge.holds_money() && !charge.details.refund_visibility.is_shown())
@@ -249,8 +243,8 @@ impl Coverage {
         }
         // A search shows all money that moved, but not the checkouts that can still be paid. It can
         // therefore support "charged once", but not "not charged".
-        let is_enough = !may_have_missed || look_up.has_charge_that_moved_money();
-        let basis = match look_up.order_charge_search_coverage() {
+        let is_enough = !may_have_missed || lookup.has_charge_that_moved_money();
+        let basis = match lookup.order_charge_search_coverage() {
             Some(OrderChargeSearchCoverage::Complete(proof)) => Some(Basis::Proof(*proof)),
             Some(OrderChargeSearchCoverage::KnownAttempts) => Some(Basis::KnownAttempts),
             Some(OrderChargeSearchCoverage::Incomplete { why }) => {

@@ -20,15 +20,15 @@ impl Evidence {
             return;
         };
         let listed = observed.len();
-        observed.retain(|hit| {
-            !(hit.is_matched_only_by_amount_and_time()
+        observed.retain(|charge| {
+            !(charge.is_matched_only_by_amount_and_time()
                 && matches!(
-                    hit.determine_charge_owner(detail),
+                    charge.determine_charge_owner(detail),
                     ChargeOwner::Another { .. }
                 ))
         });
-        let is_irrelevant = |hit: &ObservedCharge| {
-            hit.class == ChargeStatusClass::Failed && hit.is_matched_only_by_amount_and_time()
+        let is_irrelevant = |charge: &ObservedCharge| {
+            charge.class == ChargeStatusClass::Failed && charge.is_matched_only_by_amount_and_time()
         };
         if observed.len() < listed && observed.iter().all(is_irrelevant) {
             self.outcome = LookupOutcome::NotFound {

@@ -1,12 +1,12 @@
 //! Decides whose a charge is. It belongs to a row only through an id, and one matching id is not enough if the charge
 //! also names somebody else.
 
+use std::cmp::Reverse;
 use std::collections::HashMap;
 
-use super::{Purchase, Row};
-use crate::balance::ChargeOwner;
-use crate::evidence::{ObservedCharge, RowStoringChargeId};
-use crate::ids::{OrderId, PaymentId, RecordId};
+use super::{ChargeOwner, Purchase, Row};
+use crate::evidence::ObservedCharge;
+use crate::ids::{OrderId, PaymentId};
 use crate::spelling::{OrderIdSimilarity, compare_order_ids};
 
 /// The owner of a charge, according to the ids on it.
@@ -41,28 +41,33 @@ pub enum Tie {
     Stored,
 }
 
-/// Everybody whom the ids of one charge name.
-struct Claims {
-    ties: Vec<(usize, Tie)>,
-    /// The order id on the charge, compared with the purchase's.
-    order: Option<(OrderIdSimilarity, String)>,
-    rival: Option<(Rival, String)>,
+/// A row that one of the charge's ids names.
+#[derive(Clone, Copy)]
+struct TiedRow<'a> {
+    index: usize,
+    row: &'a Row,
+    tie: Tie,
 }
 
-/// An owner that is not among the purchase's rows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The label of the order that a charge names.
+enum NamedOrder {
+    Ours(String),
+    Other(String),
+}
+
+/// The label of an owner that is not among the purchase's rows.
 enum Rival {
     /// Only rows of other orders store the charge's id.
-    Stores,
+    Stores(String),
     /// The charge was made with the key of another operation of this order.
-    Sibling,
-    Stranger,
+    Sibling(String),
+    Stranger(String),
 }
 
 /// The rows of a purchase by their ids. A bundle may have a hundred thousand of them.
 pub(super) struct Owners<'a> {
     purchase: &'a Purchase,
-    rows: HashMap<(Tie, &'a str), Vec<usize>>,
+    rows: HashMap<(Tie, &'a str), Vec<TiedRow<'a>>>,
     are_payments_named: bool,
 }
 
@@ -113,11 +118,13 @@ impl Tie {
 
 impl<'a> Owners<'a> {
     pub(super) fn new(purchase: &'a Purchase) -> Self {
-        let mut rows: HashMap<_, Vec<usize>> = HashMap::new();
+        let mut rows: HashMap<_, Vec<_>> = HashMap::new();
         for (index, row) in purchase.rows.iter().enumerate() {
             for tie in [Tie::ProviderKey, Tie::Reference, Tie::Stored] {
                 if let Some(id) = tie.id_on(row) {
-                    rows.entry((tie, id)).or_default().push(index);
+                    rows.entry((tie, id))
+                        .or_default()
+                        .push(TiedRow { index, row, tie });
                 }
             }
         }
@@ -132,203 +139,238 @@ impl<'a> Owners<'a> {
     /// Returns the owner of a charge. An id that merely differs from a row's is ignored, because services and
     /// providers generate new ones.
     pub(super) fn owner_of(&self, charge: &ObservedCharge) -> Owner {
-        let Claims { ties, order, rival } = self.claims_on(charge);
-        let rank = |(index, tie): &(usize, Tie)| {
-            let row = self.purchase.rows.get(*index);
-            let is_named = ties.iter().filter(|(other, _)| other == index).count();
-            (
-                *tie,
-                // A payment row records the charge, even if a finished record has more of its ids.
-                !row.is_some_and(Row::is_finished_record),
-                is_named,
-                row.is_some_and(|row| row.provider_ref.is_none()),
-                row.is_some_and(Row::was_paid),
-                std::cmp::Reverse(*index),
-            )
+        let ties = self.ties_of(charge);
+        let rival = self.rival_for(charge, &ties);
+        let order = self.order_named_by(charge);
+        let Some(TiedRow { index, tie, .. }) = strongest(&ties) else {
+            return owner_without_row(rival, order);
         };
-        let best = ties.iter().copied().max_by_key(rank);
-        let names_order = order
-            .as_ref()
-            .is_some_and(|(spelling, _)| *spelling != OrderIdSimilarity::Other);
-        let other_order = order.filter(|_| !names_order).map(|(_, order)| order);
-        let contested = |theirs| Owner::Contested {
-            row: best.map(|(index, _)| index),
-            theirs,
-        };
-        match (best, rival, other_order) {
-            (Some(_), Some((Rival::Stores | Rival::Stranger, theirs)), _)
-            | (Some(_), _, Some(theirs)) => contested(theirs),
-            (Some((index, tie)), ..) => Owner::Row { index, tie },
-            (None, Some((Rival::Stores, theirs)), _) if names_order => contested(theirs),
-            (None, Some((Rival::Sibling, _)), _) => Owner::Order,
-            (None, ..) if names_order => Owner::Order,
-            (None, Some((Rival::Stores, theirs)), _)
-            | (None, _, Some(theirs))
-            | (None, Some((_, theirs)), None) => Owner::Another { theirs },
-            (None, None, None) => Owner::Unattributed,
+        // An id of ours does not outweigh one of somebody else's. A sibling is of this order, and so contests nothing.
+        let row = Some(index);
+        if let Some(Rival::Stores(theirs) | Rival::Stranger(theirs)) = rival {
+            return Owner::Contested { row, theirs };
         }
+        if let Some(NamedOrder::Other(theirs)) = order {
+            return Owner::Contested { row, theirs };
+        }
+        Owner::Row { index, tie }
     }
 
     /// Returns the owner of a charge as the operation of the first row sees it.
     pub(super) fn owner_for_first_row(&self, charge: &ObservedCharge) -> ChargeOwner {
-        let rows = &self.purchase.rows;
-        let Claims { ties, order, rival } = self.claims_on(charge);
-        let operation = rows.first().and_then(|row| row.operation.as_ref());
-        let ties = ties
-            .iter()
-            .filter_map(|(index, tie)| Some((*index, *tie, rows.get(*index)?)));
-        let (own, siblings): (Vec<_>, Vec<_>) =
-            ties.partition(|(_, _, row)| row.operation.as_ref() == operation);
-        // An id that an earlier attempt of the operation stores is that attempt's charge.
-        let ours = own
-            .iter()
-            .filter(|(index, tie, _)| *index == 0 || *tie != Tie::Stored)
-            .min_by_key(|(_, tie, _)| *tie)
-            .map(|(_, tie, row)| tie.describe(row));
-        let sibling = siblings
-            .iter()
-            .map(|(_, _, row)| *row)
-            .find(|row| {
-                !rows
-                    .first()
-                    .is_some_and(|first| row.may_be_payment_of(first))
-            })
-            .map(Row::name);
-        let theirs = sibling.or_else(|| {
-            let rival = rival.filter(|(rival, _)| *rival == Rival::Sibling);
-            rival.map(|(_, name)| name)
-        });
-        match (self.owner_of(charge), ours, theirs) {
-            (Owner::Contested { theirs, .. }, Some(ours), _) | (_, Some(ours), Some(theirs)) => {
+        let ties = self.ties_of(charge);
+        let owner = self.owner_of(charge);
+        if let Some(ours) = self.id_of_first_operation(&ties) {
+            if let Owner::Contested { theirs, .. } = owner {
+                return ChargeOwner::Contested { ours, theirs };
+            }
+            // The charge is the order's either way, but it can mark only one payment as paid.
+            if let Some(theirs) = self.sibling_named_by(charge, &ties) {
+                return ChargeOwner::Contested { ours, theirs };
+            }
+            return ChargeOwner::ThisPayment;
+        }
+        match owner {
+            Owner::Contested { row: None, theirs } => {
+                let ours = match self.order_named_by(charge) {
+                    Some(NamedOrder::Ours(order) | NamedOrder::Other(order)) => order,
+                    None => String::new(),
+                };
                 ChargeOwner::Contested { ours, theirs }
             }
-            (_, Some(_), None) => ChargeOwner::ThisPayment,
-            (Owner::Contested { row: None, theirs }, None, _) => ChargeOwner::Contested {
-                ours: order.map(|(_, order)| order).unwrap_or_default(),
-                theirs,
-            },
-            (Owner::Row { .. } | Owner::Order | Owner::Contested { .. }, None, _) => {
-                ChargeOwner::ThisOrder
+            Owner::Row { .. } | Owner::Order | Owner::Contested { .. } => ChargeOwner::ThisOrder,
+            Owner::Another { theirs } => ChargeOwner::Another { theirs },
+            Owner::Unattributed => ChargeOwner::Unnamed,
+        }
+    }
+
+    fn id_of_first_operation(&self, ties: &[TiedRow<'_>]) -> Option<String> {
+        let first = self.purchase.rows.first()?;
+        let own = ties
+            .iter()
+            .filter(|tied| tied.row.operation == first.operation)
+            // An id that an earlier attempt of the operation stores is that attempt's charge.
+            .filter(|tied| tied.index == 0 || tied.tie != Tie::Stored)
+            .min_by_key(|tied| tied.tie)?;
+        Some(own.tie.describe(own.row))
+    }
+
+    /// Names an operation of this order, other than that of the first row, to which the charge is tied.
+    fn sibling_named_by(&self, charge: &ObservedCharge, ties: &[TiedRow<'_>]) -> Option<String> {
+        let first = self.purchase.rows.first()?;
+        for TiedRow { row, .. } in ties {
+            if row.operation != first.operation && !row.may_be_payment_of(first) {
+                return Some(row.name());
             }
-            (Owner::Another { theirs }, None, _) => ChargeOwner::Another { theirs },
-            (Owner::Unattributed, None, _) => ChargeOwner::Unnamed,
+        }
+        match self.rival_for(charge, ties)? {
+            Rival::Sibling(name) => Some(name),
+            Rival::Stores(_) | Rival::Stranger(_) => None,
         }
     }
 
-    fn claims_on(&self, charge: &ObservedCharge) -> Claims {
-        let stored = charge.aliases.iter().chain([&charge.provider_ref]);
-        let key = charge.provider_key.as_ref();
-        let reference = charge.reference.as_ref();
-        let ids = (stored.map(|id| (Tie::Stored, id.as_str())))
-            .chain(key.map(|key| (Tie::ProviderKey, key.as_str())))
-            .chain(reference.map(|id| (Tie::Reference, id.as_str())));
-        let ties: Vec<(usize, Tie)> = ids
-            .flat_map(|(tie, id)| self.rows_with(tie, id).map(move |index| (index, tie)))
-            .collect();
-        let rival = (self.other_order_storing(charge, &ties))
-            .or_else(|| self.other_operation_with_key(charge, &ties))
-            .or_else(|| self.stranger_storing_same_id(&ties))
-            .or_else(|| self.stranger_named_by(charge, &ties));
-        Claims {
-            order: self.compare_order(charge),
-            ties,
-            rival,
+    fn ties_of(&self, charge: &ObservedCharge) -> Vec<TiedRow<'a>> {
+        let mut ties = Vec::new();
+        for id in charge.aliases.iter().chain([&charge.provider_ref]) {
+            ties.extend(self.rows_with(Tie::Stored, id.as_str()));
         }
+        if let Some(key) = &charge.provider_key {
+            ties.extend(self.rows_with(Tie::ProviderKey, key.as_str()));
+        }
+        if let Some(reference) = &charge.reference {
+            ties.extend(self.rows_with(Tie::Reference, reference.as_str()));
+        }
+        ties
     }
 
-    fn rows_with<'s>(&'s self, tie: Tie, id: &'s str) -> impl Iterator<Item = usize> {
-        self.rows.get(&(tie, id)).into_iter().flatten().copied()
+    fn rows_with(&self, tie: Tie, id: &str) -> Vec<TiedRow<'a>> {
+        self.rows.get(&(tie, id)).cloned().unwrap_or_default()
     }
 
     fn has_payment(&self, payment: &PaymentId) -> bool {
         self.rows.contains_key(&(Tie::Reference, payment.as_str()))
     }
 
-    fn other_order_storing(
-        &self,
-        charge: &ObservedCharge,
-        ties: &[(usize, Tie)],
-    ) -> Option<(Rival, String)> {
-        let stored_by = &charge.details.stored_by;
-        let order = &self.purchase.order;
-        let is_ours = |row: &RowStoringChargeId| {
-            self.has_payment(&row.payment) || (order.is_some() && row.order == *order)
-        };
-        let is_stored_here = ties.iter().any(|(_, tie)| *tie == Tie::Stored);
-        let first = stored_by.first()?;
-        // Such a record stands in for a payment that could not be found, which is then the one that stores its charge.
-        let mut tied = ties
-            .iter()
-            .filter_map(|(index, _)| self.purchase.rows.get(*index));
-        if order.is_none() && tied.any(|row| row.is_finished_record() && row.was_paid()) {
-            return None;
+    fn rival_for(&self, charge: &ObservedCharge, ties: &[TiedRow<'_>]) -> Option<Rival> {
+        if let Some(payment) = self.other_order_storing(charge, ties) {
+            return Some(Rival::Stores(format!("payment {payment}")));
         }
-        (!is_stored_here && !stored_by.iter().any(is_ours))
-            .then(|| (Rival::Stores, format!("payment {}", first.payment)))
+        if let Some(rival) = self.other_operation_with_key(charge, ties) {
+            return Some(rival);
+        }
+        if let Some(payment) = self.stranger_storing_same_id(ties) {
+            return Some(Rival::Stranger(format!("payment {payment}")));
+        }
+        let reference = self.stranger_named_by(charge, ties)?;
+        Some(Rival::Stranger(format!("payment {reference}")))
+    }
+
+    fn other_order_storing<'c>(
+        &self,
+        charge: &'c ObservedCharge,
+        ties: &[TiedRow<'_>],
+    ) -> Option<&'c PaymentId> {
+        let (stored_by, order) = (&charge.details.stored_by, &self.purchase.order);
+        let first = stored_by.first()?;
+        for TiedRow { row, tie, .. } in ties {
+            if *tie == Tie::Stored {
+                return None;
+            }
+            // Such a record stands in for a payment that could not be found, which is then the one that stores its charge.
+            if order.is_none() && row.is_finished_record() && row.was_paid() {
+                return None;
+            }
+        }
+        for row in stored_by {
+            if self.has_payment(&row.payment) || (order.is_some() && row.order == *order) {
+                return None;
+            }
+        }
+        Some(&first.payment)
     }
 
     fn other_operation_with_key(
         &self,
         charge: &ObservedCharge,
-        ties: &[(usize, Tie)],
-    ) -> Option<(Rival, String)> {
-        let is_tied_to = |operation: &RecordId| {
-            let mut rows = ties
-                .iter()
-                .filter_map(|(at, _)| self.purchase.rows.get(*at));
-            rows.any(|row| row.operation.as_ref() == Some(operation))
-        };
+        ties: &[TiedRow<'_>],
+    ) -> Option<Rival> {
+        let key = charge.provider_key.as_ref()?;
+        let operations = ties.iter().filter_map(|tied| tied.row.operation.as_ref());
         let owner = self.purchase.key_owners.iter().find(|owner| {
-            charge.provider_key.as_ref() == Some(&owner.provider_key) && !is_tied_to(&owner.id)
+            owner.provider_key == *key && operations.clone().all(|id| *id != owner.id)
         })?;
-        let rival = if owner.order.is_some() && owner.order == self.purchase.order {
-            Rival::Sibling
-        } else {
-            Rival::Stranger
-        };
-        Some((rival, format!("record {} {}", owner.id.scope, owner.id.key)))
+        let name = format!("record {} {}", owner.id.scope, owner.id.key);
+        if owner.order.is_some() && owner.order == self.purchase.order {
+            return Some(Rival::Sibling(name));
+        }
+        Some(Rival::Stranger(name))
     }
 
-    fn stranger_storing_same_id(&self, ties: &[(usize, Tie)]) -> Option<(Rival, String)> {
-        let storing = ties.iter().filter(|(_, tie)| *tie == Tie::Stored);
-        let other = storing
-            .filter_map(|(index, _)| self.purchase.rows.get(*index)?.ref_owner.as_ref())
-            .find(|payment| !self.has_payment(payment))?;
-        Some((Rival::Stranger, format!("payment {other}")))
+    fn stranger_storing_same_id<'r>(&self, ties: &[TiedRow<'r>]) -> Option<&'r PaymentId> {
+        ties.iter()
+            .filter(|tied| tied.tie == Tie::Stored)
+            .filter_map(|tied| tied.row.ref_owner.as_ref())
+            .find(|payment| !self.has_payment(payment))
     }
 
-    /// Returns the payment that the charge's reference names, if that is none of ours. Some services send the order
-    /// or a longer form of the payment's id there, which names no other payment.
-    fn stranger_named_by(
+    fn stranger_named_by<'c>(
         &self,
-        charge: &ObservedCharge,
-        ties: &[(usize, Tie)],
-    ) -> Option<(Rival, String)> {
+        charge: &'c ObservedCharge,
+        ties: &[TiedRow<'_>],
+    ) -> Option<&'c str> {
         let reference = charge.reference.as_ref()?.as_str();
-        let payments = self
-            .purchase
-            .rows
-            .iter()
-            .filter_map(|row| row.payment.as_ref());
-        let mut ours = (payments.map(PaymentId::as_str))
-            .chain(self.purchase.order.as_ref().map(OrderId::as_str));
-        let is_stranger = self.are_payments_named
-            && !reference.trim().is_empty()
-            && ties.iter().all(|(_, tie)| *tie != Tie::Reference)
-            && !ours.any(|id| is_alike(reference, id));
-        is_stranger.then(|| (Rival::Stranger, format!("payment {reference}")))
+        // The reference may be that of a row whose payment id we do not know.
+        if !self.are_payments_named {
+            return None;
+        }
+        if reference.trim().is_empty() || ties.iter().any(|tied| tied.tie == Tie::Reference) {
+            return None;
+        }
+        // Some services send the order or a longer form of the payment's id there, which names no other payment.
+        let Purchase { rows, order, .. } = self.purchase;
+        let payments = rows.iter().filter_map(|row| Tie::Reference.id_on(row));
+        let mut ours = payments.chain(order.as_ref().map(OrderId::as_str));
+        if ours.any(|id| is_alike(reference, id)) {
+            return None;
+        }
+        Some(reference)
     }
 
-    fn compare_order(&self, charge: &ObservedCharge) -> Option<(OrderIdSimilarity, String)> {
+    fn order_named_by(&self, charge: &ObservedCharge) -> Option<NamedOrder> {
         let ours = self.purchase.order.as_ref()?.as_str();
-        let named = charge.order.as_ref().map(OrderId::as_str);
-        let sent = charge.reference.as_ref().map(PaymentId::as_str);
-        let order = (named.filter(|order| !order.trim().is_empty()))
-            .or(sent.filter(|reference| is_alike(reference, ours)))?;
-        Some((compare_order_ids(order, ours), format!("order {order}")))
+        if let Some(order) = charge.order.as_ref().map(OrderId::as_str)
+            && !order.trim().is_empty()
+        {
+            if is_alike(order, ours) {
+                return Some(NamedOrder::Ours(format!("order {order}")));
+            }
+            return Some(NamedOrder::Other(format!("order {order}")));
+        }
+        // Some services send the order as the reference.
+        let reference = charge.reference.as_ref()?.as_str();
+        is_alike(reference, ours).then(|| NamedOrder::Ours(format!("order {reference}")))
     }
 }
 
-fn is_alike(one: &str, other: &str) -> bool {
-    !one.trim().is_empty() && compare_order_ids(one, other) != OrderIdSimilarity::Other
+/// Returns the row with the best claim to a charge. Each criterion counts only where those before it are equal.
+fn strongest<'a>(ties: &[TiedRow<'a>]) -> Option<TiedRow<'a>> {
+    ties.iter().copied().max_by_key(|tied| {
+        let matching_ids = ties.iter().filter(|other| other.index == tied.index);
+        (
+            tied.tie,
+            // A payment row records the charge, even if a finished record has more of its ids.
+            !tied.row.is_finished_record(),
+            matching_ids.count(),
+            tied.row.provider_ref.is_none(),
+            tied.row.was_paid(),
+            Reverse(tied.index),
+        )
+    })
+}
+
+fn owner_without_row(rival: Option<Rival>, order: Option<NamedOrder>) -> Owner {
+    // A row of another order has recorded the charge, so our order's id alone does not make it ours.
+    if let Some(Rival::Stores(theirs)) = rival {
+        if let Some(NamedOrder::Ours(_)) = order {
+            return Owner::Contested { row: None, theirs };
+        }
+        return Owner::Another { theirs };
+    }
+    if let Some(Rival::Sibling(_)) = rival {
+        return Owner::Order;
+    }
+    if let Some(order) = order {
+        return match order {
+            NamedOrder::Ours(_) => Owner::Order,
+            NamedOrder::Other(theirs) => Owner::Another { theirs },
+        };
+    }
+    if let Some(Rival::Stranger(theirs)) = rival {
+        return Owner::Another { theirs };
+    }
+    Owner::Unattributed
+}
+
+fn is_alike(sent: &str, ours: &str) -> bool {
+    !sent.trim().is_empty() && compare_order_ids(sent, ours) != OrderIdSimilarity::Other
 }

@@ -17,7 +17,7 @@ pub(super) fn pair_charges_with_rows(purchase: &Purchase) -> Vec<Entry> {
     for (index, charge) in purchase.charges.iter().enumerate() {
         let owner = owners.owner_of(charge);
         let row = owner.row();
-        let own_row = row.and_then(|row| purchase.rows.get(row));
+        let own_row = purchase.row(row);
         let is_recorded = own_row.is_some_and(|row| is_paid_with_id_of(row, charge));
         entries.push(Entry {
             index,
@@ -40,24 +40,19 @@ fn is_paid_with_id_of(row: &Row, charge: &ObservedCharge) -> bool {
 
 /// Lets each paid row that stores no id account for the charge that fits it best.
 fn pair_paid_rows_without_id(rows: &[Row], entries: &mut [Entry]) {
-    let is_free = |entry: &Entry| {
-        entry.is_counted()
-            && entry.booked_by.is_none()
-            && entry.charge.status().has_ever_moved_money()
-    };
-    let lacks_id = |row: &Row| {
-        row.was_paid() && row.provider_ref.is_none() && row.reading != RowReading::Elsewhere
-    };
     let mut named: HashMap<usize, Vec<usize>> = HashMap::new();
     let mut others = VecDeque::new();
-    for entry in entries.iter().filter(|entry| is_free(entry)) {
-        match entry.row.filter(|row| rows.get(*row).is_some_and(lacks_id)) {
-            Some(row) => named.entry(row).or_default().push(entry.index),
-            None => others.push_back(entry.index),
+    for entry in entries.iter().filter(|entry| awaits_paid_row(entry)) {
+        match entry.row {
+            Some(row) if rows.get(row).is_some_and(is_paid_without_id) => {
+                named.entry(row).or_default().push(entry.index);
+            }
+            Some(_) | None => others.push_back(entry.index),
         }
     }
     let mut waiting: Vec<(usize, &Row)> = rows.iter().enumerate().collect();
-    waiting.retain(|(_, row)| lacks_id(row));
+    waiting.retain(|(_, row)| is_paid_without_id(row));
+    // The rows that a charge names choose first, so that what they leave is there for the others.
     waiting.sort_by_key(|(index, _)| !named.contains_key(index));
     for (row_index, row) in waiting {
         let own = named.remove(&row_index).unwrap_or_default();
@@ -91,6 +86,14 @@ fn pair_paid_rows_without_id(rows: &[Row], entries: &mut [Entry]) {
     }
 }
 
+fn awaits_paid_row(entry: &Entry) -> bool {
+    entry.is_counted() && entry.booked_by.is_none() && entry.charge.status().has_ever_moved_money()
+}
+
+fn is_paid_without_id(row: &Row) -> bool {
+    row.was_paid() && row.provider_ref.is_none() && row.reading != RowReading::Elsewhere
+}
+
 /// Whether a charge has a paid row's amount, and was refunded as far as the row says.
 fn fits(row: &Row, charge: &ObservedCharge) -> bool {
     let is_refund_booked = row.state == PaymentRowState::Refunded || row.books.refunded > 0;
@@ -101,15 +104,14 @@ fn fits(row: &Row, charge: &ObservedCharge) -> bool {
 /// Pairs the only row without a charge with the only charge without a row, unless the charge is older.
 fn pair_last_row_with_last_charge(rows: &[Row], entries: &mut [Entry]) {
     let taken: HashSet<usize> = entries.iter().filter_map(|entry| entry.row).collect();
-    let mut free = rows.iter().enumerate().filter(|(index, row)| {
+    let free = rows.iter().enumerate().filter(|(index, row)| {
         row.provider_ref.is_none() && row.reading == RowReading::Read && !taken.contains(index)
     });
-    let mut unowned = entries
-        .iter_mut()
-        .filter(|entry| entry.is_counted() && entry.row.is_none());
-    let (Some((index, row)), None, Some(entry), None) =
-        (free.next(), free.next(), unowned.next(), unowned.next())
-    else {
+    let Some((index, row)) = only(free) else {
+        return;
+    };
+    let counted = entries.iter_mut().filter(|entry| entry.is_counted());
+    let Some(entry) = only(counted.filter(|entry| entry.row.is_none())) else {
         return;
     };
     let times = row.created_at.zip(entry.charge.made_at());
@@ -118,34 +120,45 @@ fn pair_last_row_with_last_charge(rows: &[Row], entries: &mut [Entry]) {
     }
 }
 
-/// Returns the unattributed charges that may have paid the purchase: they took money or still may, and neither their
-/// amount nor their payer rules them out.
+fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
+    let first = items.next()?;
+    items.next().is_none().then_some(first)
+}
+
+/// Returns the charges that no id ties to anybody, and that may have paid the purchase.
 pub(super) fn possible_charges(purchase: &Purchase, entries: &[Entry]) -> HashSet<usize> {
-    let own = || {
-        entries
-            .iter()
-            .filter(|entry| entry.is_counted())
-            .map(|entry| &entry.charge)
-    };
-    let is_possible = |charge: &ObservedCharge| {
-        let of_rows = purchase.rows.iter().filter_map(|row| row.money.clone());
-        let mut prices = of_rows
-            .chain(own().filter_map(ObservedCharge::requested))
-            .peekable();
-        let has_price = (charge.requested())
-            .is_none_or(|amount| prices.peek().is_none() || prices.any(|price| price == amount));
-        let has_payer = charge.details.mentions_order
-            || own().next().is_none()
-            || own().any(|own| own.may_have_same_payer_as(charge));
-        !charge.is_unpaid()
-            && (has_price || (charge.details.has_reused_id && own().next().is_none()))
-            && has_payer
-    };
+    let counted = entries.iter().filter(|entry| entry.is_counted());
+    let own: Vec<&ObservedCharge> = counted.map(|entry| &entry.charge).collect();
     entries
         .iter()
-        .filter(|entry| entry.owner == Owner::Unattributed && is_possible(&entry.charge))
+        .filter(|entry| entry.owner == Owner::Unattributed)
+        .filter(|entry| may_have_paid(purchase, &own, &entry.charge))
         .map(|entry| entry.index)
         .collect()
+}
+
+fn may_have_paid(purchase: &Purchase, own: &[&ObservedCharge], charge: &ObservedCharge) -> bool {
+    if charge.is_unpaid() {
+        return false;
+    }
+    // Without a charge of its own, the purchase has no payer to compare with.
+    if own.is_empty() {
+        return charge.details.has_reused_id || may_have_price(purchase, own, charge);
+    }
+    let may_have_payer =
+        charge.details.mentions_order || own.iter().any(|own| own.may_have_same_payer_as(charge));
+    may_have_payer && may_have_price(purchase, own, charge)
+}
+
+/// An amount that is not known, on either side, rules nothing out.
+fn may_have_price(purchase: &Purchase, own: &[&ObservedCharge], charge: &ObservedCharge) -> bool {
+    let Some(amount) = charge.requested() else {
+        return true;
+    };
+    let of_rows = purchase.rows.iter().filter_map(|row| row.money.clone());
+    let of_charges = own.iter().filter_map(|own| own.requested());
+    let mut prices = of_rows.chain(of_charges).peekable();
+    prices.peek().is_none() || prices.any(|price| price == amount)
 }
 
 impl Entry {

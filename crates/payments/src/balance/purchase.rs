@@ -29,6 +29,20 @@ pub struct Purchase {
 }
 
 impl Purchase {
+    pub(super) fn row(&self, index: Option<usize>) -> Option<&Row> {
+        self.rows.get(index?)
+    }
+
+    pub(super) fn has_row_in(&self, state: PaymentRowState) -> bool {
+        self.rows.iter().any(|row| row.state == state)
+    }
+
+    pub(super) fn has_row_with_shared_charge(&self) -> bool {
+        self.rows
+            .iter()
+            .any(|row| row.reading == RowReading::Shared)
+    }
+
     /// Whether only its charges name the order. Such an id may be another application's, or be shared by strangers.
     pub(super) fn is_unknown_to_database(&self) -> bool {
         self.order_state == OrderState::Missing && self.rows.iter().all(Row::is_only_a_charge)

@@ -89,29 +89,20 @@ impl Ledger<'_> {
         if holding.iter().any(|entry| entry.charge.details.is_payout) {
             return Some(RefundObstacle::Payout);
         }
+        // A pending refund can still fail, and may be of the charge that would be kept.
         if self.has_status(ChargeStatusClass::Refunding) {
             return Some(RefundObstacle::RefundPending);
         }
+        // A refund on top of a dispute would pay the customer twice.
         if self.has_status(ChargeStatusClass::Disputed)
             || self.has_status(ChargeStatusClass::ChargedBack)
         {
             return Some(RefundObstacle::Dispute);
         }
-        let is_doubtful = doubts.iter().any(|doubt| {
-            matches!(
-                doubt.kind,
-                DoubtKind::Foreign | DoubtKind::Contradiction | DoubtKind::UnsafeToRefund
-            )
-        });
-        let is_id_shared = self.purchase.rows.iter().any(|row| row.books.is_id_shared);
-        if is_doubtful
-            || is_id_shared
-            || holding
-                .iter()
-                .any(|entry| matches!(entry.owner, Owner::Contested { .. }))
-        {
+        if self.may_refund_wrong_charge(&holding, doubts) {
             return Some(RefundObstacle::Doubt);
         }
+        // In both cases the customer may already have the money back in another way.
         if self.has_unsent_refund() {
             return Some(RefundObstacle::RefundBooked);
         }
@@ -119,6 +110,7 @@ impl Ledger<'_> {
             return Some(RefundObstacle::Acknowledged);
         }
         let decisions = &self.purchase.decisions;
+        // An earlier answer may have named the other charge. Following both would refund both.
         if decisions.are_incomplete {
             return Some(RefundObstacle::Doubt);
         }
@@ -140,17 +132,30 @@ impl Ledger<'_> {
         if currencies.len() > 1 {
             return Some(RefundObstacle::Currencies);
         }
-        if count.misses_total
-            || holding
-                .iter()
-                .any(|entry| entry.role == Role::Pays && self.lacks_due_amount(entry))
-        {
+        // The refund has to leave the order with exactly what is due.
+        if count.misses_total || self.paying().any(|entry| self.lacks_due_amount(entry)) {
             return Some(RefundObstacle::OtherAmount);
         }
         if !is_choice_shared(self.purchase, &holding) {
             return Some(RefundObstacle::ChoiceNotShared);
         }
         None
+    }
+
+    /// Whether a charge may be somebody else's, or be refunded already, without the evidence showing it.
+    fn may_refund_wrong_charge(&self, holding: &[&Entry], doubts: &[Doubt]) -> bool {
+        let unsafe_kinds = [
+            DoubtKind::Foreign,
+            DoubtKind::Contradiction,
+            DoubtKind::UnsafeToRefund,
+        ];
+        doubts
+            .iter()
+            .any(|doubt| unsafe_kinds.contains(&doubt.kind))
+            || self.purchase.rows.iter().any(|row| row.books.is_id_shared)
+            || holding
+                .iter()
+                .any(|entry| matches!(entry.owner, Owner::Contested { .. }))
     }
 
     fn has_status(&self, class: ChargeStatusClass) -> bool {

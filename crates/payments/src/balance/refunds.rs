@@ -69,20 +69,14 @@ impl<'a> Ledger<'a> {
         let booked = unpaid
             .map(|row| row.books.refunded)
             .fold(0, i64::saturating_add);
-        let sent = self
-            .counted()
-            .map(|entry| entry.charge.refunded_or_refunding_minor())
-            .fold(0, i64::saturating_add);
+        let sent = sent_refunds(self.counted());
         booked > sent || self.unsent_refunds().next().is_some()
     }
 
     pub(super) fn unsent_refunds(&self) -> impl Iterator<Item = UnsentRefund<'a>> {
         // A shop may book the refund of an extra charge on the only row that it has.
-        let refunded_elsewhere = self
-            .counted()
-            .filter(|entry| entry.booked_by.is_none())
-            .map(|entry| entry.charge.refunded_or_refunding_minor())
-            .fold(0, i64::saturating_add);
+        let unbooked = self.counted().filter(|entry| entry.booked_by.is_none());
+        let refunded_elsewhere = sent_refunds(unbooked);
         self.counted()
             .filter_map(move |entry| self.unsent_refund(entry, refunded_elsewhere))
     }
@@ -90,6 +84,12 @@ impl<'a> Ledger<'a> {
     fn unsent_refund(&self, entry: &'a Entry, refunded_elsewhere: i64) -> Option<UnsentRefund<'a>> {
         let charge = &entry.charge;
         let row = self.row(entry.booked_by)?;
+        if entry.role == Role::None
+            || charge.status() == ChargeStatusClass::Disputed
+            || charge.is_being_refunded_in_full()
+        {
+            return None;
+        }
         let captured = charge.captured().or_else(|| row.money.clone())?;
         let whole = row.money.as_ref().unwrap_or(&captured).minor;
         let booked = row.booked_refunds(whole.min(captured.minor));
@@ -100,10 +100,7 @@ impl<'a> Ledger<'a> {
         let would_show = row.state == PaymentRowState::Refunded
             || (charge.details.refund_visibility.is_shown()
                 && (charge.money.refunded.is_some() || booked >= captured.minor));
-        let is_comparable = entry.role != Role::None
-            && charge.status() != ChargeStatusClass::Disputed
-            && !charge.is_being_refunded_in_full();
-        if missing <= 0 || !would_show || !is_comparable {
+        if missing <= 0 || !would_show {
             return None;
         }
         Some(UnsentRefund {
@@ -119,49 +116,55 @@ impl<'a> Ledger<'a> {
         let row = self.row(entry.booked_by)?;
         let captured = charge.captured_or_requested()?;
         let refunded = charge.refunded_or_refunding_minor();
-        let is_final = matches!(
-            charge.status(),
-            ChargeStatusClass::Succeeded | ChargeStatusClass::Reversed
-        );
+        let status = charge.status();
+        if status != ChargeStatusClass::Succeeded && status != ChargeStatusClass::Reversed {
+            return None;
+        }
+        // Some applications book a partial refund by reducing the row's amount.
         let is_booked = row.state == PaymentRowState::Refunded
             || row.books.refunded >= refunded
             || (charge.holds_money() && row.money == charge.kept());
-        // A reversal that is not known to be a refund may be a released hold or a bounced debit.
-        let is_unexplained = !charge.holds_money()
-            && (!charge.is_fully_refunded() || charge.money.captured == Some(0));
-        // Whoever refunds the extra charge as well leaves the order without its money.
-        let is_wrong_charge = if count.charged.is_twice() {
-            entry.role == Role::Pays
-        } else {
-            let mut others = self.counted();
-            !charge.holds_money()
-                && others.any(|other| other.role == Role::Pays && other.booked_by.is_none())
-        };
-        let has_lost_both = self.purchase.decisions.keeps(charge)
-            && !self.has_paying_charge()
-            && self.purchase.order_state != OrderState::Cancelled;
-        let is_reported =
-            row.can_book_refund_of(charge) || has_lost_both || is_unexplained || is_wrong_charge;
-        if !is_final || is_booked || !is_reported {
+        if is_booked || !self.is_refund_reported(entry, row, count) {
             return None;
         }
         let refunded = Money::new(refunded, captured.currency.code());
         let detail = format!("{}, but {refunded} of {captured} was refunded", row.says());
-        Some(Discrepancy::about(
-            entry,
-            FindingKind::Refunded,
-            Some(refunded),
-            detail,
-        ))
+        Some(entry.report(FindingKind::Refunded, Some(refunded), detail))
+    }
+
+    /// A refund that the shop has no way to book is ordinary, unless it leaves the order without its money.
+    fn is_refund_reported(&self, entry: &Entry, row: &Row, count: &Count) -> bool {
+        let charge = &entry.charge;
+        if row.can_book_refund_of(charge) {
+            return true;
+        }
+        // A reversal that is not known to be a refund may be a released hold or a bounced debit.
+        if !charge.holds_money()
+            && (!charge.is_fully_refunded() || charge.money.captured == Some(0))
+        {
+            return true;
+        }
+        // The charge to keep was refunded too, so nothing pays the order any more.
+        if self.purchase.decisions.keeps(charge)
+            && !self.has_paying_charge()
+            && self.purchase.order_state != OrderState::Cancelled
+        {
+            return true;
+        }
+        // The wrong charge was refunded. Whoever refunds the extra charge as well leaves the order without its money.
+        if count.charged.is_twice() {
+            return entry.role == Role::Pays;
+        }
+        !charge.holds_money() && self.paying().any(|other| other.booked_by.is_none())
     }
 
     /// Finds the open rows whose charges were all refunded in full or declined.
     fn refunded_open_rows(&self) -> Vec<Discrepancy> {
         // Such a charge may still pay any of the rows.
-        let has_loose_money = self.counted().any(|entry| {
-            entry.role == Role::Pays && entry.booked_by.is_none() && entry.row.is_none()
-        });
-        if has_loose_money {
+        if self
+            .paying()
+            .any(|entry| entry.booked_by.is_none() && entry.row.is_none())
+        {
             return Vec::new();
         }
         let mut by_row: BTreeMap<Option<usize>, Vec<&Entry>> = BTreeMap::new();
@@ -182,20 +185,16 @@ impl<'a> Ledger<'a> {
         let have_all_ended = charges.iter().all(|entry| {
             entry.charge.is_fully_refunded() || entry.charge.class == ChargeStatusClass::Failed
         });
-        if row.state != PaymentRowState::Unfinished
-            || !have_all_ended
-            || self.has_lapsed_hold(refunded)
-        {
+        if row.state != PaymentRowState::Unfinished || !have_all_ended {
+            return None;
+        }
+        // A lapsed hold has a more urgent finding of its own.
+        if self.has_lapsed_hold(refunded) {
             return None;
         }
         let detail = format!("{}, but its charge was refunded in full", row.says());
         let money = refunded.charge.captured_or_requested();
-        Some(Discrepancy::about(
-            refunded,
-            FindingKind::RefundedStillOpen,
-            money,
-            detail,
-        ))
+        Some(refunded.report(FindingKind::RefundedStillOpen, money, detail))
     }
 }
 
@@ -218,6 +217,11 @@ impl UnsentRefund<'_> {
             _ => format!("a refund of {missing} is booked for {name}, but the provider lacks it"),
         };
         let money = Some(missing.clone());
-        Discrepancy::about(self.entry, FindingKind::NotRefunded, money, detail)
+        self.entry.report(FindingKind::NotRefunded, money, detail)
     }
+}
+
+fn sent_refunds<'a>(entries: impl Iterator<Item = &'a Entry>) -> i64 {
+    let amounts = entries.map(|entry| entry.charge.refunded_or_refunding_minor());
+    amounts.fold(0, i64::saturating_add)
 }

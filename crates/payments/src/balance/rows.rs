@@ -1,4 +1,4 @@
-//! Compares each row with its charges, and the order with both.
+//! Finds the discrepancies of a purchase, by comparing each row with its charges, and the order with both.
 
 use std::collections::{HashMap, HashSet};
 
@@ -82,21 +82,17 @@ impl<'a> Ledger<'a> {
         };
         let subject = row.map_or_else(|| "the order was charged".to_owned(), Row::says);
         let money = entry.charge.captured_or_requested();
-        Some(Discrepancy::about(
-            entry,
-            kind,
-            money,
-            format!("{subject}, but {what}"),
-        ))
+        Some(entry.report(kind, money, format!("{subject}, but {what}")))
     }
 
     fn double_charges(&self) -> Vec<Discrepancy> {
-        let Some(paying) = self.counted().find(|entry| entry.role == Role::Pays) else {
+        let Some(paying) = self.paying().next() else {
             return Vec::new();
         };
         let keep = &paying.charge.provider_ref;
         let mut found = Vec::new();
         for entry in self.counted() {
+            // A charge whose refund is on its way must not be refunded again.
             if entry.role != Role::Extra || entry.charge.is_being_refunded_in_full() {
                 continue;
             }
@@ -106,12 +102,7 @@ impl<'a> Ledger<'a> {
                 format!("the order is already paid by {keep}")
             };
             let money = entry.charge.kept();
-            found.push(Discrepancy::about(
-                entry,
-                FindingKind::ChargedTwice,
-                money,
-                detail,
-            ));
+            found.push(entry.report(FindingKind::ChargedTwice, money, detail));
         }
         found
     }
@@ -125,37 +116,35 @@ impl<'a> Ledger<'a> {
         let Some(row) = self.row(entry.booked_by) else {
             return self.not_recorded(entry);
         };
+        if row.state != PaymentRowState::Paid || charge.is_being_refunded_in_full() {
+            return None;
+        }
         let (ours, captured) = (row.money.as_ref()?, charge.captured()?);
+        // The provider may have added tax or taken off a discount.
+        if *ours == captured || charge.due_for_price(ours) == captured {
+            return None;
+        }
         // Some applications reduce the row's amount when they refund a part.
-        let is_equal = *ours == captured
-            || charge.due_for_price(ours) == captured
-            || charge.kept().as_ref() == Some(ours);
-        let is_accepted = self.purchase.terms.short_payment == ShortPayment::Accepted
-            && charge.requested().as_ref() == Some(ours)
-            && captured.minor < ours.minor;
-        let is_compared = row.state == PaymentRowState::Paid && !charge.is_being_refunded_in_full();
-        if !is_compared || is_equal || is_accepted {
+        if charge.kept().as_ref() == Some(ours) {
+            return None;
+        }
+        // The rest may have been paid in another way.
+        let is_short = charge.requested().as_ref() == Some(ours) && captured.minor < ours.minor;
+        if is_short && self.purchase.terms.short_payment == ShortPayment::Accepted {
             return None;
         }
         let detail = format!(
             "{}, but for {ours}, while the provider charged {captured}",
             row.says()
         );
-        Some(Discrepancy::about(
-            entry,
-            FindingKind::OtherAmount,
-            Some(captured),
-            detail,
-        ))
+        Some(entry.report(FindingKind::OtherAmount, Some(captured), detail))
     }
 
     fn not_recorded(&self, entry: &Entry) -> Option<Discrepancy> {
         if !self.purchase.terms.has_payment_rows || entry.charge.is_being_refunded_in_full() {
             return None;
         }
-        let mut rows = self.purchase.rows.iter();
-        let nearest = || rows.find(|row| row.is_open()).or(self.purchase.rows.last());
-        let detail = match self.row(entry.row).or_else(nearest) {
+        let detail = match self.nearest_row(entry) {
             Some(row) if row.was_paid() => {
                 format!("{} is paid, but not by this charge", row.name())
             }
@@ -166,12 +155,16 @@ impl<'a> Ledger<'a> {
             None => "our database has no payment for this charge".to_owned(),
         };
         let money = entry.charge.captured();
-        Some(Discrepancy::about(
-            entry,
-            FindingKind::NotRecorded,
-            money,
-            detail,
-        ))
+        Some(entry.report(FindingKind::NotRecorded, money, detail))
+    }
+
+    /// Returns the row that a message about an unrecorded charge names.
+    fn nearest_row(&self, entry: &Entry) -> Option<&'a Row> {
+        if let Some(own) = self.row(entry.row) {
+            return Some(own);
+        }
+        let rows = &self.purchase.rows;
+        rows.iter().find(|row| row.is_open()).or(rows.last())
     }
 
     /// Compares the parts of one payment, as a whole, with the paid row among theirs.
@@ -200,12 +193,7 @@ impl<'a> Ledger<'a> {
             row.says(),
             parts.len()
         );
-        Some(Discrepancy::about(
-            recorded,
-            FindingKind::OtherAmount,
-            Some(captured),
-            detail,
-        ))
+        Some(recorded.report(FindingKind::OtherAmount, Some(captured), detail))
     }
 
     fn unexplained_charges(&self, count: &Count) -> Option<Discrepancy> {
@@ -218,39 +206,22 @@ impl<'a> Ledger<'a> {
             .max_by_key(|entry| (entry.charge.made_at(), &entry.charge.provider_ref))?;
         let detail = format!("the order has several payments. Check {what}");
         let money = newest.charge.kept();
-        Some(Discrepancy::about(
-            newest,
-            FindingKind::SeveralCharges,
-            money,
-            detail,
-        ))
+        Some(newest.report(FindingKind::SeveralCharges, money, detail))
     }
 
     fn charge_above_total(&self, count: &Count) -> Option<Discrepancy> {
         if !count.misses_total || count.charged != Charged::Once {
             return None;
         }
-        let entry = self
-            .counted()
-            .find(|entry| entry.role == Role::Pays && entry.booked_by.is_some())?;
+        let entry = self.paying().find(|entry| entry.booked_by.is_some())?;
         let (total, kept) = (self.purchase.total.as_ref()?, entry.charge.kept()?);
         let detail = format!("the order's total is {total}, but the provider charged {kept}");
-        Some(Discrepancy::about(
-            entry,
-            FindingKind::OtherAmount,
-            Some(kept),
-            detail,
-        ))
+        Some(entry.report(FindingKind::OtherAmount, Some(kept), detail))
     }
 
     /// Finds a charge beside a paid row whose status the adapter does not list. Waiting would never tell if it took money.
     fn unrecognised_second_charge(&self, count: &Count) -> Option<Discrepancy> {
-        let is_paid = self
-            .purchase
-            .rows
-            .iter()
-            .any(|row| row.state == PaymentRowState::Paid);
-        if !is_paid || count.charged.is_twice() {
+        if !self.purchase.has_row_in(PaymentRowState::Paid) || count.charged.is_twice() {
             return None;
         }
         let entry = self.counted().find(|entry| {
@@ -260,8 +231,7 @@ impl<'a> Ledger<'a> {
             "the order is paid, and the status of this charge is not known ({}). Check it at the provider",
             entry.charge.raw
         );
-        Some(Discrepancy::about(
-            entry,
+        Some(entry.report(
             FindingKind::SeveralCharges,
             entry.charge.requested(),
             detail,
@@ -270,10 +240,11 @@ impl<'a> Ledger<'a> {
 
     /// Finds the paid rows that were read, and whose charge is unknown to the provider or took no money.
     fn paid_rows_without_money(&self, doubts: &[Doubt]) -> Vec<Discrepancy> {
-        let is_absence_proven = self.purchase.coverage.basis.is_some()
-            && doubts
-                .iter()
-                .all(|doubt| doubt.kind > DoubtKind::Unsearched);
+        // That no charge was seen means nothing while one may have been missed.
+        let may_lack_charge = doubts
+            .iter()
+            .any(|doubt| doubt.kind <= DoubtKind::Unsearched);
+        let is_absence_proven = self.purchase.coverage.basis.is_some() && !may_lack_charge;
         let mut known_ids = HashSet::new();
         let mut best_of_row: HashMap<usize, &Entry> = HashMap::new();
         for entry in self.counted() {
@@ -296,22 +267,12 @@ impl<'a> Ledger<'a> {
                 && !known_ids.contains(id)
             {
                 let but = format!("the provider does not know {id}");
-                found.push(Discrepancy::about_row(
-                    index,
-                    row,
-                    FindingKind::UnknownId,
-                    &but,
-                ));
+                found.push(row.report(index, FindingKind::UnknownId, &but));
             } else if let Some(entry) = best_of_row.get(&index) {
                 found.extend(unsuccessful_charge(row, entry));
             } else if row.state == PaymentRowState::Paid && is_absence_proven {
                 let but = "the provider has no charge for it";
-                found.push(Discrepancy::about_row(
-                    index,
-                    row,
-                    FindingKind::NotCharged,
-                    but,
-                ));
+                found.push(row.report(index, FindingKind::NotCharged, but));
             }
         }
         found
@@ -358,12 +319,7 @@ impl<'a> Ledger<'a> {
         };
         let detail = format!("{}, but its order {order}", paid.row.says());
         let money = paid.entry.charge.kept();
-        Some(Discrepancy::about(
-            paid.entry,
-            FindingKind::NoOrder,
-            money,
-            detail,
-        ))
+        Some(paid.entry.report(FindingKind::NoOrder, money, detail))
     }
 
     /// Reports one discrepancy in place of two if a row stores a charge without money, and the only other charge has
@@ -403,21 +359,15 @@ fn rank_as_payment(entry: &Entry) -> impl Ord + use<> {
 /// Reports a paid row whose charge took no money, unless the row shows a refund of all of it.
 fn unsuccessful_charge(row: &Row, entry: &Entry) -> Option<Discrepancy> {
     let money = entry.charge.captured_or_requested();
-    let is_refunded = row.state == PaymentRowState::Refunded
-        || money
-            .as_ref()
-            .is_some_and(|all| row.books.refunded >= all.minor);
-    if !entry.charge.is_unpaid() || is_refunded {
+    let is_refund_booked = money
+        .as_ref()
+        .is_some_and(|whole| row.books.refunded >= whole.minor);
+    if !entry.charge.is_unpaid() || row.state == PaymentRowState::Refunded || is_refund_booked {
         return None;
     }
     let reason = &entry.charge.raw;
     let detail = format!("{}, but its charge did not succeed ({reason})", row.says());
-    Some(Discrepancy::about(
-        entry,
-        FindingKind::NotCharged,
-        money,
-        detail,
-    ))
+    Some(entry.report(FindingKind::NotCharged, money, detail))
 }
 
 fn sum_minor(amounts: impl Iterator<Item = Money>) -> i64 {

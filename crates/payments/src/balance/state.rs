@@ -1,6 +1,6 @@
-//! The one state of a purchase.
+//! Sums up a purchase in one state.
 
-use super::{Basis, Discrepancy, Doubt, DoubtKind, Ledger, OpenEnd, RecordState, RowReading};
+use super::{Basis, Discrepancy, Doubt, DoubtKind, Ledger, OpenEnd, RecordState};
 
 /// The state of a purchase. The first that applies wins.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -82,27 +82,38 @@ impl Ledger<'_> {
         doubts: &[Doubt],
     ) -> State {
         let worst_doubt = doubts.iter().map(|doubt| doubt.kind).min();
+        // A discrepancy means nothing if its sources cannot be trusted.
         if worst_doubt.is_some_and(|kind| kind <= DoubtKind::Contradiction) {
             return State::NotKnown;
         }
         if let Some(first) = discrepancies.first() {
             return first.kind.state();
         }
-        let is_moving = |end: &OpenEnd| {
-            !matches!(
-                end,
-                OpenEnd::AbandonedCheckout(_) | OpenEnd::Attempt(_) | OpenEnd::Unclosed(_)
-            )
-        };
-        let rows = || self.purchase.rows.iter();
-        let may_lack_charge = worst_doubt.is_some_and(|kind| kind <= DoubtKind::Unsearched);
-        match self.purchase.coverage.basis {
-            _ if rows().any(|row| row.reading == RowReading::Shared) => State::NotCollected,
-            _ if open_ends.iter().any(is_moving) => State::NotFinal,
-            None => State::NotKnown,
-            Some(_) if may_lack_charge => State::NotKnown,
-            Some(_) if rows().any(|row| row.record != RecordState::Closed) => State::Stuck,
-            Some(basis) => State::Clear(basis),
+        // The charge that such a row stores has paid another order.
+        if self.purchase.has_row_with_shared_charge() {
+            return State::NotCollected;
         }
+        if open_ends.iter().any(is_moving) {
+            return State::NotFinal;
+        }
+        // An all-clear needs a reason to believe that there is no further charge.
+        let Some(basis) = self.purchase.coverage.basis else {
+            return State::NotKnown;
+        };
+        if worst_doubt.is_some_and(|kind| kind <= DoubtKind::Unsearched) {
+            return State::NotKnown;
+        }
+        let rows = &self.purchase.rows;
+        if rows.iter().any(|row| row.record != RecordState::Closed) {
+            return State::Stuck;
+        }
+        State::Clear(basis)
     }
+}
+
+fn is_moving(end: &OpenEnd) -> bool {
+    !matches!(
+        end,
+        OpenEnd::AbandonedCheckout(_) | OpenEnd::Attempt(_) | OpenEnd::Unclosed(_)
+    )
 }

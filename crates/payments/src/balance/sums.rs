@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::{Ledger, Role, Row};
+use super::{Ledger, Row};
 use crate::money::{Money, Totals};
 use crate::record::{OrderState, PaymentRowState};
 
@@ -16,31 +16,35 @@ impl Ledger<'_> {
         if self.purchase.order_state == OrderState::Cancelled {
             return Totals::default();
         }
-        let paying = self.counted().filter(|entry| entry.role == Role::Pays);
-        let mut rows: HashSet<usize> = paying.filter_map(|entry| entry.row).collect();
+        let due_rows = self.due_rows();
+        let rows = self.purchase.rows.iter().zip(self.net_amounts());
+        let rows = rows
+            .enumerate()
+            .filter(|(index, _)| due_rows.contains(index));
+        let Some(mut due) = self.purchase.total.clone() else {
+            return rows.filter_map(|(_, (_, net))| net).collect();
+        };
+        for (_, (row, net)) in rows {
+            if let Some(gross) = &row.money
+                && let Some(net) = net
+                && gross.currency == due.currency
+            {
+                let refunded = gross.minor.saturating_sub(net.minor);
+                due.minor = due.minor.saturating_sub(refunded).max(0);
+            }
+        }
+        [due].into_iter().collect()
+    }
+
+    /// Returns the rows of the paying charges, or else the newest row, a paid one first.
+    fn due_rows(&self) -> HashSet<usize> {
+        let mut rows: HashSet<usize> = self.paying().filter_map(|entry| entry.row).collect();
         if rows.is_empty() {
             let all = self.purchase.rows.iter().enumerate();
             let newest = all.max_by_key(|(_, row)| (row.was_paid(), row.created_at));
             rows.extend(newest.map(|(index, _)| index));
         }
-        let amounts = self.net_amounts().into_iter().enumerate();
-        if let Some(total) = &self.purchase.total {
-            let mut due = total.clone();
-            for ((index, net), row) in amounts.zip(&self.purchase.rows) {
-                if let (Some(net), Some(gross)) = (net, &row.money)
-                    && rows.contains(&index)
-                    && gross.currency == due.currency
-                {
-                    due.minor = due
-                        .minor
-                        .saturating_sub(gross.minor.saturating_sub(net.minor))
-                        .max(0);
-                }
-            }
-            return [due].into_iter().collect();
-        }
-        let paying = amounts.filter(|(index, _)| rows.contains(index));
-        paying.filter_map(|(_, amount)| amount).collect()
+        rows
     }
 
     pub(super) fn booked(&self) -> Totals {
@@ -51,9 +55,8 @@ impl Ledger<'_> {
 
     /// Returns a row's amount less its booked refunds, and less those that the shop cannot book.
     fn net_amounts(&self) -> Vec<Option<Money>> {
-        let mut amounts: Vec<Option<Money>> = (self.purchase.rows.iter())
-            .map(Row::amount_after_refunds)
-            .collect();
+        let rows = &self.purchase.rows;
+        let mut amounts: Vec<_> = rows.iter().map(Row::amount_after_refunds).collect();
         for entry in self.counted() {
             let row = self.row(entry.booked_by);
             let is_unbookable = row.is_some_and(|row| {

@@ -1,6 +1,6 @@
 //! Compares what was paid for an order, by any method, with the order's total.
 
-use super::{Balance, Entry, Purchase, Row, RowReading};
+use super::{Balance, Entry, Purchase, RowReading};
 use crate::evidence::ObservedCharge;
 use crate::money::Money;
 use crate::record::PaymentRowState;
@@ -40,7 +40,7 @@ pub(super) fn paid_elsewhere(purchase: &Purchase, entries: &[Entry]) -> Vec<Opti
 }
 
 /// Adds amounts in the currency of `like`. Returns `None` if one is not known or in another currency.
-fn sum(like: &Money, amounts: impl IntoIterator<Item = Option<Money>>) -> Option<Money> {
+pub(super) fn sum(like: &Money, amounts: impl IntoIterator<Item = Option<Money>>) -> Option<Money> {
     let mut sum = Money::new(0, like.currency.code());
     for amount in amounts {
         sum = sum.checked_add(&amount?).ok()?;
@@ -49,41 +49,38 @@ fn sum(like: &Money, amounts: impl IntoIterator<Item = Option<Money>>) -> Option
 }
 
 /// Compares kept charges, the preferred one first, with the total. Returns `None` if the amounts cannot be compared.
-pub(super) fn cover(
-    total: &Money,
-    elsewhere: &[Option<Money>],
-    kept: &[&ObservedCharge],
-) -> Option<Cover> {
-    let total = kept.first()?.due_for_price(total);
-    let mut rest = total
-        .minor
-        .checked_sub(sum(&total, elsewhere.iter().cloned())?.minor)?;
-    // A refund that is on its way can still fail, so its charge counts until then.
-    let held = kept.iter().map(|charge| {
-        if charge.is_being_refunded_in_full() {
-            charge.captured()
-        } else {
-            charge.kept()
-        }
-    });
-    if sum(&total, held)?.minor <= rest {
-        let captured = sum(&total, kept.iter().map(|charge| charge.captured()))?;
+pub(super) fn cover(total: &Money, elsewhere: &[Option<Money>], kept: &[&Entry]) -> Option<Cover> {
+    let charges = kept.iter().map(|entry| &entry.charge);
+    let total = kept.first()?.charge.due_for_price(total);
+    let paid_elsewhere = sum(&total, elsewhere.iter().cloned())?;
+    let mut rest = total.minor.checked_sub(paid_elsewhere.minor)?;
+    if sum(&total, charges.clone().map(held))?.minor <= rest {
+        let captured = sum(&total, charges.map(ObservedCharge::captured))?;
         return Some(Cover::Within {
             is_whole: captured.minor >= rest,
         });
     }
     let mut paying = Vec::new();
-    for (position, charge) in kept.iter().enumerate() {
+    for (position, charge) in charges.enumerate() {
         let amount = charge.captured()?.minor;
         if amount <= rest {
             rest = rest.saturating_sub(amount);
             paying.push(position);
         }
     }
+    // The first charge is the one to keep, so it has to be among those that pay.
     if rest == 0 && paying.first() == Some(&0) {
         return Some(Cover::By(paying));
     }
     Some(Cover::Exceeded)
+}
+
+/// A refund that is on its way can still fail, so its charge counts until then.
+fn held(charge: &ObservedCharge) -> Option<Money> {
+    if charge.is_being_refunded_in_full() {
+        return charge.captured();
+    }
+    charge.kept()
 }
 
 impl Balance {
@@ -121,19 +118,13 @@ impl Balance {
         let Some(total) = &self.total else {
             return TotalFit::NotKnown;
         };
-        let paid_rows = self
-            .rows
-            .iter()
-            .skip(1)
-            .filter(|row| row.state == PaymentRowState::Paid);
-        let Some(mut paid) = sum(
-            total,
-            paid_rows
-                .map(|row: &Row| row.money.clone())
-                .chain([Some(price)]),
-        ) else {
+        let others = self.rows.iter().skip(1);
+        let paid_rows = others.filter(|row| row.state == PaymentRowState::Paid);
+        let amounts = paid_rows.map(|row| row.money.clone()).chain([Some(price)]);
+        let Some(mut paid) = sum(total, amounts) else {
             return TotalFit::NotKnown;
         };
+        // The rows may add up although money of another part has gone back.
         if paid == *total {
             paid.minor = paid.minor.saturating_sub(self.refunds_of_other_parts());
         }
