@@ -38,6 +38,13 @@ pub struct Obstacle {
     pub why: String,
 }
 
+impl Obstacle {
+    fn wait(why: String) -> Self {
+        let next = NextStep::Wait;
+        Self { next, why }
+    }
+}
+
 impl From<StepRefusal> for Obstacle {
     fn from(refusal: StepRefusal) -> Self {
         Self {
@@ -54,16 +61,22 @@ impl RecordWithHistory {
         if self.detail.record.provider_ref.is_some() {
             return None;
         }
-        [UnchargedStep::NotCharged, UnchargedStep::LetRetry]
-            .into_iter()
-            .filter(|step| match step {
-                UnchargedStep::NotCharged => terms.fail != ResumeExecutor::Service,
-                UnchargedStep::LetRetry => terms.uncharged.retry_command.is_some(),
-            })
-            .find(|step| {
-                self.check_uncharged_step(*step, Chosen::InGroup, context, at)
-                    .is_ok()
-            })
+        if terms.fail != ResumeExecutor::Service
+            && self.allows_in_group(UnchargedStep::NotCharged, context, at)
+        {
+            return Some(UnchargedStep::NotCharged);
+        }
+        if terms.uncharged.retry_command.is_some()
+            && self.allows_in_group(UnchargedStep::LetRetry, context, at)
+        {
+            return Some(UnchargedStep::LetRetry);
+        }
+        None
+    }
+
+    fn allows_in_group(&self, step: UnchargedStep, context: &OperatorContext, at: Instant) -> bool {
+        self.check_uncharged_step(step, Chosen::InGroup, context, at)
+            .is_ok()
     }
 
     /// Checks that the step lacks nothing but its proof.
@@ -81,17 +94,18 @@ impl RecordWithHistory {
                 request.number,
                 request.state.as_str()
             );
-            return Err(Obstacle {
-                next: NextStep::Wait,
-                why,
-            });
+            return Err(Obstacle::wait(why));
         }
         let decision = self.decide_once_proven(step, context, at);
         check_resumable(detail, &decision.step)?;
         let next = NextStep::choose(detail, &decision, Underway::Nothing, None);
+        if next.uncharged() == Some(step) {
+            if chosen == Chosen::InGroup {
+                self.check_in_group(step, context, at)?;
+            }
+            return Ok(());
+        }
         let why = match decision.step {
-            _ if next.uncharged() == Some(step) && chosen == Chosen::ByName => return Ok(()),
-            _ if next.uncharged() == Some(step) => return self.check_in_group(step, context, at),
             RecoveryStep::Refuse(refusal) => refusal.to_string(),
             RecoveryStep::Wait { why, .. } | RecoveryStep::LookUpFirst { why } => why,
             RecoveryStep::NothingToDo => "The record is done.".to_owned(),
@@ -102,10 +116,7 @@ impl RecordWithHistory {
             | RecoveryStep::LetRetry
             | RecoveryStep::Correct { .. } => {
                 let why = format!("Its step is to {}, in another plan.", next.label());
-                return Err(Obstacle {
-                    next: NextStep::Wait,
-                    why,
-                });
+                return Err(Obstacle::wait(why));
             }
         };
         Err(Obstacle { next, why })
@@ -126,48 +137,35 @@ impl RecordWithHistory {
         step: UnchargedStep,
         context: &OperatorContext,
         at: Instant,
-    ) -> Result<(), Obstacle> {
+    ) -> Result<(), StepRefusal> {
         let terms = &self.detail.mapping;
-        let refusal = match step {
-            UnchargedStep::NotCharged
-                if terms.fail == ResumeExecutor::Service
-                    && terms.adopt != ResumeExecutor::Service =>
-            {
-                StepRefusal::new(
+        if step == UnchargedStep::NotCharged {
+            if terms.fail == ResumeExecutor::Service && terms.adopt != ResumeExecutor::Service {
+                return Err(StepRefusal::new(
                     "[finish.fail] is missing, so nothing says how a failed payment is written.",
                     "Add it, and run unstuck install --apply.",
-                )
+                ));
             }
-            UnchargedStep::LetRetry if terms.uncharged.retry_command.is_none() => StepRefusal::new(
-                "[finish] has no retry_command, with which your service would go on with a key.",
-                format!(
-                    "Set it. If you run a recoverer instead, plan it alone with {}",
-                    self.command_to_retry_alone()
-                ),
-            ),
-            UnchargedStep::LetRetry if let Some(why) = self.explain_other_purchase(context, at) => {
-                StepRefusal::new(
-                    why,
-                    format!(
-                        "If both purchases are wanted, plan it alone with {}",
-                        self.command_to_retry_alone()
-                    ),
-                )
-            }
-            UnchargedStep::LetRetry
-                if let OtherPurchases::SearchFailed(why) = &self.detail.rows.other_purchases =>
-            {
-                refuse_without_search(why)
-            }
-            UnchargedStep::NotCharged | UnchargedStep::LetRetry => return Ok(()),
-        };
-        Err(refusal.into())
-    }
-
-    fn command_to_retry_alone(&self) -> CommandLine {
-        CommandLine::resume(&self.detail.record.id)
+            return Ok(());
+        }
+        let alone = CommandLine::resume(&self.detail.record.id)
             .option("--step", "hand_back")
-            .flag("--act")
+            .flag("--act");
+        if terms.uncharged.retry_command.is_none() {
+            return Err(StepRefusal::new(
+                "[finish] has no retry_command, with which your service would go on with a key.",
+                format!("Set it. If you run a recoverer instead, plan it alone with {alone}"),
+            ));
+        }
+        // A retry would charge a customer who may have bought the same again.
+        if let Some(why) = self.explain_other_purchase(context, at) {
+            let advice = format!("If both purchases are wanted, plan it alone with {alone}");
+            return Err(StepRefusal::new(why, advice));
+        }
+        if let OtherPurchases::SearchFailed(why) = &self.detail.rows.other_purchases {
+            return Err(refuse_without_search(why));
+        }
+        Ok(())
     }
 
     /// Names the purchase that keeps this record out of a group, and says when it can be marked as not charged instead.
@@ -224,26 +222,16 @@ impl RecordWithHistory {
         let RecoveryStep::Wait { look_again, .. } = self.decide(&request).step else {
             return None;
         };
-        let demanded = self
-            .detail
-            .rows
-            .plan_facts
-            .as_ref()
-            .and_then(|facts| facts.absence_gap);
-        let pause = context
-            .policy
-            .not_found_gap
-            .max(demanded.unwrap_or_default());
+        let facts = self.detail.rows.plan_facts.as_ref();
+        let demanded = facts.and_then(|facts| facts.absence_gap);
+        let gap = context.policy.not_found_gap;
+        let pause = gap.max(demanded.unwrap_or_default());
         let now = self.at.max(self.newest_provider_look_up()?.started_at);
         if look_again > pause.after(now) {
             return Some(ProofWait::Settling(time::time_until(look_again, now)));
         }
         // An earlier lookup has already served a part of the wait.
-        let served = context
-            .policy
-            .not_found_gap
-            .0
-            .saturating_sub(time::time_until(look_again, now).0);
+        let served = gap.0.saturating_sub(time::time_until(look_again, now).0);
         let left = pause.0 - served.saturating_sub(STORING_TIME.0);
         Some(ProofWait::Gap(Seconds(left)))
     }

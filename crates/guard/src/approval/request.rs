@@ -1,10 +1,11 @@
-//! Approval requests and retry requests, as they are stored.
+//! Describes the requests that the database stores: those to an approver, and those to the payment service.
 
 mod requirement;
 
 pub use requirement::{ApprovalRequirement, approval_needed};
 
 use serde::{Deserialize, Serialize};
+use strum::{EnumString, IntoStaticStr};
 
 use crate::action::GuardedChange;
 use crate::plan::expect::{ExpectedPaymentValues, PlanAssumptions};
@@ -29,13 +30,11 @@ pub struct StoredPlan {
     /// The idempotency record as it was shown to the operator who requested approval.
     pub record: Record,
     pub promises: Vec<PlanLine>,
-    /// The plan's assumptions and guarantees.
     pub wording: PlanAssumptions,
     /// The values that the payment and its charge must still have when the change is made.
     pub expect: ExpectedPaymentValues,
     /// The failure reason that is stored with the payment if the plan marks it as failed.
     pub failure_reason: Option<String>,
-    /// The reason why approval is needed.
     pub need: ApprovalRequirement,
     /// The time at which the plan was made, by the requester's clock.
     pub made_at: Instant,
@@ -48,18 +47,8 @@ pub struct StoredPlan {
     pub group: Option<crate::saved_plan::PlanSummary>,
 }
 
-/// The state of an approval request.
 #[derive(
-    Debug,
-    Clone,
-    Copy,
-    PartialEq,
-    Eq,
-    Hash,
-    Serialize,
-    Deserialize,
-    strum::EnumString,
-    strum::IntoStaticStr,
+    Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, EnumString, IntoStaticStr,
 )]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
@@ -98,7 +87,6 @@ pub struct ApprovalRequest {
     pub session_user: String,
     pub reason: String,
     pub ticket: Option<String>,
-    /// The hash of the plan to approve.
     pub plan_hash: PlanHash,
     /// The version of the idempotency record for which the plan was made.
     pub version: Version,
@@ -123,16 +111,7 @@ pub struct ApprovalRequest {
 
 /// The state of a stored resume request, which is either a request to retry a payment or a decision on its outcome.
 #[derive(
-    Debug,
-    Clone,
-    Copy,
-    PartialEq,
-    Eq,
-    Hash,
-    Serialize,
-    Deserialize,
-    strum::EnumString,
-    strum::IntoStaticStr,
+    Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, EnumString, IntoStaticStr,
 )]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]

@@ -1,4 +1,4 @@
-//! What a plan tells its operator besides its lines: what it relies on, what it will not do, and its warnings.
+//! Words what a plan tells its operator besides its lines: what it relies on, what it will not do, and its warnings.
 
 use super::expect::{PlanAssumptions, RetriedPurchase};
 use super::{planned_external_command, planned_resend, planned_writes, redelivers};
@@ -21,14 +21,14 @@ pub(super) fn describe_assumptions(
         "record at version {}",
         record.version.short_version_hash()
     )];
-    if let Some(evidence) = history.newest_provider_look_up() {
-        let name = match evidence.id {
+    if let Some(lookup) = history.newest_provider_look_up() {
+        let name = match lookup.id {
             Some(UNSTORED_LOOK_UP_ID) => "this plan's lookup".to_owned(),
             Some(id) => id.to_string(),
             None => "a lookup that is not stored".to_owned(),
         };
-        let age = time::format_duration(time::age(evidence.started_at, history.at));
-        relies_on.push(format!("{name} ({}, {age} old)", evidence.outcome.as_str()));
+        let age = time::format_duration(time::age(lookup.started_at, history.at));
+        relies_on.push(format!("{name} ({}, {age} old)", lookup.outcome.as_str()));
     }
     let reported = if matches!(change, GuardedChange::Withdraw { .. })
         && history.resume_request_awaiting_service().is_some()
@@ -50,20 +50,25 @@ pub(super) fn describe_assumptions(
         writes: planned_writes(change, promises, record, &history.detail.rows),
         retried: retries_by_command(promises).then(|| retried_purchase(history)),
         unusual_values: unusual_values(change, promises, history),
-        warning: if retries_by_command(promises) {
-            Some(retry_warning(history))
-        } else {
-            let warnings = [
-                redelivers(promises).then(|| Redelivery::WARNING.to_owned()),
-                served_order_warning(change, history),
-                webhook_warning(change, history),
-            ];
-            warnings
-                .into_iter()
-                .flatten()
-                .reduce(|first, second| format!("{first} {second}"))
-        },
+        warning: warning(change, promises, history),
     }
+}
+
+fn warning(
+    change: &GuardedChange,
+    promises: &[PlanLine],
+    record: &RecordWithHistory,
+) -> Option<String> {
+    if retries_by_command(promises) {
+        return Some(retry_warning(record));
+    }
+    let mut warnings = Vec::new();
+    if redelivers(promises) {
+        warnings.push(Redelivery::WARNING.to_owned());
+    }
+    warnings.extend(served_order_warning(change, record));
+    warnings.extend(webhook_warning(change, record));
+    (!warnings.is_empty()).then(|| warnings.join(" "))
 }
 
 fn unusual_values(
@@ -124,24 +129,18 @@ fn served_order_warning(change: &GuardedChange, record: &RecordWithHistory) -> O
 
 fn webhook_warning(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
     let charge = charge_of_change(change, record)?;
-    if let Some(stored) = record
-        .detail
-        .rows
-        .plan_facts
-        .as_ref()
-        .and_then(|facts| facts.webhook_warning(charge))
+    if let Some(facts) = &record.detail.rows.plan_facts
+        && let Some(stored) = facts.webhook_warning(charge)
     {
         return Some(stored);
     }
-    let retry = charge
-        .details
-        .event
-        .as_ref()?
-        .describe_late_retry(record.at)?;
+    let event = charge.details.event.as_ref()?;
+    let retry = event.describe_late_retry(record.at)?;
+    if !matches!(change, GuardedChange::Adopt { .. }) {
+        let consequence = "Your handler may then record the payment as paid after all.";
+        return Some(format!("{retry} {consequence}"));
+    }
     let consequence = match record.detail.mapping.second_delivery() {
-        _ if !matches!(change, GuardedChange::Adopt { .. }) => {
-            "Your handler may then record the payment as paid after all."
-        }
         SecondDelivery::MayRepeatWork => {
             "Unless your handler skips a finished payment, that webhook will finish this one a second time."
         }

@@ -46,8 +46,7 @@ pub fn select_bulk_steps(
     }
 }
 
-/// Removes the recovery steps that must not run in bulk from the plan. These are steps without a charge that were
-/// not requested, steps that pay or retry the same order, steps that share a charge, and acknowledged purchases.
+/// Takes the steps that must not run in bulk out of the plan.
 pub fn exclude_unbatchable_steps(
     proposals: &mut [ProposedRecoveryStep],
     requested: Option<UnchargedStep>,
@@ -64,20 +63,19 @@ pub fn exclude_unbatchable_steps(
         }
     }
     for proposal in &mut *proposals {
-        let shared_order = proposal
-            .order_to_mark_paid()
-            .filter(|order| orders.get(order) > Some(&1));
-        let shared_charge = proposal
-            .charge
-            .as_ref()
-            .filter(|charge| charges.get(*charge) > Some(&1));
         if proposal.is_acknowledged && proposal.step.resume_kind().is_some() {
             let resume = CommandLine::resume(&proposal.record.id);
             proposal.exclude(format!("The purchase was acknowledged, so it may have been settled by hand. If not, plan it alone with {resume}"));
-        } else if let Some((order, _)) = shared_order {
+        } else if let Some(order) = proposal.order_to_mark_paid()
+            && orders.get(&order) > Some(&1)
+        {
+            // Marking both as paid would hide that the order was charged twice.
+            let (order, _) = order;
             proposal
                 .exclude_as_conflict(&format!("Another record of order {order} was charged too."));
-        } else if let Some(charge) = shared_charge {
+        } else if let Some(charge) = &proposal.charge
+            && charges.get(charge) > Some(&1)
+        {
             proposal.exclude_as_conflict(&format!("Another record also uses charge {charge}."));
         } else if let Some(step) = proposal.step.uncharged()
             && Some(step) != requested
@@ -91,10 +89,11 @@ pub fn exclude_unbatchable_steps(
             && let Some(order) = proposal.record.order.clone()
             && !retried.insert((order, proposal.order_tenant.clone()))
         {
+            // Each retry may charge, and the order is to be paid once.
             proposal.exclude("This plan retries another payment of the order.".to_owned());
         }
     }
-    let planned = proposals.iter_mut().filter(|one| one.planned.is_some());
+    let planned = proposals.iter_mut().filter(|step| step.planned.is_some());
     for proposal in planned.skip(MAX_PLAN_STEPS) {
         proposal.planned = None;
         proposal.why =

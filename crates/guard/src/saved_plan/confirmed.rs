@@ -1,4 +1,4 @@
-//! A plan that its operator has confirmed, and the checks that turn each of its steps into a change.
+//! Confirms a saved plan, and checks each of its steps again before it becomes a change.
 
 use super::summary::sum_subtotals;
 use super::{PlanId, PlanOrigin, SavedPlan, SavedPlanStep};
@@ -12,8 +12,6 @@ use crate::record_history::RecordWithHistory;
 use payments::evidence::Evidence;
 use payments::policy::OperatorContext;
 use payments::time::{self, Instant, Now};
-
-const NEW_PLAN_ADVICE: &str = "Make a new plan.";
 
 /// A saved plan that the operator has confirmed, with the reason and the ticket. Only [`SavedPlan::confirm_by_id`] and
 /// [`SavedPlan::confirm_by_phrase`] create one.
@@ -34,7 +32,6 @@ pub enum FirstOrContinuedRun {
     Continued,
 }
 
-/// The next thing to do for one step of a confirmed plan: execute it, request approval, or wait for approval.
 #[derive(Debug)]
 pub enum PlanStepNextAction {
     Act(Box<Armed>),
@@ -81,10 +78,7 @@ impl SavedPlan {
             }
         }
         if !self.has_id(&id) {
-            return Err(StepRefusal::unapplied(
-                "The plan does not match its id.",
-                NEW_PLAN_ADVICE,
-            ));
+            return Err(needs_new_plan("The plan does not match its id."));
         }
         let expired_at = self.is_expired(now).then_some(self.expires_at);
         Ok(ConfirmedPlan {
@@ -103,18 +97,16 @@ impl SavedPlan {
         context: &OperatorContext,
         now: Now,
     ) -> Result<ConfirmedPlan, StepRefusal> {
-        if !self
-            .confirmation_phrase(context)
-            .matches_input(&input.phrase)
-        {
+        let phrase = self.confirmation_phrase(context);
+        if !phrase.matches_input(&input.phrase) {
             return Err(StepRefusal::unsent(
                 "The confirmation phrase does not match.",
                 "Type the phrase exactly as shown.",
             ));
         }
-        let (id, _) = self.encode().map_err(|why| {
-            StepRefusal::unapplied(format!("The plan has no id: {why}."), NEW_PLAN_ADVICE)
-        })?;
+        let (id, _) = self
+            .encode()
+            .map_err(|why| needs_new_plan(format!("The plan has no id: {why}.")))?;
         let here = self.origin.clone();
         self.confirm_by_id(id, input, &here, context, now)
     }
@@ -129,8 +121,7 @@ impl ConfirmedPlan {
         &self.plan.steps
     }
 
-    /// Returns true if running the plan for these idempotency records can do nothing but request approval for its
-    /// steps.
+    /// Whether a run for these records can do nothing but request approval.
     pub fn only_requests_approval(&self, records: &[RecordWithHistory]) -> bool {
         let mut requests = records.iter().flat_map(|record| &record.approvals);
         self.plan.summary.needing_approval == self.plan.steps.len()
@@ -151,18 +142,22 @@ impl ConfirmedPlan {
         let own = requests.filter(|request| {
             request.plan_hash == step.hash && request.is_from_current_operator(context)
         });
-        match own.max_by_key(|request| request.number) {
-            Some(request) if request.state == ApprovalState::Waiting => {
-                Ok((!self.operator_input.breaks_glass()).then_some(request))
+        if let Some(request) = own.max_by_key(|request| request.number) {
+            if request.state == ApprovalState::Waiting {
+                return Ok((!self.operator_input.breaks_glass()).then_some(request));
             }
-            Some(request) if request.state == ApprovalState::Approved => Ok(None),
+            // An approved step runs even if its plan has expired meanwhile.
+            if request.state == ApprovalState::Approved {
+                return Ok(None);
+            }
             // A script that applies a plan in a loop must not ask again for what an approver refused.
-            Some(request) if self.id.is_suffix_of_audit_reason(&request.reason) => {
+            if self.id.is_suffix_of_audit_reason(&request.reason) {
                 let why = format!("Request {}: {}.", request.number, request.outcome_text());
-                Err(StepRefusal::unapplied(why, NEW_PLAN_ADVICE))
+                return Err(needs_new_plan(why));
             }
-            Some(_) | None => self.check_not_expired(start).map(|()| None),
         }
+        self.check_not_expired(start)?;
+        Ok(None)
     }
 
     /// Plans a step of the saved plan again, using a provider lookup that was just stored, and returns what to do
@@ -176,10 +171,7 @@ impl ConfirmedPlan {
         now: Now,
     ) -> Result<PlanStepNextAction, StepRefusal> {
         if !self.plan.steps.iter().any(|own| std::ptr::eq(own, step)) {
-            return Err(StepRefusal::unapplied(
-                "The step is not part of this plan.",
-                NEW_PLAN_ADVICE,
-            ));
+            return Err(needs_new_plan("The step is not part of this plan."));
         }
         check_record_unchanged(step, record)?;
         let named = named_step(step.step, &step.promises);
@@ -188,12 +180,12 @@ impl ConfirmedPlan {
             && step.retries_by_command()
             && let Some(why) = record.describe_other_purchase()
         {
-            return Err(StepRefusal::unapplied(why, NEW_PLAN_ADVICE));
+            return Err(needs_new_plan(why));
         }
         if *plan.hash() != step.hash || plan.record().order != step.order {
             let why = "The provider was asked again, and its response no longer leads to the planned \
                        step with this configuration and these rows, so the step was skipped.";
-            return Err(StepRefusal::unapplied(why, NEW_PLAN_ADVICE));
+            return Err(needs_new_plan(why));
         }
         let is_group = self.plan.steps.len() > 1;
         let progress = plan.approval_status(record, context);
@@ -213,45 +205,38 @@ impl ConfirmedPlan {
                 return Ok(PlanStepNextAction::AwaitApproval(request));
             }
             ApprovalProgress::ToAsk { .. } if breaks_glass => {
-                return Err(StepRefusal::unapplied(
+                return Err(needs_new_plan(
                     "Break-glass needs a request that is still waiting for an approver.",
-                    NEW_PLAN_ADVICE,
                 ));
             }
             ApprovalProgress::ToAsk { .. } => {
                 self.check_not_expired(start)?;
-                let request = plan.request_approval(record, &tagged, context, now)?;
-                let request = if is_group {
-                    request.with_plan_summary(&self.plan.summary)
-                } else {
-                    request
-                };
+                let mut request = plan.request_approval(record, &tagged, context, now)?;
+                if is_group {
+                    request = request.with_plan_summary(&self.plan.summary);
+                }
                 return Ok(PlanStepNextAction::RequestApproval(Box::new(request)));
             }
             ApprovalProgress::NotNeeded => self.check_not_expired(start)?,
             ApprovalProgress::Approved(_) => {}
         }
-        if record
-            .newest_provider_look_up()
-            .is_some_and(Evidence::is_from_saved_evidence)
-        {
-            return Err(StepRefusal::unapplied(
+        // Any operator can overwrite saved evidence, so it never authorises a change.
+        let lookup = record.newest_provider_look_up();
+        if lookup.is_some_and(Evidence::is_from_saved_evidence) {
+            return Err(needs_new_plan(
                 "The step was expected to wait for approval, so its charge was not read again.",
-                NEW_PLAN_ADVICE,
             ));
         }
-        // The confirmation of the whole plan covers this step's hash, and so its phrase.
-        let input = OperatorInput {
-            phrase: plan.confirmation_phrase().display_text().to_owned(),
-            ..if is_group {
-                tagged
-            } else {
-                self.operator_input.clone()
-            }
+        let mut input = if is_group {
+            tagged
+        } else {
+            self.operator_input.clone()
         };
-        Ok(PlanStepNextAction::Act(Box::new(
-            plan.authorise(record, &input, context, now)?,
-        )))
+        // The confirmation of the whole plan covers this step's hash, and so its phrase.
+        let phrase = plan.confirmation_phrase();
+        phrase.display_text().clone_into(&mut input.phrase);
+        let armed = plan.authorise(record, &input, context, now)?;
+        Ok(PlanStepNextAction::Act(Box::new(armed)))
     }
 
     /// Returns the id under which a step is logged. The console keeps no plan file and draws an approved plan again, so
@@ -267,16 +252,13 @@ impl ConfirmedPlan {
     }
 
     fn check_not_expired(&self, start: FirstOrContinuedRun) -> Result<(), StepRefusal> {
-        match self
-            .expired_at
-            .filter(|_| start == FirstOrContinuedRun::First)
+        if start == FirstOrContinuedRun::First
+            && let Some(at) = self.expired_at
         {
-            Some(at) => Err(StepRefusal::unapplied(
-                format!("The plan expired at {}.", time::format_timestamp(at)),
-                NEW_PLAN_ADVICE,
-            )),
-            None => Ok(()),
+            let why = format!("The plan expired at {}.", time::format_timestamp(at));
+            return Err(needs_new_plan(why));
         }
+        Ok(())
     }
 }
 
@@ -285,17 +267,15 @@ fn check_record_unchanged(
     history: &RecordWithHistory,
 ) -> Result<(), StepRefusal> {
     let record = &history.detail.record;
-    if record.version == step.version {
-        return check_mapping_and_order_unchanged(
-            step.mapping.as_deref(),
-            &step.promises,
-            &history.detail,
-            |why| StepRefusal::unapplied(why, NEW_PLAN_ADVICE),
-        );
+    if record.version != step.version {
+        let status = &record.status;
+        let why = format!("The record changed after the plan was made (its status is {status}).");
+        return Err(needs_new_plan(why));
     }
-    let why = format!(
-        "The record changed after the plan was made (its status is {}).",
-        record.status
-    );
-    Err(StepRefusal::unapplied(why, NEW_PLAN_ADVICE))
+    let mapping = step.mapping.as_deref();
+    check_mapping_and_order_unchanged(mapping, &step.promises, &history.detail, needs_new_plan)
+}
+
+fn needs_new_plan(why: impl Into<String>) -> StepRefusal {
+    StepRefusal::unapplied(why, "Make a new plan.")
 }

@@ -102,31 +102,33 @@ impl KnownFinding {
 
     /// Returns why the plan has no step for the finding, or `None` if the rows show that it has ended since.
     fn reason(&self, detail: Option<&RecordDetail>) -> Option<LeftOutReason> {
-        let kind = self.finding.kind;
-        if let Some(detail) = detail {
-            let is_paid = detail.record.payment_status == Some(PaymentStatus::Succeeded);
-            let is_served = detail
-                .rows
-                .order
-                .as_ref()
-                .is_some_and(|order| order.standing.is_paid());
-            if (kind == FindingKind::NotRecorded && is_paid)
-                || (kind == FindingKind::NoOrder && is_served)
-            {
-                return None;
-            }
+        if detail.is_some_and(|detail| self.has_ended(detail)) {
+            return None;
         }
-        Some(match detail {
-            _ if self.is_acknowledged => LeftOutReason::Acknowledged,
-            _ if self.finding.record.is_none() => LeftOutReason::NoRow,
-            _ if !kind.may_be_corrected() => LeftOutReason::Refused,
-            Some(detail) if detail.record.status != RecordStatus::Done => {
-                LeftOutReason::NotLookedUp
-            }
-            Some(detail) if detail.mapping.corrections.is_off() => LeftOutReason::CorrectionsOff,
-            Some(_) => LeftOutReason::Deferred,
-            None => LeftOutReason::NotLookedUp,
-        })
+        if self.is_acknowledged {
+            return Some(LeftOutReason::Acknowledged);
+        }
+        if self.finding.record.is_none() {
+            return Some(LeftOutReason::NoRow);
+        }
+        if !self.finding.kind.may_be_corrected() {
+            return Some(LeftOutReason::Refused);
+        }
+        // A finished record changes only by a correction.
+        let Some(done) = detail.filter(|detail| detail.record.status == RecordStatus::Done) else {
+            return Some(LeftOutReason::NotLookedUp);
+        };
+        if done.mapping.corrections.is_off() {
+            return Some(LeftOutReason::CorrectionsOff);
+        }
+        Some(LeftOutReason::Deferred)
+    }
+
+    fn has_ended(&self, detail: &RecordDetail) -> bool {
+        let (kind, order) = (self.finding.kind, detail.rows.order.as_ref());
+        let is_paid = detail.record.payment_status == Some(PaymentStatus::Succeeded);
+        let is_served = order.is_some_and(|order| order.standing.is_paid());
+        (kind == FindingKind::NotRecorded && is_paid) || (kind == FindingKind::NoOrder && is_served)
     }
 }
 
@@ -164,11 +166,8 @@ impl BulkSelection {
 
     /// Returns the findings about purchases of which no payment was looked up.
     pub fn uncovered<'f>(&self, findings: &'f [KnownFinding]) -> Vec<&'f KnownFinding> {
-        let records = self
-            .steps
-            .iter()
-            .chain(&self.deferred)
-            .map(|proposal| &proposal.record);
+        let proposals = self.steps.iter().chain(&self.deferred);
+        let records = proposals.map(|proposal| &proposal.record);
         let orders: BTreeSet<&OrderId> = records
             .clone()
             .filter_map(|record| record.order.as_ref())
@@ -176,11 +175,8 @@ impl BulkSelection {
         let mut seen: BTreeSet<RecordId> = records.map(|record| record.id.clone()).collect();
         let mut uncovered = Vec::new();
         for known in findings.iter().filter(|known| known.is_about_kept_money()) {
-            let has_order = known
-                .finding
-                .order
-                .as_ref()
-                .is_some_and(|order| orders.contains(order));
+            let order = known.finding.order.as_ref();
+            let has_order = order.is_some_and(|order| orders.contains(order));
             let is_looked_up = seen.contains(&RecordId::of_charge(&known.finding.charge));
             if !has_order && !is_looked_up && seen.insert(known.finding.operation()) {
                 uncovered.push(known);
@@ -205,9 +201,8 @@ impl BulkSelection {
             tally.add(LeftOutReason::Deferred, proposal.record.money.as_ref());
         }
         for proposal in &self.steps {
-            if let Some(reason) =
-                reason_of_proposal(proposal, by_record.get(&proposal.record.id).copied())
-            {
+            let finding = by_record.get(&proposal.record.id).copied();
+            if let Some(reason) = reason_of_proposal(proposal, finding) {
                 tally.add(reason, proposal.record.money.as_ref());
             }
         }
@@ -230,11 +225,13 @@ fn reason_of_proposal(
     if !is_charged || proposal.planned.is_some() {
         return None;
     }
+    if proposal.is_acknowledged || finding.is_some_and(|known| known.is_acknowledged) {
+        return Some(LeftOutReason::Acknowledged);
+    }
+    if proposal.withheld.is_some() {
+        return Some(LeftOutReason::CorrectionsOff);
+    }
     match proposal.step {
-        _ if proposal.is_acknowledged || finding.is_some_and(|known| known.is_acknowledged) => {
-            Some(LeftOutReason::Acknowledged)
-        }
-        _ if proposal.withheld.is_some() => Some(LeftOutReason::CorrectionsOff),
         NextStep::Nothing => None,
         NextStep::Escalate | NextStep::Refund => Some(LeftOutReason::Refused),
         NextStep::Wait | NextStep::LookUp | NextStep::Resume(_) | NextStep::Correct(_) => {

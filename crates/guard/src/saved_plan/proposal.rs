@@ -16,7 +16,7 @@ use payments::money::Money;
 use payments::next_step::NextStep;
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus};
-use payments::recovery::{ClientRetry, Decision, RecoveryStep};
+use payments::recovery::{ClientRetry, RecoveryStep};
 use payments::resume::{Correction, NamedStep, ResumeKind};
 use payments::terms::ResumeExecutor;
 use payments::time::{self, Instant, Now};
@@ -58,45 +58,37 @@ pub struct ProposedRecoveryStep {
 }
 
 impl ProposedRecoveryStep {
-    /// Chooses the recovery step for the payment record in `record`, based on `look_up`. That provider lookup was just
-    /// made, and does not have to be stored in the database.
+    /// Chooses the step from a lookup that was just made, which does not have to be stored.
     pub fn new(
         mut record: RecordWithHistory,
-        look_up: Evidence,
+        lookup: Evidence,
         named: Option<NamedStep>,
         context: &OperatorContext,
         now: Now,
     ) -> Self {
-        if look_up.id.is_none() {
+        if lookup.id.is_none() {
             let id = Some(UNSTORED_LOOK_UP_ID);
-            record.evidence.insert(0, Evidence { id, ..look_up });
+            record.evidence.insert(0, Evidence { id, ..lookup });
         }
         let is_open = record.detail.record.status != RecordStatus::Done;
         let is_unasked = is_open && !matches!(named, Some(NamedStep::Uncharged(_)));
-        let in_group = if is_unasked {
-            record.step_in_group(context, record.at)
-        } else {
-            None
-        };
+        let can_end_in_group = is_unasked && record.step_in_group(context, record.at).is_some();
         let balance = if is_open { record.balance() } else { None };
-        let mut proposal = Self {
-            order_code: record.detail.rows.step_facts.order_code.clone(),
-            order_tenant: record
-                .detail
-                .rows
-                .order
-                .as_ref()
-                .and_then(|order| order.tenant.clone()),
-            state: balance.as_ref().map(PaymentState::from_balance),
+        let state = if can_end_in_group {
+            Some(PaymentState::NoCharge)
+        } else {
+            balance.as_ref().map(PaymentState::from_balance)
+        };
+        let rows = &record.detail.rows;
+        Self {
+            order_code: rows.step_facts.order_code.clone(),
+            order_tenant: rows.order.as_ref().and_then(|order| order.tenant.clone()),
+            state,
             too_much: balance.and_then(|balance| balance.too_much()),
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
             ..Self::from_record_with_history(record, named, context, now)
-        };
-        if in_group.is_some() {
-            proposal.state = Some(PaymentState::NoCharge);
         }
-        proposal
     }
 
     fn from_record_with_history(
@@ -108,30 +100,25 @@ impl ProposedRecoveryStep {
         let decision = record.decide(&Request::new(context, record.at).naming(named));
         if let Some(objection) = record.objection_to_open_request(&decision) {
             let why = objection.to_string();
-            return Self::excluded_from_plan(record.detail.record, NextStep::Escalate, why);
+            return Self::unplanned(record.detail.record, NextStep::Escalate, why);
         }
         let chosen = record.step_after(&decision);
-        let Decision {
-            step: next,
-            withheld,
-            ..
-        } = decision;
+        let (next, withheld) = (decision.step, decision.withheld);
+        let instruction = record.instruction_for_application(&next, named);
         let awaits_payment =
             next.marks_paid() && record.detail.mapping.adopt == ResumeExecutor::Service;
         let plan = plan_action(RequestedAction::Resume, named, &record, context, now);
-        let refused = match (plan, chosen.resume_kind()) {
-            (Ok(plan), Some(kind)) => {
-                return Self {
-                    instruction: record.instruction_for_application(&next, named),
-                    awaits_payment,
-                    retry: ClientRetry::after(&next, &record.detail, record.at),
-                    progress: plan.approval_status(&record, context),
-                    ..Self::from_plan(&plan, chosen, kind, record.at)
-                };
-            }
-            (Ok(_), None) => format!("The next step is to {}.", chosen.label()),
-            (Err(refused), _) => refused.to_string(),
-        };
+        if let Ok(plan) = &plan
+            && let Some(kind) = chosen.resume_kind()
+        {
+            return Self {
+                instruction,
+                awaits_payment,
+                retry: ClientRetry::after(&next, &record.detail, record.at),
+                progress: plan.approval_status(&record, context),
+                ..Self::from_plan(plan, chosen, kind, record.at)
+            };
+        }
         if let Some(decision) = record.resume_request_awaiting_service() {
             let why = format!(
                 "Decision {} is waiting for your service to {}, until {}.",
@@ -141,52 +128,20 @@ impl ProposedRecoveryStep {
             );
             return Self {
                 // The new lookup may speak against the decision.
-                instruction: record
-                    .instruction_for_application(&next, named)
-                    .and(record.instruction_for_pending_resume()),
+                instruction: instruction.and(record.instruction_for_pending_resume()),
                 awaits_payment,
-                ..Self::excluded_from_plan(record.detail.record, NextStep::Wait, why)
+                ..Self::unplanned(record.detail.record, NextStep::Wait, why)
             };
         }
-        let agreement = RecordedPaidState::from_record_detail(&record.detail);
-        let has_own_step = record.detail.mapping.application.is_some();
-        let instruction = record
-            .instruction_for_application(&next, named)
-            .filter(|step| step.not_runnable.is_some());
-        let (step, why) = match next {
-            RecoveryStep::NothingToDo if has_own_step => {
-                (NextStep::Nothing, agreement.describe().to_owned())
-            }
-            RecoveryStep::NothingToDo => (NextStep::Nothing, refused),
-            RecoveryStep::Refuse(_) if chosen == NextStep::Nothing => (
-                chosen,
-                "The charge was refunded, so no row has to record it.".to_owned(),
-            ),
-            // Waiting does not help here, because the next plan would make a first lookup again.
-            RecoveryStep::Wait { why, .. }
-                if record
-                    .newest_provider_look_up()
-                    .is_some_and(is_unstored_absence) =>
-            {
-                (NextStep::Wait, format!("{why} {PROOF_ADVICE}"))
-            }
-            RecoveryStep::Wait { why, look_again } => {
-                let again = time::format_timestamp(look_again.max(record.at));
-                (NextStep::Wait, format!("{why} Plan again after {again}."))
-            }
-            RecoveryStep::LookUpFirst { why } => (NextStep::Wait, format!("{why} Plan again.")),
-            RecoveryStep::Refuse(_)
-            | RecoveryStep::Adopt { .. }
-            | RecoveryStep::FinishAsFailed { .. }
-            | RecoveryStep::FinishAsReversed { .. }
-            | RecoveryStep::Correct { .. }
-            | RecoveryStep::LetRetry
-            | RecoveryStep::FinishAsNotCharged => (NextStep::Escalate, refused),
+        let refused = match plan {
+            Ok(_) => format!("The next step is to {}.", chosen.label()),
+            Err(refusal) => refusal.to_string(),
         };
+        let (step, why) = explain_unplanned(&record, next, chosen, refused);
         Self {
             withheld,
-            instruction,
-            ..Self::excluded_from_plan(record.detail.record, step, why)
+            instruction: instruction.filter(|instruction| instruction.not_runnable.is_some()),
+            ..Self::unplanned(record.detail.record, step, why)
         }
     }
 
@@ -209,11 +164,11 @@ impl ProposedRecoveryStep {
         };
         Self {
             order_code: record.detail.rows.step_facts.order_code,
-            ..Self::excluded_from_plan(record.detail.record, step, why)
+            ..Self::unplanned(record.detail.record, step, why)
         }
     }
 
-    fn excluded_from_plan(record: Record, step: NextStep, why: String) -> Self {
+    fn unplanned(record: Record, step: NextStep, why: String) -> Self {
         Self {
             record,
             step,
@@ -245,19 +200,8 @@ impl ProposedRecoveryStep {
             .map(PlanLine::description)
             .collect();
         Self {
-            record: record.clone(),
-            step,
-            withheld: None,
-            why: format!("{}.", promises.join("; ")),
             charge: change.charge_id().cloned(),
             approval: plan.approval_requirement().clone(),
-            order_code: None,
-            order_tenant: None,
-            state: None,
-            too_much: None,
-            instruction: None,
-            awaits_payment: false,
-            retry: None,
             planned: Some(SavedPlanStep {
                 id: record.id.clone(),
                 step: kind,
@@ -269,10 +213,8 @@ impl ProposedRecoveryStep {
                 planned_at,
                 mapping: plan.installed_functions_hash().map(str::to_owned),
             }),
-            progress: ApprovalProgress::NotNeeded,
-            is_acknowledged: false,
-            unwanted_retry: None,
             assumptions: Some(plan.assumptions_and_guarantees().clone()),
+            ..Self::unplanned(record.clone(), step, format!("{}.", promises.join("; ")))
         }
     }
 
@@ -285,24 +227,21 @@ impl ProposedRecoveryStep {
     /// Returns the status code that the record replays once it is marked as not charged.
     pub(super) fn uncharged_response(&self) -> Option<i32> {
         let step = self.planned.as_ref()?;
-        let (ResumeKind::NotCharged, Some(PlanLine::RecordDone { code })) =
-            (step.step, step.promises.last())
-        else {
-            return None;
-        };
-        *code
+        if step.step == ResumeKind::NotCharged
+            && let Some(PlanLine::RecordDone { code }) = step.promises.last()
+        {
+            return *code;
+        }
+        None
     }
 
     /// Names a withheld correction as the step. This is for a payment that the operator has named. It is still not planned.
     #[must_use]
-    pub fn showing_withheld_correction(self) -> Self {
-        match self.withheld {
-            Some(correction) => Self {
-                step: NextStep::Correct(correction),
-                ..self
-            },
-            None => self,
+    pub fn showing_withheld_correction(mut self) -> Self {
+        if let Some(correction) = self.withheld {
+            self.step = NextStep::Correct(correction);
         }
+        self
     }
 
     /// Returns a label that identifies the payment to people, using its order number where it has one.
@@ -331,8 +270,45 @@ impl ProposedRecoveryStep {
             order_code: self.order_code.take(),
             state: self.state,
             too_much: self.too_much.take(),
-            ..Self::excluded_from_plan(self.record.clone(), NextStep::Escalate, why)
+            ..Self::unplanned(self.record.clone(), NextStep::Escalate, why)
         };
+    }
+}
+
+/// Says what a record needs instead of a planned step, and why.
+fn explain_unplanned(
+    record: &RecordWithHistory,
+    next: RecoveryStep,
+    chosen: NextStep,
+    refused: String,
+) -> (NextStep, String) {
+    let lookup = record.newest_provider_look_up();
+    match next {
+        RecoveryStep::NothingToDo if record.detail.mapping.application.is_some() => {
+            let agreement = RecordedPaidState::from_record_detail(&record.detail);
+            (NextStep::Nothing, agreement.describe().to_owned())
+        }
+        RecoveryStep::NothingToDo => (NextStep::Nothing, refused),
+        RecoveryStep::Refuse(_) if chosen == NextStep::Nothing => (
+            chosen,
+            "The charge was refunded, so no row has to record it.".to_owned(),
+        ),
+        // Waiting does not help here, because the next plan would make a first lookup again.
+        RecoveryStep::Wait { why, .. } if lookup.is_some_and(is_unstored_absence) => {
+            (NextStep::Wait, format!("{why} {PROOF_ADVICE}"))
+        }
+        RecoveryStep::Wait { why, look_again } => {
+            let again = time::format_timestamp(look_again.max(record.at));
+            (NextStep::Wait, format!("{why} Plan again after {again}."))
+        }
+        RecoveryStep::LookUpFirst { why } => (NextStep::Wait, format!("{why} Plan again.")),
+        RecoveryStep::Refuse(_)
+        | RecoveryStep::Adopt { .. }
+        | RecoveryStep::FinishAsFailed { .. }
+        | RecoveryStep::FinishAsReversed { .. }
+        | RecoveryStep::Correct { .. }
+        | RecoveryStep::LetRetry
+        | RecoveryStep::FinishAsNotCharged => (NextStep::Escalate, refused),
     }
 }
 

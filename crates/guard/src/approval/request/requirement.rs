@@ -6,8 +6,7 @@ use crate::action::{ApprovalRule, GuardedChange};
 use crate::record_history::RecordWithHistory;
 use payments::balance::ChargeOwner;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::{Evidence, LookUpCalibrationResult};
-use payments::ids::PaymentId;
+use payments::evidence::{Evidence, LookUpCalibrationResult, ObservedCharge};
 use payments::money::Money;
 use payments::policy::Policy;
 use payments::record::OrderStatusCategory;
@@ -17,130 +16,138 @@ use payments::terms::SecondDelivery;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "need", content = "why")]
 pub enum ApprovalRequirement {
-    /// No approval is needed.
     No,
     /// Approval is needed, for the reason in this sentence.
     Yes(String),
 }
 
-/// Decides whether `change` needs approval for this payment in this environment.
 pub fn approval_needed(
     change: &GuardedChange,
     record: &RecordWithHistory,
     environment: &Environment,
     policy: &Policy,
 ) -> ApprovalRequirement {
-    let always =
-        |why: &str| ApprovalRequirement::Yes(format!("{why}, so it always needs approval."));
-    let calibration = record
-        .newest_provider_look_up()
-        .and_then(Evidence::provider_calibration_result);
+    let why = match change.approval_rule() {
+        ApprovalRule::Never => None,
+        ApprovalRule::Always(why) => Some(reason_of_rule(why, change, record)),
+        ApprovalRule::ByRisk => {
+            risk_of_case(change, record).or_else(|| risk_of_amount(record, environment, policy))
+        }
+    };
+    why.map_or(ApprovalRequirement::No, ApprovalRequirement::Yes)
+}
+
+fn always(why: &str) -> String {
+    format!("{why}, so it always needs approval.")
+}
+
+/// The change needs an approver in any case, so this only finds what else the approver has to check.
+fn reason_of_rule(why: &str, change: &GuardedChange, record: &RecordWithHistory) -> String {
+    let rule = always(why);
+    let lookup = record.newest_provider_look_up();
+    let calibration = lookup.and_then(Evidence::provider_calibration_result);
     let rests_on_absence = matches!(
         change,
         GuardedChange::LetRetry { .. } | GuardedChange::NotCharged { .. }
     );
-    match change.approval_rule() {
-        ApprovalRule::Never => ApprovalRequirement::No,
-        ApprovalRule::Always(why)
-            if rests_on_absence && calibration == Some(LookUpCalibrationResult::NoPaidRows) =>
-        {
-            ApprovalRequirement::Yes(format!(
-                "{why}, so it always needs approval. There is no paid payment with which to \
-                 test the provider's API key, so the approver also has to confirm the \
-                 account and the links."
-            ))
-        }
-        ApprovalRule::ByRisk | ApprovalRule::Always(_)
-            if let Some(later) = repeating_payment(change, record) =>
-        {
-            ApprovalRequirement::Yes(format!(
-                "The same customer began payment {later} of the same amount soon afterwards, and may have \
-                 bought the same thing again. The approver has to check that both orders are wanted."
-            ))
-        }
-        ApprovalRule::ByRisk if record.is_acknowledged() => {
-            always("The purchase was acknowledged and may have been settled by hand")
-        }
-        ApprovalRule::ByRisk if let Some(why) = doubt_about_application_step(change, record) => {
-            ApprovalRequirement::Yes(why)
-        }
-        ApprovalRule::ByRisk if may_serve_again(change, record) => {
-            always("The order no longer waits and may have been served by hand")
-        }
-        ApprovalRule::ByRisk if uses_charge_matched_by_order(change, record) => {
-            always("This uses a charge that names the order but not this payment")
-        }
-        ApprovalRule::ByRisk if uses_possibly_refunded_charge(change, record) => {
-            always("The provider cannot show whether this charge was refunded")
-        }
-        ApprovalRule::Always(why) if uses_possibly_refunded_charge(change, record) => {
-            ApprovalRequirement::Yes(format!(
-                "{why}, so it always needs approval. The provider cannot show whether this \
-                 charge was refunded, so the approver also has to check that."
-            ))
-        }
-        ApprovalRule::Always(why) => always(why),
-        ApprovalRule::ByRisk if record.evidence.iter().any(|one| one.disputed.is_some()) => {
-            always("This payment has a disputed lookup")
-        }
-        ApprovalRule::ByRisk
-            if record
-                .newest_provider_look_up()
-                .is_some_and(Evidence::is_from_settlement_or_webhooks) =>
-        {
-            always("The provider was not asked and this relies on its reports or events")
-        }
-        ApprovalRule::ByRisk if environment.kind != EnvironmentKind::Production => {
-            ApprovalRequirement::No
-        }
-        ApprovalRule::ByRisk => {
-            let Some(money) = &record.detail.record.money else {
-                return ApprovalRequirement::Yes(format!(
-                    "The environment {environment} is production, and the amount \
-                     is not known."
-                ));
-            };
-            match policy.approval_limits.limit_for_currency(&money.currency) {
-                Some(limit) if money.minor < limit.minor => {
-                    approval_need_by_amount_limit(money, record, environment)
-                }
-                Some(limit) => ApprovalRequirement::Yes(format!(
-                    "The environment {environment} is production, and {money} is \
-                     {limit} or more."
-                )),
-                None => ApprovalRequirement::Yes(format!(
-                    "The environment {environment} is production, where every {} amount needs it.",
-                    money.currency
-                )),
-            }
-        }
+    // The key of another account would show no charge either.
+    if rests_on_absence && calibration == Some(LookUpCalibrationResult::NoPaidRows) {
+        return format!(
+            "{rule} There is no paid payment with which to test the provider's API key, so the \
+             approver also has to confirm the account and the links."
+        );
     }
+    if let Some(why) = repeated_order(change, record) {
+        return why;
+    }
+    if adopted_charges(change, record).any(hides_refunds) {
+        return format!(
+            "{rule} The provider cannot show whether this charge was refunded, so the approver \
+             also has to check that."
+        );
+    }
+    rule
 }
 
-/// Decides whether an amount needs approval under the approval limit that the database enforces. That limit may be
-/// stricter than the one in the configuration file.
-fn approval_need_by_amount_limit(
-    money: &Money,
+/// Finds a risk that needs an approver in every environment, and for every amount.
+fn risk_of_case(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
+    if let Some(why) = repeated_order(change, record) {
+        return Some(why);
+    }
+    if record.is_acknowledged() {
+        return Some(always(
+            "The purchase was acknowledged and may have been settled by hand",
+        ));
+    }
+    if let Some(why) = doubt_about_application_step(change, record) {
+        return Some(why);
+    }
+    if may_serve_again(change, record) {
+        return Some(always(
+            "The order no longer waits and may have been served by hand",
+        ));
+    }
+    if adopted_charges(change, record)
+        .any(|charge| charge.determine_charge_owner(&record.detail) == ChargeOwner::ThisOrder)
+    {
+        return Some(always(
+            "This uses a charge that names the order but not this payment",
+        ));
+    }
+    if adopted_charges(change, record).any(hides_refunds) {
+        return Some(always(
+            "The provider cannot show whether this charge was refunded",
+        ));
+    }
+    let mut lookups = record.evidence.iter();
+    if lookups.any(|lookup| lookup.disputed.is_some()) {
+        return Some(always("This payment has a disputed lookup"));
+    }
+    let newest = record.newest_provider_look_up();
+    if newest.is_some_and(Evidence::is_from_settlement_or_webhooks) {
+        return Some(always(
+            "The provider was not asked and this relies on its reports or events",
+        ));
+    }
+    None
+}
+
+/// In production, an amount goes without an approver only if it is known to be below the limit of its currency.
+fn risk_of_amount(
     record: &RecordWithHistory,
     environment: &Environment,
-) -> ApprovalRequirement {
-    let production = format!("The environment {environment} is production");
-    match record.detail.rows.approval_limit.map(|limit| limit.minor) {
-        Some(None) => ApprovalRequirement::Yes(format!(
-            "{production}, and its database requires approval for every {} amount.",
-            money.currency
-        )),
-        Some(Some(minor)) if money.minor >= minor => {
-            let limit = Money {
-                minor,
-                currency: money.currency.clone(),
-            };
-            ApprovalRequirement::Yes(format!(
-                "{production}, and its database requires approval from {limit}."
-            ))
-        }
-        Some(Some(_)) | None => ApprovalRequirement::No,
+    policy: &Policy,
+) -> Option<String> {
+    if environment.kind != EnvironmentKind::Production {
+        return None;
     }
+    let production = format!("The environment {environment} is production");
+    let Some(money) = &record.detail.record.money else {
+        return Some(format!("{production}, and the amount is not known."));
+    };
+    let currency = &money.currency;
+    let Some(limit) = policy.approval_limits.limit_for_currency(currency) else {
+        return Some(format!(
+            "{production}, where every {currency} amount needs it."
+        ));
+    };
+    if money.minor >= limit.minor {
+        return Some(format!("{production}, and {money} is {limit} or more."));
+    }
+    // The database enforces a limit of its own, which may be stricter than that of the configuration.
+    let Some(minor) = record.detail.rows.approval_limit?.minor else {
+        return Some(format!(
+            "{production}, and its database requires approval for every {currency} amount."
+        ));
+    };
+    if money.minor >= minor {
+        let currency = currency.clone();
+        let limit = Money { minor, currency };
+        return Some(format!(
+            "{production}, and its database requires approval from {limit}."
+        ));
+    }
+    None
 }
 
 /// Returns why a second person has to agree before the application is asked to record a charge.
@@ -148,37 +155,28 @@ fn doubt_about_application_step(
     change: &GuardedChange,
     record: &RecordWithHistory,
 ) -> Option<String> {
-    let terms = &record.detail.mapping;
+    let (terms, rows) = (&record.detail.mapping, &record.detail.rows);
     if terms.application.is_none() || !matches!(change, GuardedChange::Adopt { .. }) {
         return None;
     }
-    if let Some(decision) = record
-        .detail
-        .rows
-        .sent_by_decision
-        .or(record.detail.rows.fruitless_decision)
-    {
+    if let Some(decision) = rows.sent_by_decision.or(rows.fruitless_decision) {
         return Some(format!(
             "Decision {decision} has ended, and the payment is still not recorded. An application that cannot complete an order \
              may refund it, so the approver has to check why the step had no effect."
         ));
     }
     let mut doubts = Vec::new();
-    if record.detail.rows.is_rowless_charge {
+    let resends = record.detail.resends_to().is_some();
+    if rows.is_rowless_charge {
         doubts.push("No row stores this charge, so the approver has to check that it is this application's.");
     }
-    if record.detail.resends_to().is_some()
-        && terms.second_delivery() == SecondDelivery::MayRepeatWork
-    {
+    if resends && terms.second_delivery() == SecondDelivery::MayRepeatWork {
         doubts.push("The handler is not declared idempotent, so the approver has to check that no earlier delivery did part of its work.");
     }
-    let is_expired = record
-        .detail
-        .rows
-        .order
-        .as_ref()
-        .is_some_and(|order| order.standing == OrderStatusCategory::Expired);
-    if is_expired && record.detail.resends_to().is_some() {
+    if resends
+        && let Some(order) = &rows.order
+        && order.standing == OrderStatusCategory::Expired
+    {
         doubts.push("The order has expired and the handler may revive it, so the approver has to check that it can still be served.");
     }
     (!doubts.is_empty()).then(|| doubts.join(" "))
@@ -192,37 +190,30 @@ fn may_serve_again(change: &GuardedChange, record: &RecordWithHistory) -> bool {
         })
 }
 
-fn repeating_payment<'r>(
-    change: &GuardedChange,
-    record: &'r RecordWithHistory,
-) -> Option<&'r PaymentId> {
+/// A customer who got no confirmation may have ordered again.
+fn repeated_order(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
     if !matches!(change, GuardedChange::Adopt { .. }) {
         return None;
     }
-    record.repeated_by()
+    let later = record.repeated_by()?;
+    Some(format!(
+        "The same customer began payment {later} of the same amount soon afterwards, and may have \
+         bought the same thing again. The approver has to check that both orders are wanted."
+    ))
 }
 
-fn uses_charge_matched_by_order(change: &GuardedChange, record: &RecordWithHistory) -> bool {
-    let GuardedChange::Adopt { provider_ref, .. } = change else {
-        return false;
-    };
-    let mut charges = record
-        .newest_provider_look_up()
-        .into_iter()
-        .flat_map(Evidence::charges);
-    charges.any(|hit| {
-        hit.is_known_by_id(provider_ref)
-            && hit.determine_charge_owner(&record.detail) == ChargeOwner::ThisOrder
+/// Returns the charges of the newest lookup with which the change marks the payment as paid.
+fn adopted_charges<'r>(
+    change: &GuardedChange,
+    record: &'r RecordWithHistory,
+) -> impl Iterator<Item = &'r ObservedCharge> {
+    let lookup = record.newest_provider_look_up();
+    let charges = lookup.into_iter().flat_map(Evidence::charges);
+    charges.filter(move |charge| {
+        matches!(change, GuardedChange::Adopt { provider_ref, .. } if charge.is_known_by_id(provider_ref))
     })
 }
 
-fn uses_possibly_refunded_charge(change: &GuardedChange, record: &RecordWithHistory) -> bool {
-    let GuardedChange::Adopt { provider_ref, .. } = change else {
-        return false;
-    };
-    let mut charges = record
-        .newest_provider_look_up()
-        .into_iter()
-        .flat_map(Evidence::charges);
-    charges.any(|hit| hit.is_known_by_id(provider_ref) && !hit.details.refund_visibility.is_shown())
+fn hides_refunds(charge: &ObservedCharge) -> bool {
+    !charge.details.refund_visibility.is_shown()
 }
