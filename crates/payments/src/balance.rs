@@ -178,14 +178,12 @@ impl Purchase {
 }
 
 impl Entry {
-    /// Whether the charge counts towards the purchase.
     pub fn is_counted(&self) -> bool {
         self.owner.is_counted()
     }
 }
 
 impl Balance {
-    /// Returns the charges that count towards the purchase.
     pub fn counted(&self) -> impl Iterator<Item = &Entry> {
         self.entries.iter().filter(|entry| entry.is_counted())
     }

@@ -40,7 +40,6 @@ impl ApprovalAction {
         self
     }
 
-    /// Returns the arguments of the database function that carries out this approval action.
     pub fn database_command(&self) -> &GuardedCallArguments {
         &self.order
     }
@@ -61,12 +60,7 @@ pub fn approve_request(
     context: &OperatorContext,
 ) -> Result<ApprovalAction, StepRefusal> {
     let (phrase, evidence) = check_approval_conditions(request, record, context)?;
-    if !phrase.matches_input(&input.phrase) {
-        return Err(StepRefusal::unsent(
-            "The confirmation phrase does not match.",
-            "Type the phrase exactly as shown.",
-        ));
-    }
+    phrase.check_typed(input)?;
     let mut order = approval_response_command(request, "approve", &input.reason, context);
     order.evidence_id = Some(evidence);
     order.verdict = Some("approved");
@@ -184,12 +178,7 @@ pub fn withdraw_approval_request(
     reason: &str,
     context: &OperatorContext,
 ) -> Result<ApprovalAction, StepRefusal> {
-    if request.state != ApprovalState::Waiting {
-        return Err(StepRefusal::unsent(
-            format!("The request is already {}.", request.state.as_str()),
-            CHECK_REQUEST_STATE_MESSAGE,
-        ));
-    }
+    check_still_waiting(request)?;
     if request.operator != context.operator {
         return Err(StepRefusal::new(
             format!("Only {} can withdraw this request.", request.operator),
@@ -227,7 +216,7 @@ pub fn withdraw_retry_request(
 /// Marks a stored provider lookup as disputed. The lookup is kept but never counts as proof again, and the
 /// idempotency record is escalated.
 pub fn mark_look_up_as_disputed(
-    look_up: EvidenceId,
+    lookup: EvidenceId,
     history: &RecordWithHistory,
     reason: &str,
     ticket: &str,
@@ -237,25 +226,20 @@ pub fn mark_look_up_as_disputed(
     let Some(evidence) = history
         .evidence
         .iter()
-        .find(|evidence| evidence.id == Some(look_up))
+        .find(|evidence| evidence.id == Some(lookup))
     else {
         return Err(StepRefusal::new(
-            format!("This record has no lookup {look_up}."),
+            format!("This record has no lookup {lookup}."),
             "Run unstuck show to list its lookups.",
         ));
     };
     if let Some(disputed) = &evidence.disputed {
         return Err(StepRefusal::unsent(
-            format!("{look_up} is already disputed by {disputed}."),
+            format!("{lookup} is already disputed by {disputed}."),
             "",
         ));
     }
-    if evidence
-        .operator
-        .as_str()
-        .trim()
-        .eq_ignore_ascii_case(context.operator.as_str().trim())
-    {
+    if is_this_operator(evidence.operator.as_str(), context) {
         return Err(StepRefusal::new(
             "You cannot dispute your own lookup.",
             "Look the payment up again.",
@@ -272,24 +256,17 @@ pub fn mark_look_up_as_disputed(
         version: record.version.clone(),
         attempt: record.attempt,
         ticket: ticket.trim().to_owned(),
-        evidence_id: Some(look_up),
+        evidence_id: Some(lookup),
         ..GuardedCallArguments::new("dispute", &record.id, reason, context)
     }))
 }
 
-/// Checks that this operator may approve or refuse the request.
 fn check_may_approve_or_refuse(
     request: &ApprovalRequest,
     context: &OperatorContext,
     now: Instant,
 ) -> Result<(), StepRefusal> {
-    let same = |a: &str, b: &str| a.trim().eq_ignore_ascii_case(b.trim());
-    if request.state != ApprovalState::Waiting {
-        return Err(StepRefusal::unsent(
-            format!("The request is already {}.", request.state.as_str()),
-            CHECK_REQUEST_STATE_MESSAGE,
-        ));
-    }
+    check_still_waiting(request)?;
     if now > request.expires_at {
         return Err(StepRefusal::new(
             format!(
@@ -299,7 +276,7 @@ fn check_may_approve_or_refuse(
             "The requester can ask for approval again.",
         ));
     }
-    if same(request.operator.as_str(), context.operator.as_str()) {
+    if is_this_operator(request.operator.as_str(), context) {
         return Err(StepRefusal::new(
             "You cannot approve or refuse your own plan.",
             "Ask another approver.",
@@ -315,6 +292,19 @@ fn check_may_approve_or_refuse(
         ));
     }
     Ok(())
+}
+
+fn check_still_waiting(request: &ApprovalRequest) -> Result<(), StepRefusal> {
+    if request.state != ApprovalState::Waiting {
+        let why = format!("The request is already {}.", request.state.as_str());
+        return Err(StepRefusal::unsent(why, CHECK_REQUEST_STATE_MESSAGE));
+    }
+    Ok(())
+}
+
+fn is_this_operator(name: &str, context: &OperatorContext) -> bool {
+    let own = context.operator.as_str();
+    name.trim().eq_ignore_ascii_case(own.trim())
 }
 
 fn check_same_environment(

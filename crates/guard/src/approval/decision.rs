@@ -55,7 +55,6 @@ impl ResumeRequest {
 }
 
 impl RecordWithHistory {
-    /// Returns the resume decision about this payment that the payment service has yet to carry out.
     pub fn resume_request_awaiting_service(&self) -> Option<&ResumeRequest> {
         self.open_resume_request()
             .filter(|open| open.waits_for_service())
@@ -72,8 +71,6 @@ impl RecordWithHistory {
             .min_by_key(|decision| decision.number)
     }
 
-    /// Returns the id of the newest request that asks the service to resume this payment, whether to record its outcome
-    /// or to retry it.
     pub(crate) fn newest_resume_request_id(&self) -> Option<ResumeId> {
         self.resumes.iter().map(|decision| decision.number).max()
     }

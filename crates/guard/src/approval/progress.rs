@@ -1,32 +1,27 @@
 //! The approval status of an operator's own plan, and descriptions of a request.
 
-use super::super::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
-use super::super::record_history::RecordWithHistory;
+use crate::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
 use crate::plan::Plan;
+use crate::record_history::RecordWithHistory;
 use crate::saved_plan::PlanId;
 use payments::policy::OperatorContext;
 use payments::time::{Instant, format_time_of_day};
 
-/// The approval status of a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ApprovalProgress {
-    /// The plan needs no approval.
     NotNeeded,
     /// Approval has to be requested, because this plan has no approval request or its request ended without approval.
     ToAsk {
-        /// The reason why approval is needed.
         why: String,
         /// This operator's newest earlier approval request for the same idempotency record, for any plan.
         last: Option<Box<ApprovalRequest>>,
     },
-    /// This plan is waiting for approval.
     Waits(Box<ApprovalRequest>),
     /// This plan is approved, and may be carried out until `act_until`.
     Approved(Box<ApprovalRequest>),
 }
 
 impl Plan {
-    /// Returns the approval status of this plan, given the freshly read idempotency record and its approval requests.
     pub fn approval_status(
         &self,
         record: &RecordWithHistory,
@@ -35,22 +30,17 @@ impl Plan {
         let ApprovalRequirement::Yes(why) = self.approval_requirement() else {
             return ApprovalProgress::NotNeeded;
         };
-        let counts = self
-            .operators_open_approval_request(record, context)
-            .cloned()
-            .map(Box::new);
-        match counts {
-            Some(request) if request.state == ApprovalState::Approved => {
-                ApprovalProgress::Approved(request)
-            }
-            Some(request) => ApprovalProgress::Waits(request),
-            None => ApprovalProgress::ToAsk {
+        let Some(request) = self.operators_open_approval_request(record, context) else {
+            let last = newest_own_approval_request(record, context);
+            return ApprovalProgress::ToAsk {
                 why: why.clone(),
-                last: newest_own_approval_request(record, context)
-                    .cloned()
-                    .map(Box::new),
-            },
+                last: last.cloned().map(Box::new),
+            };
+        };
+        if request.state == ApprovalState::Approved {
+            return ApprovalProgress::Approved(Box::new(request.clone()));
         }
+        ApprovalProgress::Waits(Box::new(request.clone()))
     }
 }
 
@@ -84,41 +74,25 @@ impl ApprovalRequest {
             .decided_by
             .as_ref()
             .map_or_else(|| "nobody".to_owned(), ToString::to_string);
-        let at = self
-            .decided_at
-            .map_or_else(|| "an unknown time".to_owned(), format_time_of_day);
-        let until = |end: Option<Instant>| {
-            end.map_or_else(|| "an unknown time".to_owned(), format_time_of_day)
-        };
+        let (at, until) = (time_of_day(self.decided_at), time_of_day(self.act_until));
+        let expiry = format_time_of_day(self.expires_at);
         let words = self
             .decided_reason
             .as_ref()
             .map_or_else(String::new, |reason| format!(": {reason}"));
         match self.state {
-            ApprovalState::Waiting => format!(
-                "waiting since {}, expires at {}",
-                format_time_of_day(self.at),
-                format_time_of_day(self.expires_at)
-            ),
+            ApprovalState::Waiting => {
+                let since = format_time_of_day(self.at);
+                format!("waiting since {since}, expires at {expiry}")
+            }
             ApprovalState::Approved => {
-                format!(
-                    "approved by {who} at {at}, valid until {}{words}",
-                    until(self.act_until)
-                )
+                format!("approved by {who} at {at}, valid until {until}{words}")
             }
             ApprovalState::Refused => format!("refused by {who} at {at}{words}"),
             ApprovalState::Withdrawn => format!("withdrawn by {who} at {at}{words}"),
-            ApprovalState::Expired => {
-                format!(
-                    "expired at {} without a response",
-                    format_time_of_day(self.expires_at)
-                )
-            }
+            ApprovalState::Expired => format!("expired at {expiry} without a response"),
             ApprovalState::Lapsed => {
-                format!(
-                    "approved by {who} at {at}, but not carried out before {}",
-                    until(self.act_until)
-                )
+                format!("approved by {who} at {at}, but not carried out before {until}")
             }
             ApprovalState::Used if self.decided_by.is_some() => {
                 format!("approved by {who} at {at}, and carried out")
@@ -127,7 +101,6 @@ impl ApprovalRequest {
         }
     }
 
-    /// Describes what the requester should do next.
     pub fn advice_for_requester(&self) -> &'static str {
         match self.state {
             ApprovalState::Waiting => {
@@ -143,4 +116,8 @@ impl ApprovalRequest {
             ApprovalState::Used => "There is nothing more to do.",
         }
     }
+}
+
+fn time_of_day(time: Option<Instant>) -> String {
+    time.map_or_else(|| "an unknown time".to_owned(), format_time_of_day)
 }

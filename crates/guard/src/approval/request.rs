@@ -57,7 +57,6 @@ pub enum ApprovalState {
     /// The request was approved. Its plan may be carried out until the request's `act_until` deadline.
     Approved,
     Refused,
-    /// The operator who requested the approval withdrew the request.
     Withdrawn,
     /// No approver responded in time.
     Expired,

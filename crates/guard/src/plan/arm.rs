@@ -2,20 +2,31 @@
 //! consume the plan.
 
 use super::{
-    Armed, GuardedCallArguments, OperatorInput, Plan, StepRefusal,
+    Armed, ConfirmationPhrase, GuardedCallArguments, OperatorInput, Plan, StepRefusal,
     check_mapping_and_order_unchanged, plan_action,
 };
 use crate::action::{ConfirmationLevel, GuardedChange};
 use crate::approval::request::{ApprovalRequest, ApprovalRequirement, ApprovalState};
 use crate::approval::{ApprovalAction, withdraw_retry_request};
 use crate::record_history::RecordWithHistory;
-use payments::ids::{Attempt, Holder};
+use payments::ids::Holder;
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::time::{self, Now};
 
-/// The advice when a plan is no longer valid.
 const NEW_PLAN_ADVICE: &str = "Make a new plan.";
+
+impl ConfirmationPhrase {
+    pub(crate) fn check_typed(&self, input: &OperatorInput) -> Result<(), StepRefusal> {
+        if !self.matches_input(&input.phrase) {
+            return Err(StepRefusal::unsent(
+                "The confirmation phrase does not match.",
+                "Type the phrase exactly as shown.",
+            ));
+        }
+        Ok(())
+    }
+}
 
 impl Plan {
     /// Runs every safety check against the freshly read idempotency record, and returns the change that may be
@@ -30,13 +41,8 @@ impl Plan {
         let request = self.require_approval(record, input, context)?;
         self.check_still_valid(record, context, now)?;
         self.check_reason_and_ticket(input, &context.policy)?;
-        if self.change.required_confirmation_level() == ConfirmationLevel::Phrase
-            && !self.phrase.matches_input(&input.phrase)
-        {
-            return Err(StepRefusal::unsent(
-                "The confirmation phrase does not match.",
-                "Type the phrase exactly as shown.",
-            ));
+        if self.change.required_confirmation_level() == ConfirmationLevel::Phrase {
+            self.phrase.check_typed(input)?;
         }
         let mut arguments = self.build_database_command(input, context);
         arguments.approval = request.map(|request| request.number);
@@ -76,14 +82,10 @@ impl Plan {
         }
         self.check_still_valid(record, context, now)?;
         self.check_reason_and_ticket(input, &context.policy)?;
-        let (for_action, plan) = (
-            Some(self.change.as_str()),
-            Some(Box::new(self.to_stored_plan())),
-        );
         Ok(ApprovalAction::new(GuardedCallArguments {
             action: "ask",
-            for_action,
-            plan,
+            for_action: Some(self.change.as_str()),
+            plan: Some(Box::new(self.to_stored_plan())),
             ..self.build_database_command(input, context)
         }))
     }
@@ -105,16 +107,10 @@ impl Plan {
         };
         self.check_still_valid(record, context, now)?;
         self.check_reason_and_ticket(input, &context.policy)?;
-        let resume = record
-            .resumes
-            .iter()
-            .find(|seen| seen.number == *resume)
-            .ok_or_else(|| {
-                StepRefusal::unsent(
-                    format!("{resume} is no longer listed."),
-                    "Check the record again.",
-                )
-            })?;
+        let Some(resume) = record.resumes.iter().find(|seen| seen.number == *resume) else {
+            let why = format!("{resume} is no longer listed.");
+            return Err(StepRefusal::unsent(why, "Check the record again."));
+        };
         withdraw_retry_request(resume, &input.reason, context)
     }
 
@@ -138,29 +134,22 @@ impl Plan {
         if request.state == ApprovalState::Approved {
             return Ok(Some(request));
         }
-        let opens = if self.change.allows_break_glass() {
-            request.break_glass_from
-        } else {
-            None
-        };
-        match opens {
-            Some(opens) if record.at >= opens && input.breaks_glass() => Ok(Some(request)),
-            Some(opens) => Err(StepRefusal::new(
-                format!("{} is waiting for approval.", request.number),
-                format!(
-                    "Wait. From {} you can continue without approval by giving an incident \
-                     id.",
-                    time::format_time_dated_unless_today(opens, record.at)
-                ),
-            )),
-            None => Err(StepRefusal::new(
-                format!("{} is waiting for approval.", request.number),
-                "Wait for the approver.",
-            )),
+        let waiting = format!("{} is waiting for approval.", request.number);
+        if self.change.allows_break_glass()
+            && let Some(opens) = request.break_glass_from
+        {
+            if record.at >= opens && input.breaks_glass() {
+                return Ok(Some(request));
+            }
+            let from = time::format_time_dated_unless_today(opens, record.at);
+            let advice = format!(
+                "Wait. From {from} you can continue without approval by giving an incident id."
+            );
+            return Err(StepRefusal::new(waiting, advice));
         }
+        Err(StepRefusal::new(waiting, "Wait for the approver."))
     }
 
-    /// Checks against the freshly read idempotency record that the plan is still valid.
     fn check_still_valid(
         &self,
         record: &RecordWithHistory,
@@ -224,34 +213,20 @@ impl Plan {
     }
 }
 
-/// Describes the difference between two versions of a record.
 fn describe_record_changes(before: &Record, after: &Record) -> String {
     let mut changes = Vec::new();
     if before.status != after.status {
         changes.push(format!("record {} -> {}", before.status, after.status));
     }
     if before.attempt != after.attempt {
-        let describe = |attempt: Option<Attempt>| {
-            attempt.map_or_else(|| "?".to_owned(), |attempt| attempt.0.to_string())
-        };
-        changes.push(format!(
-            "attempt {} -> {}",
-            describe(before.attempt),
-            describe(after.attempt)
-        ));
+        let from = or_unknown(before.attempt.map(|attempt| attempt.0));
+        let to = or_unknown(after.attempt.map(|attempt| attempt.0));
+        changes.push(format!("attempt {from} -> {to}"));
     }
     if before.payment_status != after.payment_status {
-        let describe = |record: &Record| {
-            record
-                .payment_status
-                .as_ref()
-                .map_or_else(|| "?".to_owned(), ToString::to_string)
-        };
-        changes.push(format!(
-            "payment {} -> {}",
-            describe(before),
-            describe(after)
-        ));
+        let from = or_unknown(before.payment_status.as_ref());
+        let to = or_unknown(after.payment_status.as_ref());
+        changes.push(format!("payment {from} -> {to}"));
     }
     if before.lease != after.lease {
         let holder = after.lease.holder.as_ref().map_or("nobody", Holder::as_str);
@@ -262,4 +237,8 @@ fn describe_record_changes(before: &Record, after: &Record) -> String {
     } else {
         changes.join(", ")
     }
+}
+
+fn or_unknown(value: Option<impl ToString>) -> String {
+    value.map_or_else(|| "?".to_owned(), |value| value.to_string())
 }

@@ -1,4 +1,4 @@
-//! Words what a plan tells its operator besides its lines: what it relies on, what it will not do, and its warnings.
+//! Describes what a plan tells its operator besides its lines: what it relies on, what it will not do, and its warnings.
 
 use super::expect::{PlanAssumptions, RetriedPurchase};
 use super::{planned_external_command, planned_resend, planned_writes, redelivers};

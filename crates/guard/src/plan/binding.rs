@@ -42,24 +42,29 @@ pub(crate) fn check_mapping_and_order_unchanged(
     now: &RecordDetail,
     refuse: impl FnOnce(String) -> StepRefusal,
 ) -> Result<(), StepRefusal> {
-    let order = now.rows.order.as_ref();
-    let why = match (installed, now.mapping.version.as_ref()) {
-        (None, Some(_)) => "The plan was made by an earlier release, and does not say which [finish] it was made for.".to_owned(),
-        (Some(planned), Some(mapping)) if planned != mapping.installed => {
-            "The mapping or its [finish] changed after the plan was made.".to_owned()
+    if let Some(mapping) = &now.mapping.version {
+        let Some(planned) = installed else {
+            let why = "The plan was made by an earlier release, and does not say which [finish] it was made for.";
+            return Err(refuse(why.to_owned()));
+        };
+        if planned != mapping.installed {
+            let why = "The mapping or its [finish] changed after the plan was made.";
+            return Err(refuse(why.to_owned()));
         }
-        _ if retries_by_command(promises) => {
-            if expected_order_version(promises) == now.rows.purchase_version.as_ref() {
-                return Ok(());
-            }
-            "The order or one of its payments changed after the plan was made.".to_owned()
+    }
+    let planned = expected_order_version(promises);
+    if retries_by_command(promises) {
+        if planned != now.rows.purchase_version.as_ref() {
+            let why = "The order or one of its payments changed after the plan was made.";
+            return Err(refuse(why.to_owned()));
         }
-        _ => match expected_order_version(promises).zip(order) {
-            Some((planned, order)) if Some(planned) != order.version.as_ref() => {
-                format!("The order changed after the plan was made (it is {}).", order.status_label())
-            }
-            Some(_) | None => return Ok(()),
-        },
-    };
-    Err(refuse(why))
+    } else if let Some(order) = &now.rows.order
+        && planned.is_some()
+        && planned != order.version.as_ref()
+    {
+        let status = order.status_label();
+        let why = format!("The order changed after the plan was made (it is {status}).");
+        return Err(refuse(why));
+    }
+    Ok(())
 }

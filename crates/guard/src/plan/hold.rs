@@ -5,6 +5,7 @@ use crate::action::GuardedChange;
 use crate::plan_line::PlanLine;
 use crate::record_history::RecordWithHistory;
 use crate::underway::check_no_unclaimed_resume_request;
+use payments::ids::Holder;
 use payments::policy::OperatorContext;
 use payments::record::RecordStatus;
 use payments::refusal::StepRefusal;
@@ -20,13 +21,9 @@ pub(super) fn plan_hold(
 
     let me = context.operator_as_lease_holder();
     if record.status != RecordStatus::Processing {
-        return Err(StepRefusal::new(
-            format!(
-                "The record is {}, so there is nothing to hold.",
-                record.status
-            ),
-            "Close this menu.",
-        ));
+        let status = &record.status;
+        let why = format!("The record is {status}, so there is nothing to hold.");
+        return Err(StepRefusal::new(why, "Close this menu."));
     }
     if record.lease.is_live(history.at) && record.lease.holder.as_ref() != Some(&me) {
         let until = record.lease.until.map_or_else(
@@ -91,12 +88,8 @@ fn refuse_hold_beyond_key_expiry(
 
 pub(super) fn plan_release(history: &RecordWithHistory) -> Result<Draft, StepRefusal> {
     let lease = &history.detail.record.lease;
-    let held = lease.is_live(history.at)
-        && lease
-            .holder
-            .as_ref()
-            .is_some_and(payments::ids::Holder::is_operator);
-    if !held {
+    let holder = lease.holder.as_ref();
+    if !lease.is_live(history.at) || !holder.is_some_and(Holder::is_operator) {
         return Err(StepRefusal::new(
             "Nobody holds this record.",
             "There is nothing to release.",

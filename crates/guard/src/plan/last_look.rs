@@ -11,22 +11,18 @@ impl Armed {
     /// Returns true if the final provider lookup, made just before the change, matches the plan's lookup: the same
     /// charges, the same owners, and the same completeness.
     pub fn matches_final_provider_look_up(&self, last_look: &Evidence) -> bool {
-        self.rests_on.as_ref().is_some_and(|before| {
-            // Beside another payment's charge, one without ids would be overlooked. It ends a proof of absence.
-            let mut counted = last_look.charges_for_recovery_decision();
-            if self.change.charge_id().is_none() {
-                counted = last_look.charges().iter().collect();
-            }
-            let is_known = |now| {
-                before
-                    .charges()
-                    .iter()
-                    .any(|then| has_same_charge_references(then, now))
-            };
-            lookup_hash_input(before) == lookup_hash_input(last_look)
-                && counted.into_iter().all(is_known)
-                && incomplete_look_up_reasons(before) == incomplete_look_up_reasons(last_look)
-        })
+        let Some(before) = &self.rests_on else {
+            return false;
+        };
+        // Beside another payment's charge, one without ids would be overlooked. It ends a proof of absence.
+        let counted = if self.change.charge_id().is_none() {
+            last_look.charges().iter().collect()
+        } else {
+            last_look.charges_for_recovery_decision()
+        };
+        lookup_hash_input(before) == lookup_hash_input(last_look)
+            && counted.into_iter().all(|charge| has_charge(before, charge))
+            && incomplete_lookup_reasons(before) == incomplete_lookup_reasons(last_look)
     }
 
     /// Abandons the planned change. The returned action changes no payment, and only stores the provider lookup that
@@ -47,7 +43,7 @@ impl Armed {
         let glass = incident
             .map(|incident| format!(", break-glass {incident}"))
             .unwrap_or_default();
-        let look_up = GuardedCallArguments::new(
+        let lookup = GuardedCallArguments::new(
             GuardedChange::LookUp.as_str(),
             &id,
             &format!("[stops {action}{glass}] {reason}"),
@@ -59,7 +55,7 @@ impl Armed {
                 attempt,
                 plan_hash,
                 ticket,
-                ..look_up
+                ..lookup
             },
             change: GuardedChange::LookUp,
             rests_on: None,
@@ -67,25 +63,20 @@ impl Armed {
     }
 }
 
-fn has_same_charge_references(then: &ObservedCharge, now: &ObservedCharge) -> bool {
-    (
-        &then.provider_ref,
-        &then.reference,
-        &then.order,
-        &then.provider_key,
-        then.mode,
-    ) == (
-        &now.provider_ref,
-        &now.reference,
-        &now.order,
-        &now.provider_key,
-        now.mode,
-    )
+/// Whether an earlier lookup had this charge, with the same ids on it and in the same mode.
+fn has_charge(before: &Evidence, now: &ObservedCharge) -> bool {
+    before.charges().iter().any(|then| {
+        then.provider_ref == now.provider_ref
+            && then.reference == now.reference
+            && then.order == now.order
+            && then.provider_key == now.provider_key
+            && then.mode == now.mode
+    })
 }
 
 /// For a provider lookup that found charges, returns the two reasons why it may have missed another: whether a request
 /// failed, and whether it relied on a source that can lag, such as a search index.
-fn incomplete_look_up_reasons(evidence: &Evidence) -> Option<(bool, AbsenceCertainty)> {
+fn incomplete_lookup_reasons(evidence: &Evidence) -> Option<(bool, AbsenceCertainty)> {
     let LookupOutcome::Found {
         unanswered, others, ..
     } = &evidence.outcome

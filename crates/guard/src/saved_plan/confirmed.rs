@@ -97,13 +97,7 @@ impl SavedPlan {
         context: &OperatorContext,
         now: Now,
     ) -> Result<ConfirmedPlan, StepRefusal> {
-        let phrase = self.confirmation_phrase(context);
-        if !phrase.matches_input(&input.phrase) {
-            return Err(StepRefusal::unsent(
-                "The confirmation phrase does not match.",
-                "Type the phrase exactly as shown.",
-            ));
-        }
+        self.confirmation_phrase(context).check_typed(&input)?;
         let (id, _) = self
             .encode()
             .map_err(|why| needs_new_plan(format!("The plan has no id: {why}.")))?;

@@ -6,6 +6,7 @@ use super::summary::{
     PlanEffects, PlanSummary, Subtotal, describe_corrections, distinct_approval_reasons,
     sum_subtotals,
 };
+use crate::approval::request::StoredPlan;
 use crate::approval::{self, ApprovalAction, ApprovalRequest, ApprovalState};
 use crate::plan::{ConfirmationPhrase, OperatorInput, StepRefusal};
 use crate::record_history::RecordWithHistory;
@@ -42,7 +43,7 @@ impl ApprovalReview {
         if let Some(first) = requests.first()
             && let Some(other) = requests
                 .iter()
-                .find(|one| one.session_user != first.session_user)
+                .find(|next| next.session_user != first.session_user)
         {
             return Err(StepRefusal::new(
                 format!(
@@ -59,6 +60,11 @@ impl ApprovalReview {
         self.requests
             .iter()
             .filter(|request| request.state == ApprovalState::Waiting)
+    }
+
+    fn waiting_plans(&self) -> impl Iterator<Item = &StoredPlan> {
+        self.waiting_requests()
+            .filter_map(|request| request.plan.as_ref())
     }
 
     /// Returns the totals of the waiting approval requests, from the amounts that the database stored with them.
@@ -88,50 +94,39 @@ impl ApprovalReview {
         missing.filter(|count| *count > 0)
     }
 
-    /// Returns the reasons why the waiting requests need approval.
     pub fn reasons_for_approval(&self) -> Vec<String> {
-        let plans = self
-            .waiting_requests()
-            .filter_map(|request| request.plan.as_ref());
-        distinct_approval_reasons(plans.map(|plan| &plan.need))
+        distinct_approval_reasons(self.waiting_plans().map(|plan| &plan.need))
     }
 
     /// Describes the corrections among the waiting requests. Approving a request verifies its description.
     pub fn corrections(&self) -> Vec<String> {
-        let plans = self
-            .waiting_requests()
-            .filter_map(|request| request.plan.as_ref());
-        describe_corrections(plans.map(|plan| plan.promises.as_slice()))
+        describe_corrections(self.waiting_plans().map(|plan| plan.promises.as_slice()))
     }
 
     /// Sums up what the waiting requests write. Approving a request verifies its writes.
     pub fn effects(&self) -> PlanEffects {
-        let plans = self
-            .waiting_requests()
-            .filter_map(|request| request.plan.as_ref());
-        PlanEffects::of(plans.map(|plan| &plan.wording))
+        PlanEffects::of(self.waiting_plans().map(|plan| &plan.wording))
     }
 
     /// Returns the first external command that a waiting approval request would run.
     pub fn first_planned_command(&self) -> Option<String> {
-        let mut plans = self
-            .waiting_requests()
-            .filter_map(|request| request.plan.as_ref());
-        plans
+        self.waiting_plans()
             .find_map(|plan| crate::plan::planned_external_command(&plan.promises))
             .map(ToString::to_string)
     }
 
-    /// Returns the request, if the review has exactly one.
     pub fn only_request(&self) -> Option<&ApprovalRequest> {
-        self.requests.first().filter(|_| self.requests.len() == 1)
+        match self.requests.as_slice() {
+            [request] => Some(request),
+            _ => None,
+        }
     }
 
     /// Returns the phrase that approves the waiting requests. That of a single request names its payment.
     pub fn confirmation_phrase(&self, context: &OperatorContext) -> ConfirmationPhrase {
         let environment = &context.environment;
-        let phrase = if let Some(one) = self.only_request() {
-            ConfirmationPhrase::new(environment, &one.id, one.money.as_ref(), &one.plan_hash)
+        let phrase = if let Some(only) = self.only_request() {
+            ConfirmationPhrase::new(environment, &only.id, only.money.as_ref(), &only.plan_hash)
         } else {
             let (count, money) = sum_subtotals(&self.subtotals());
             ConfirmationPhrase::for_batch(environment, count, &money)
@@ -144,10 +139,8 @@ impl ApprovalReview {
 
     /// Whether a waiting request runs `[finish] retry_command`.
     pub fn charges_customers(&self) -> bool {
-        let mut plans = self
-            .waiting_requests()
-            .filter_map(|request| request.plan.as_ref());
-        plans.any(|plan| crate::plan_line::retries_by_command(&plan.promises))
+        self.waiting_plans()
+            .any(|plan| crate::plan_line::retries_by_command(&plan.promises))
     }
 
     /// Approves, refuses or withdraws all waiting approval requests. Approving needs the confirmation phrase.
@@ -157,15 +150,8 @@ impl ApprovalReview {
         input: &OperatorInput,
         context: &OperatorContext,
     ) -> Result<ApprovalReviewDecision, StepRefusal> {
-        if verdict == ApprovalVerdict::Approve
-            && !self
-                .confirmation_phrase(context)
-                .matches_input(&input.phrase)
-        {
-            return Err(StepRefusal::unsent(
-                "The confirmation phrase does not match.",
-                "Type the phrase exactly as shown.",
-            ));
+        if verdict == ApprovalVerdict::Approve {
+            self.confirmation_phrase(context).check_typed(input)?;
         }
         Ok(ApprovalReviewDecision {
             review: self,

@@ -40,9 +40,7 @@ pub struct PlanSummary {
     pub planned: Vec<Subtotal>,
     /// The payments that were looked up and are not part of the plan.
     pub exceptions: Vec<Subtotal>,
-    /// The number of planned steps that need approval.
     pub needing_approval: usize,
-    /// The reasons why planned steps need approval.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reasons_for_approval: Vec<String>,
     /// What the plan's corrections change and what was not checked, each with the number of its payments.
@@ -180,8 +178,6 @@ impl Subtotal {
         self.step == StepInPlan::Resume(ResumeKind::LetRetry)
     }
 
-    /// Returns the label of this subtotal, which names its payment state if it has one, and otherwise its recovery
-    /// step.
     pub fn label(&self) -> &str {
         match self.state {
             Some(state) => state.label(),
@@ -266,7 +262,6 @@ impl PlanSummary {
         merged.into_values().collect()
     }
 
-    /// Returns the number of planned recovery steps and the total amount of their payments.
     pub fn planned_count_and_amount(&self) -> (usize, Totals) {
         sum_subtotals(&self.planned)
     }
@@ -328,11 +323,8 @@ pub(super) fn distinct_approval_reasons<'n>(
     reasons.into_values().take(MAX_EXAMPLES_PER_GROUP).collect()
 }
 
-/// Returns the number of payments in these subtotals, and their money.
 pub(super) fn sum_subtotals(subtotals: &[Subtotal]) -> (usize, Totals) {
-    let count = subtotals.iter().map(|one| one.count).sum();
-    (
-        count,
-        subtotals.iter().flat_map(|one| one.money.iter()).collect(),
-    )
+    let count = subtotals.iter().map(|subtotal| subtotal.count).sum();
+    let money = subtotals.iter().flat_map(|subtotal| subtotal.money.iter());
+    (count, money.collect())
 }

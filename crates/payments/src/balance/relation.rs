@@ -104,7 +104,7 @@ fn paid_by_some(purchase: &Purchase, kept: &[&Entry], paying: Vec<usize>) -> Rel
     }
 }
 
-/// No refund of whole charges would leave the total, so either result goes to a person.
+/// No refund of whole charges would leave the total, so neither result leads to one.
 fn above_total(kept: &[&Entry], by_rows: Charged, elsewhere: &[Option<Money>]) -> Relation {
     let is_only_payment = kept.len() == 1 && elsewhere.is_empty();
     if by_rows.is_twice() || is_only_payment {
