@@ -59,8 +59,8 @@ fn has_known_minor_units(amount: &Money) -> bool {
 fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> CustomerReplyKind {
     // A definite reply needs a lookup that lists every charge of the verdict. Without our
     // payments, there may be keys that were not looked up.
-    let asked = case.payments.is_some() || triage.confidence == Confidence::High;
-    let listed = asked
+    let are_all_keys_known = case.payments.is_some() || triage.confidence == Confidence::High;
+    let listed = are_all_keys_known
         && case.charges.is_some()
         && rows_of_charges(case, triage).all(|charge| charge.is_some());
     // Only calibrated cases need high confidence. Bundles and lookups from earlier releases have
@@ -82,6 +82,8 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
                 )
         );
     let is_orderless = case.payments.iter().flatten().any(|row| row.orderless);
+    // This precedes the check of the confidence, because `Found` does not rule out a second charge. It confirms the
+    // listed one, and asks the customer to report any other.
     if listed && is_one_charge && (is_orderless || case.steps.iter().any(is_limited)) {
         return CustomerReplyKind::Found;
     }
@@ -233,7 +235,9 @@ enum PartialRefundAmount {
 fn partial_refunds(case: &SupportCase, triage: &SupportCaseVerdict) -> Vec<PartialRefundAmount> {
     let of = |(name, charge): (&ProviderRef, Option<&Charge>)| {
         let is_its = |id: &ProviderRef| id == name || charge.is_some_and(|row| row.has_id(id));
-        let reported = case
+        // A line with a `part` is a capture or a reversal, and not a real refund. A missing amount or an overflow makes
+        // the sum `None`, which counts as a refund.
+        let is_refund_reported = case
             .settlements
             .iter()
             .flatten()
@@ -245,7 +249,7 @@ fn partial_refunds(case: &SupportCase, triage: &SupportCaseVerdict) -> Vec<Parti
         let back = charge
             .and_then(|row| row.observed.money.refunded)
             .filter(|back| *back > 0);
-        if reported {
+        if is_refund_reported {
             Some(PartialRefundAmount::InReport)
         } else {
             back.map(PartialRefundAmount::Of)
@@ -293,6 +297,8 @@ fn amount_for_reply(case: &SupportCase, triage: &SupportCaseVerdict) -> Option<M
     if triage.verdict != DoubleChargeVerdict::ChargedOnce {
         let same = parts.all(|other| other.as_ref() == Some(&first))
             && partial_refunds(case, triage).is_empty();
+        // A loose end lowers the confidence without casting doubt on the charges. Below high confidence, the only reply
+        // to `PaidNotRecorded` that names an amount is `Found`, whose one charge the provider has listed.
         let is_sure = triage.confidence == Confidence::High
             || triage.loose_end.is_some()
             || triage.verdict == DoubleChargeVerdict::PaidNotRecorded;

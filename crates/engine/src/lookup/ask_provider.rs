@@ -72,8 +72,11 @@ struct PaymentBeingLookedUp<'q> {
 struct PartialLookup<'q> {
     subject: PaymentBeingLookedUp<'q>,
     evidence: Evidence,
+    /// What the provider's own search for the order's charges returned, if it was read completely.
     search: Option<OrderSearchResult>,
+    /// The charges that came only from the provider's search index, whose data may be out of date.
     unconfirmed: Vec<ProviderRef>,
+    /// How completely `search` and the charge lists together cover the order's charges.
     order_search: Option<OrderChargeSearchCoverage>,
 }
 
@@ -88,6 +91,7 @@ struct BatchLookup<'a> {
     state: ReconciliationState,
     /// The cache of what is known about the provider account's charges, including what this lookup has found.
     known: ProviderChargeCache,
+    /// Only what this lookup has found. It is added to the account's evidence at the end.
     learned: ProviderChargeCache,
     /// The reason why the provider's charges could not be listed for some periods.
     list_failure: Option<ReconciliationFailure>,
@@ -147,7 +151,8 @@ pub async fn ask_provider_about_payments(
 
 impl<'q> PaymentBeingLookedUp<'q> {
     fn new((own, sent): (&'q ProviderLookUpQuery, LookUpQueryWithIdsAsSent)) -> Self {
-        // Without any time, the order may have been charged at every time.
+        // An order without times may have been charged at any time. The extra day keeps the margins before `began_at`
+        // after the epoch, and with the earlier `changed_at` no list counts as outdated by a change of the order.
         let always = OrderTimeSpan {
             began_at: Instant::UNIX_EPOCH + chrono::TimeDelta::days(1),
             changed_at: Instant::UNIX_EPOCH,
@@ -176,7 +181,8 @@ impl PartialLookup<'_> {
             }
         );
         // A search shows the order's money, but not every attempt. So a sibling's charge must not turn it into a
-        // proof that this payment was never sent.
+        // proof that this payment was never sent, and the upgrade by `with_order_search` is undone below. A `Saved`
+        // lookup keeps the upgrade, but no change is made or approved on its evidence.
         let stays_unproven = may_have_missed
             && freshness != EvidenceFreshness::Saved
             && self.has_only_charges_of_siblings();
@@ -273,10 +279,10 @@ impl<'a> BatchLookup<'a> {
         &mut self,
         subjects: Vec<PaymentBeingLookedUp<'q>>,
     ) -> Vec<PartialLookup<'q>> {
-        let saved = Box::pin(self.look_up_in_charge_lists(&subjects)).await;
+        let from_lists = Box::pin(self.look_up_in_charge_lists(&subjects)).await;
         let (mut all, mut listing, mut skipping) = (Vec::new(), Vec::new(), Vec::new());
-        for (position, (subject, saved)) in subjects.into_iter().zip(saved).enumerate() {
-            let Some(evidence) = saved else {
+        for (position, (subject, listed)) in subjects.into_iter().zip(from_lists).enumerate() {
+            let Some(evidence) = listed else {
                 match self.decide_whether_to_list_charges(&subject) {
                     AttemptPeriodListing::List => listing.push((position, subject)),
                     AttemptPeriodListing::Skip => skipping.push((position, subject)),

@@ -20,9 +20,13 @@ const NEWEST_PAYMENTS: usize = 10;
 /// A column differs only if it does so for half of the payments, and for this many. Fewer may have been edited by hand.
 const MIN_DIFFERING_PAYMENTS: usize = 3;
 
-/// With fewer unfinished payments, the rehearsal does not see every change, so it refutes none.
+/// With fewer unfinished payments, the rehearsal does not see every change, so what it misses is doubtful, not refuted.
 const MIN_UNFINISHED_PAYMENTS: usize = 2;
 
+/// Returns where a resume would write other rows than the service does, or would be rejected by a constraint.
+///
+/// If some unfinished payments are old, a difference counts only if a second rehearsal without them confirms it. The
+/// other differences are dropped, or moved to `doubtful` if fewer than [`MIN_UNFINISHED_PAYMENTS`] are recent.
 pub(super) async fn compare(
     store: &Arc<ServiceStore>,
     context: &OperatorContext,
@@ -95,6 +99,9 @@ async fn find_differences(
 
 /// Unfinished rows show what the checkout writes. Those from before a deploy would make whatever it has added to the
 /// checkout look like a part of the finish. Returns `None` if none is that old.
+///
+/// A row is old if it precedes the first [`MIN_DIFFERING_PAYMENTS`] compared payments, which `keep_newest` has ordered
+/// by outcome and then newest first.
 fn without_old_unfinished_rows(rehearsal: &Rehearsal) -> Option<Rehearsal> {
     let newest = rehearsal
         .history
@@ -146,6 +153,7 @@ fn usual_difference(
     let compared = history
         .operations_with_outcome(step.resulting_payment_outcome())
         .count();
+    // The rehearsal names the column `*` if it objects to a whole row or to the step's result.
     let kind = match found.column.as_deref()? {
         "*" if left_out.contains(&found.table) => DifferenceKind::Row,
         "*" => DifferenceKind::Outcome,

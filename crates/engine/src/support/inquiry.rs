@@ -154,6 +154,7 @@ pub async fn look_up_support_case_payments(
     let mut requests = Vec::new();
     let mut waiting = Vec::new();
     for SupportCaseData { case, keys } in inquiries {
+        // This counts only the case's own keys. Those of the customer's other purchases come last and are cut first.
         let more = case
             .idempotency_keys()
             .len()
@@ -232,6 +233,10 @@ fn look_up_warning(id: &RecordId, evidence: &Evidence) -> Option<String> {
 }
 
 /// Returns the provider lookup request for an idempotency key, or `None` if there is no id to search by.
+///
+/// Without a record, `id` is tried as the key of a payment row, as a charge without a row ([`RecordId::as_charge`]),
+/// and as a provider's name with a charge id. These queries leave `has_paid_sibling` false, because it is derived from
+/// a record's details. As in a record's query, `account` is filled in later, when the ids as sent are read.
 fn build_provider_look_up_request<'a>(
     store: &ServiceStore,
     case: &SupportCase,

@@ -20,11 +20,16 @@ use crate::record::{
 /// A stored row, and what one reader has learned about its attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadRow {
+    /// The facts from the database, which are the same for every reader.
     pub stored: StoredRow,
+    /// Where those facts come from.
     pub source: RowSource,
     pub relevance: Relevance,
+    /// Whether the provider was asked for the row's charge.
     pub reading: RowReading,
+    /// The state of the row's idempotency record.
     pub record: RecordState,
+    /// What a calibrated lookup has shown about an attempt that took no money.
     pub attempt: Option<UnpaidAttemptState>,
     /// The key that ties the reader's charges to this row.
     pub provider_key: Option<ProviderKey>,
@@ -102,6 +107,8 @@ impl Purchase {
         for row in rows.iter_mut().filter(|row| row.is_only_a_charge()) {
             row.end_with_refund(&charges);
         }
+        // Where an order is paid once, an unread payment may be a second one. `Contradiction` also stands for rows that
+        // could not be read, and makes the state of the balance unknown.
         if is_paid_once && rows.iter().any(|row| row.books.is_order_cut) {
             let why = "The order has too many payments to read them all.";
             coverage
@@ -139,12 +146,14 @@ impl Row {
 }
 
 impl ReadRow {
+    /// Returns the number that tells this row's customer from others with the same order id. It is not a customer id.
     fn buyer(&self) -> Option<u32> {
         self.stored.books.buyer
     }
 }
 
-/// Returns the state of the order. A paid row knows best, because its refunds may explain a cancellation.
+/// Returns the most serious state that the rows give the order, which is the greatest [`OrderState`]. If there are paid
+/// rows, only they count, because their refunds may explain a cancellation.
 fn order_state(rows: &[ReadRow]) -> OrderState {
     let has_paid_row = rows.iter().any(|row| row.stored.state.was_paid());
     rows.iter()

@@ -87,7 +87,8 @@ pub struct ChargePageBatch {
     pub requests: usize,
     /// The cursor for the remaining pages of the charge list, or `None` at the end of the list.
     pub rest: Option<ChargeListCursor>,
-    /// The first of these pages, if the list has no filter by time and has ended. Older periods can be read from there.
+    /// The cursor at which this batch began, if it is the period's last batch. It is set only for a single list that is
+    /// sorted newest first and has no filter by time, so that an older period can skip the newer pages.
     pub restart: Option<String>,
 }
 
@@ -101,7 +102,7 @@ pub struct RefundAndDisputeListResult {
 }
 
 impl LookupRunner<'_> {
-    /// Reads the next pages of a list. Fails if the list cannot be read completely.
+    /// Reads the next pages of a list. The error is the [`Completeness`] that says why the list would have a gap.
     pub async fn read_next_pages(
         &mut self,
         lookup: &LookupDefinition,
@@ -120,6 +121,7 @@ impl LookupRunner<'_> {
                 list.window = older.unwrap_or(period);
                 older.is_some()
             }
+            // The batch has reached its page limit, which here is ordinary paging.
             Completeness::TooLong(_) => true,
             gap @ (Completeness::Unpaged
             | Completeness::FilterIgnored
@@ -185,6 +187,7 @@ impl LookupRunner<'_> {
                 .list_of_time(lookup, window, None, self.limits.pages)
                 .await;
             steps.extend(listed.steps);
+            // Other gaps are tolerated, because a wrapper that the list lacks is fetched on its own below.
             if matches!(listed.completeness, Completeness::NoResponse { .. }) {
                 return Err(listed.completeness);
             }
@@ -210,6 +213,9 @@ impl LookupRunner<'_> {
     }
 
     /// Reads the next pages of one list of refunds or disputes.
+    ///
+    /// An optional list that cannot be limited to the period is returned as refused, without a cursor. Any other list
+    /// is returned if it is complete or has more pages, and is an error otherwise.
     pub async fn read_changes(
         &self,
         lookup: &LookupDefinition,

@@ -1,4 +1,7 @@
 //! Decides whether one order id in several scopes stands for one order or for several.
+//!
+//! A scope is the namespace of an idempotency key, such as a tenant or a client. A row's home is the scope under which
+//! it is grouped, so rows with the same order id and the same home are of one order.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -41,8 +44,8 @@ fn owners_of<'a>(case: &SupportCase, row: &'a Payment) -> Vec<Owner<'a>> {
     all
 }
 
-/// Returns the scope that each order belongs to. A row without a scope gets its order's only scope,
-/// and one customer's order is one order even if it was paid through several scopes.
+/// Maps a row's order id and scope to its home. A scope without an entry is its own home. A row without a scope gets
+/// its order's only scope, and one customer's order is one order even if it was paid through several scopes.
 pub(super) fn resolve_order_scopes<'a>(
     case: &'a SupportCase,
     payments: &[&'a Payment],
@@ -54,6 +57,7 @@ pub(super) fn resolve_order_scopes<'a>(
     }
     let mut homes = HashMap::new();
     for (order, scopes) in scopes {
+        // `None` sorts first, so this matches rows without a scope beside exactly one scope.
         if let [None, only] = Vec::from_iter(scopes).as_slice() {
             homes.insert((order, None), *only);
         }
@@ -68,6 +72,7 @@ pub(super) fn resolve_order_scopes<'a>(
             known.insert(scope.as_str());
         }
     }
+    // A scope's home is the smallest scope with which it shares an owner. Chains of owners are not followed.
     for ((order, _), scopes) in owned {
         let first = scopes.first().copied();
         for scope in scopes {
@@ -77,7 +82,7 @@ pub(super) fn resolve_order_scopes<'a>(
                 .or_insert(first);
         }
     }
-    // Where no link joins records and payments, a record's order is that of the payments.
+    // Where no link joins records and payments, the payments have `PAYMENT_SCOPE`, and a record takes their home.
     for record in case.records.iter().flatten() {
         let Some(order) = record.order.as_ref().map(OrderId::as_str) else {
             continue;
