@@ -55,8 +55,11 @@ fn every_file_is_declared_as_a_module() {
         .flat_map(|folder| files(&root(), folder, "rs"))
     {
         let (folder, name) = file.strip_suffix(".rs").unwrap().rsplit_once('/').unwrap();
-        // Cargo.toml names these, or the fuzzer's does.
-        if matches!(name, "lib" | "main") || folder == "tests" || folder.starts_with("tests/fuzz") {
+        // Cargo finds these itself, or a Cargo.toml names them.
+        if matches!(name, "lib" | "main" | "build")
+            || folder == "tests"
+            || folder.starts_with("tests/fuzz")
+        {
             continue;
         }
         let parents = [".rs", "/lib.rs", "/main.rs"].map(|ending| format!("{folder}{ending}"));

@@ -15,7 +15,7 @@ pub async fn is_listed(store: &ServiceStore, list: &str) {
         .map(|(what, hash)| [what, " ", hash, "\n"].concat())
         .collect::<String>();
     let file = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("crates/store/src")
+        .join("crates/store/src/schema")
         .join(list);
     if std::env::var_os("UNSTUCK_BLESS").is_some() {
         std::fs::write(&file, &found).unwrap();
