@@ -24,8 +24,6 @@ use payments::evidence::Evidence;
 use payments::ids::{ApprovalId, RecordId};
 use payments::policy::OperatorContext;
 use payments::record::Record;
-use payments::recovery::{Decision, RecoveryStep};
-use payments::refusal::StepRefusal;
 use payments::time::{Instant, Now, Seconds};
 
 mod advice;

@@ -55,7 +55,8 @@ impl From<StepRefusal> for Obstacle {
 }
 
 impl RecordWithHistory {
-    /// Returns the step by which a group can end this record without a recoverer. The one that cannot charge comes first.
+    /// Returns the step by which a group can end this record without help from the team's service. The one that cannot
+    /// charge comes first.
     pub fn step_in_group(&self, context: &OperatorContext, at: Instant) -> Option<UnchargedStep> {
         let terms = &self.detail.mapping;
         if self.detail.record.provider_ref.is_some() {
@@ -140,6 +141,8 @@ impl RecordWithHistory {
     ) -> Result<(), StepRefusal> {
         let terms = &self.detail.mapping;
         if step == UnchargedStep::NotCharged {
+            // Where the service finishes everything itself, it also carries this decision out. Where [finish] writes
+            // the successes, a missing statement for failures would leave the decision lying.
             if terms.fail == ResumeExecutor::Service && terms.adopt != ResumeExecutor::Service {
                 return Err(StepRefusal::new(
                     "[finish.fail] is missing, so nothing says how a failed payment is written.",
@@ -162,6 +165,7 @@ impl RecordWithHistory {
             let advice = format!("If both purchases are wanted, plan it alone with {alone}");
             return Err(StepRefusal::new(why, advice));
         }
+        // A search that has not been made yet is no obstacle here. A plan cannot be drawn without it.
         if let OtherPurchases::SearchFailed(why) = &self.detail.rows.other_purchases {
             return Err(refuse_without_search(why));
         }
@@ -212,7 +216,8 @@ impl RecordWithHistory {
         ))
     }
 
-    /// Returns the wait after which another lookup advances the proof, or `None` if the proof is complete.
+    /// Returns the wait after which another lookup advances the proof. It is `None` if no wait would help: the proof is
+    /// complete, the step is refused, or no lookup has been made.
     pub fn wait_for_proof(
         &self,
         step: UnchargedStep,
@@ -223,17 +228,19 @@ impl RecordWithHistory {
             return None;
         };
         let facts = self.detail.rows.plan_facts.as_ref();
-        let demanded = facts.and_then(|facts| facts.absence_gap);
-        let gap = context.policy.not_found_gap;
-        let pause = gap.max(demanded.unwrap_or_default());
+        let database_gap = facts.and_then(|facts| facts.absence_gap);
+        let own_gap = context.policy.not_found_gap;
+        let gap = own_gap.max(database_gap.unwrap_or_default());
         let now = self.at.max(self.newest_provider_look_up()?.started_at);
-        if look_again > pause.after(now) {
-            return Some(ProofWait::Settling(time::time_until(look_again, now)));
+        let own_wait = time::time_until(look_again, now);
+        if look_again > gap.after(now) {
+            return Some(ProofWait::Settling(own_wait));
         }
-        // An earlier lookup has already served a part of the wait.
-        let served = gap.0.saturating_sub(time::time_until(look_again, now).0);
-        let left = pause.0 - served.saturating_sub(STORING_TIME.0);
-        Some(ProofWait::Gap(Seconds(left)))
+        // The table's wait shows how long ago the first lookup was. With gaps of 120 s here and 300 s in the database,
+        // a wait of 20 s means 100 s ago. The database counts at least 70 s of those, so 230 s are left.
+        let passed = own_gap.0.saturating_sub(own_wait.0);
+        let counted = passed.saturating_sub(STORING_TIME.0);
+        Some(ProofWait::Gap(Seconds(gap.0 - counted)))
     }
 }
 

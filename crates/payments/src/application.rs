@@ -56,7 +56,8 @@ impl RecordDetail {
         }))
     }
 
-    /// Returns the values that are not plain in the command that records `charge`, or without one in `retry_command`.
+    /// Returns the values that have a character with a meaning in a shell. They are those of the command that records
+    /// `charge`, or without a charge those of `retry_command`.
     pub fn unusual_command_values(&self, charge: Option<&ObservedCharge>) -> Vec<String> {
         let template = match (charge, &self.mapping.application) {
             (None, _) => self.mapping.uncharged.retry_command.as_ref(),
@@ -83,7 +84,8 @@ impl RecordDetail {
 }
 
 impl FinishViaAppInstruction {
-    /// Returns the instructions that make the team's application record `charge` as paid.
+    /// Returns the instructions that make the team's application record `charge` as paid. There are none if `[finish]`
+    /// writes the rows itself, or if they would need an event that the lookup has not found.
     pub fn for_recording_charge(
         detail: &RecordDetail,
         charge: &ObservedCharge,
@@ -192,11 +194,11 @@ impl FinishViaAppInstruction {
             detail,
             charge: Some(charge),
         };
-        let stores_no_ref = detail.record.provider_ref.is_none();
-        let (kind, text) = match &application.step_without_ref {
-            Some(text) if stores_no_ref => (None, Some(text)),
-            Some(_) | None => (application.event.as_ref(), application.step.as_ref()),
-        };
+        let (mut kind, mut text) = (application.event.as_ref(), application.step.as_ref());
+        // The application would ignore the event of a payment that stores no provider id, so none is named.
+        if detail.record.provider_ref.is_none() && application.step_without_ref.is_some() {
+            (kind, text) = (None, application.step_without_ref.as_ref());
+        }
         let event = kind.map(|kind| {
             let found = charge.details.event.clone();
             let found = found.filter(|event| event.kind == *kind);

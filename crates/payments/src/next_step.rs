@@ -10,7 +10,7 @@ mod of_purchase;
 use serde::{Deserialize, Serialize};
 
 use crate::balance::{Balance, State};
-use crate::record::{RecordDetail, RecordStatus};
+use crate::record::{Record, RecordDetail, RecordStatus};
 use crate::recovery::{Decision, RecoveryStep, TableRow};
 use crate::refusal::StepRefusal;
 use crate::resume::{Correction, ResumeKind, UnchargedStep};
@@ -97,30 +97,43 @@ impl NextStep {
         if check_resumable(detail, &decision.step).is_err() {
             return Self::Escalate;
         }
-        let owes_refund = balance.is_some_and(|balance| !balance.refunds_owed().is_empty());
-        let is_leased = decision.row == TableRow::Leased
-            && !matches!(detail.record.status, RecordStatus::Unrecognised(_));
-        match decision.step {
+        let step = match decision.step {
             RecoveryStep::Adopt { .. } => Self::Resume(ResumeKind::Adopt),
             RecoveryStep::FinishAsFailed { .. } => Self::Resume(ResumeKind::Fail),
             RecoveryStep::FinishAsReversed { .. } => Self::Resume(ResumeKind::Reverse),
             RecoveryStep::FinishAsNotCharged => Self::Resume(ResumeKind::NotCharged),
             RecoveryStep::LetRetry => Self::Resume(ResumeKind::LetRetry),
             RecoveryStep::Correct { correction, .. } => Self::Correct(correction),
-            _ if owes_refund => Self::Refund,
             RecoveryStep::Wait { .. } => Self::Wait,
             RecoveryStep::LookUpFirst { .. } => Self::LookUp,
-            RecoveryStep::Refuse(_) if is_leased => Self::Wait,
-            RecoveryStep::Refuse(_) if balance.is_some_and(Balance::is_refunded_charge_alone) => {
-                Self::Nothing
-            }
-            RecoveryStep::Refuse(_) => balance
-                .and_then(Self::set_by_money)
-                .unwrap_or(Self::Escalate),
+            RecoveryStep::Refuse(_) => Self::after_refusal(&detail.record, decision, balance),
             RecoveryStep::NothingToDo => balance.map_or(Self::Nothing, |balance| {
                 Self::beside_finished_payment(balance.state)
             }),
+        };
+        // A resume goes first, because it puts the rows right. Anything else can wait until the customer has
+        // their money back.
+        let owes_refund = balance.is_some_and(|balance| !balance.refunds_owed().is_empty());
+        if owes_refund && !step.is_resume() {
+            return Self::Refund;
         }
+        step
+    }
+
+    /// Returns the step of a payment for which the table has refused a resume.
+    fn after_refusal(record: &Record, decision: &Decision, balance: Option<&Balance>) -> Self {
+        // A lease ends by itself. A status that the mapping does not know stays until a person looks at it.
+        let has_known_status = !matches!(record.status, RecordStatus::Unrecognised(_));
+        if decision.row == TableRow::Leased && has_known_status {
+            return Self::Wait;
+        }
+        let Some(balance) = balance else {
+            return Self::Escalate;
+        };
+        if balance.is_refunded_charge_alone() {
+            return Self::Nothing;
+        }
+        Self::set_by_money(balance).unwrap_or(Self::Escalate)
     }
 
     /// Returns the step of a payment that needs nothing itself. Another payment of its purchase may have a resume,

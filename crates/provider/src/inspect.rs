@@ -164,7 +164,7 @@ async fn read_charge_and_enclosing_objects(
             {
                 priced_by = Some(wrapper.name.clone());
             }
-            charge = charge.merge_ids_from_related_object(&found);
+            charge = charge.merge_related_object(&found);
         }
     }
     let charge = runner.add_dispute_outcome(charge, steps).await;

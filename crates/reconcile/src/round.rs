@@ -1,10 +1,9 @@
-//! One round of live reconciliation. It chooses each step and applies the step's results to the
-//! state.
+//! One round of live reconciliation. The caller asks for a [`ReconciliationStep`], carries it out and hands the result
+//! back, until no step is left or its time is up. Then it calls [`ReconciliationRound::finish`].
 //!
-//! Where the window takes more than two requests, a round lists only the newest minutes, with the new refunds and
-//! disputes. Without a usable list of those, the window is listed again every hour, or less often in a large shop. At most
-//! 1,000 periods before the window are watched. At Square and Razorpay, disputes are read once for every six pages of
-//! charges. With more than five connected accounts, one without a payment in the last hour is listed once an hour.
+//! The *window* is the recent time that every round has to cover. The *wanted period* is the window, extended back to
+//! where the last complete round ended, so that a pause leaves no gap. A round passes through the values of `Stage` in
+//! their order, and is complete once every account has been listed for the wanted period and every charge is judged.
 
 mod by_row;
 mod changes;
@@ -123,14 +122,20 @@ pub enum ReconciliationStep {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Calibration,
+    /// Reads which payment methods and accounts are in use.
     Groups,
+    /// Checks whether the paid rows of periods that were compared earlier have changed since.
     Checksums,
+    /// Lists the newest charges.
     Newest,
+    /// Lists new refunds and disputes.
     Changes,
+    /// Fetches the charges of unfinished rows.
     OpenRows,
     /// Paid payment rows are looked up one by one, because the provider has no list of charges. The rows are grouped by
     /// age, and the value is the index of the next age group.
     Paid(usize),
+    /// Lists what the wanted period still lacks.
     Older,
 }
 
@@ -158,14 +163,17 @@ pub struct ReconciliationRound<'r> {
     overlap: Seconds,
     /// Whether the window has so few charges that all of it is listed.
     lists_whole_window: bool,
+    /// The runs of earlier periods whose checksums are still to be read.
     verifications: Vec<Vec<TimeWindow>>,
     /// The lists of refunds or disputes that are still to be read, each with its account.
     change_lists: Vec<(Option<ProviderAccount>, String)>,
     /// The databases whose booked refunds are still to be read.
     refund_databases: BTreeSet<usize>,
+    /// The times that this round has listed for all accounts, so that it lists none twice.
     listed: CoveredTimeIntervals,
     /// The periods that have been listed for an account, but are not yet recorded in the shared cache of charges.
     periods: Vec<(Option<ProviderAccount>, TimeWindow)>,
+    /// The ids that this round's lists have shown. A charge that exists and is not among them shows a faulty list.
     listed_ids: ListedChargeIds,
     /// The charges that a list of this round has shown with their refunds and disputes.
     compared_ids: ListedChargeIds,
@@ -222,6 +230,7 @@ impl<'r> ReconciliationRound<'r> {
     ) -> Self {
         let window = scope.comparison_window(now);
         state.forget_coverage_after(window.to);
+        // A round lists from one overlap before this position, so a first round begins at the start of the window.
         let start = CHARGE_LISTING_OVERLAP.after(window.from);
         state.compared_to = (state.compared_to.or(state.items.compared_to)).or(Some(start));
         state.round_at = Some(now);
@@ -300,24 +309,33 @@ impl<'r> ReconciliationRound<'r> {
     /// Takes the groups of each database, or `None` for one that has not responded.
     pub fn apply_method_groups(&mut self, databases: Vec<Option<Vec<PaymentMethodGroup>>>) {
         self.refund_databases = (0..databases.len()).collect();
+        self.store_groups(databases);
+        self.choose_accounts();
+        self.since = self.state.wanted_period(self.scope, self.now).from;
+        self.stage = Stage::Checksums;
+        self.plan_verifications();
+        self.plan_listings();
+        self.plan_change_lists();
+    }
+
+    fn store_groups(&mut self, databases: Vec<Option<Vec<PaymentMethodGroup>>>) {
         let is_complete = databases.iter().all(Option::is_some);
-        let mut groups: Vec<PaymentMethodGroup> =
-            databases.into_iter().flatten().flatten().collect();
-        if !is_complete {
-            // The accounts of a database that cannot be read keep their progress.
-            let earlier = std::mem::take(&mut self.state.groups).into_iter();
-            let known: Vec<_> = groups
-                .iter()
-                .map(|one| (one.method.clone(), one.account.clone()))
-                .collect();
-            groups.extend(
-                earlier.filter(|one| !known.contains(&(one.method.clone(), one.account.clone()))),
-            );
-        }
-        self.state.groups = groups;
+        let groups = databases.into_iter().flatten().flatten().collect();
+        let mut earlier = std::mem::replace(&mut self.state.groups, groups);
         if is_complete {
             self.state.forget_reopened_days(self.scope, self.now);
+            return;
         }
+        // The accounts of a database that cannot be read keep their progress.
+        earlier.retain(|old| {
+            !(self.state.groups.iter())
+                .any(|new| new.method == old.method && new.account == old.account)
+        });
+        self.state.groups.extend(earlier);
+    }
+
+    /// Forgets the connected accounts that are no longer in use, and leaves the quiet ones out of this round.
+    fn choose_accounts(&mut self) {
         let in_use: BTreeSet<&str> = (self.state.groups.iter())
             .map(|group| crate::accounts::account_name(group.account.as_ref()))
             .collect();
@@ -325,15 +343,15 @@ impl<'r> ReconciliationRound<'r> {
         let (state, scope, now) = (&*self.state, self.scope, self.now);
         (self.resting, self.accounts) = (state.accounts_to_list(scope).into_iter())
             .partition(|account| state.is_resting(account.as_ref(), scope, now));
-        self.since = state.wanted_period(scope, now).from;
-        self.stage = Stage::Checksums;
-        let earliest = RECONCILIATION_START_TOLERANCE.after(scope.every.before(now));
-        if (state.rows_verified_at).is_none_or(|at| at <= earliest || at > now) {
+    }
+
+    /// Has the checksums read once in each interval, however many rounds it takes to catch up.
+    fn plan_verifications(&mut self) {
+        let earliest = RECONCILIATION_START_TOLERANCE.after(self.scope.every.before(self.now));
+        if (self.state.rows_verified_at).is_none_or(|at| at <= earliest || at > self.now) {
             self.verifications = self.state.periods.next_verifications();
-            self.state.rows_verified_at = Some(now);
+            self.state.rows_verified_at = Some(self.now);
         }
-        self.plan_listings();
-        self.plan_change_lists();
     }
 
     /// Takes each database's checksums of a run of periods.
@@ -372,14 +390,19 @@ impl<'r> ReconciliationRound<'r> {
             .listed
             .newest_interval()
             .filter(|listed| listed.to == self.comparison_window().to);
-        let since = match self.scope.capabilities.list {
+        let listed_since = match self.scope.capabilities.list {
             Some(_) => listed.map(|listed| listed.from),
             // The lookup of a row returns its charges of any time.
             None => Some(Instant::MIN_UTC),
         };
         (self.needs_judging, self.unjudged_reads) = (false, 0);
-        self.state
-            .compare_charges_after_listing(self.scope, databases, now, self.since, since)
+        self.state.compare_charges_after_listing(
+            self.scope,
+            databases,
+            now,
+            self.since,
+            listed_since,
+        )
     }
 
     fn is_complete(&self) -> bool {
@@ -401,7 +424,9 @@ impl<'r> ReconciliationRound<'r> {
             && state.changed.is_empty()
     }
 
-    /// Moves the positions from which the next round continues.
+    /// Moves the positions from which the next round continues. The state's own moves only after a complete round. The
+    /// open items keep a copy, which outlasts a lost state. Each account has one too, so that an account that fails
+    /// does not make the others start again.
     fn advance_positions(&mut self, is_complete: bool) {
         let to = self.comparison_window().to;
         if is_complete {

@@ -14,7 +14,6 @@ use payments::ids::{OrderId, RecordId};
 use payments::names::PaymentDisplayInfo;
 use payments::next_step::NextStep;
 use payments::record::Record;
-use payments::time::Now;
 
 /// Identifies the payments that one line of the Overview screen counts.
 #[derive(Debug, Clone, PartialEq, Eq)]

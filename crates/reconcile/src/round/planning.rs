@@ -1,4 +1,9 @@
 //! Chooses the next step of a round at a provider that lists its charges by time.
+//!
+//! Where the window takes more than two requests, a round lists only the newest minutes, with the new refunds and
+//! disputes. Without a usable list of those, the window is listed again every hour, or less often in a large shop. At most
+//! 1,000 periods before the window are watched. At Square and Razorpay, disputes are read once for every six pages of
+//! charges. With more than five connected accounts, one without a payment in the last hour is listed once an hour.
 
 use chrono::TimeDelta;
 

@@ -10,7 +10,6 @@ use crate::ui::widgets::table::Column;
 use crate::ui::{Span, StyleRole};
 use crate::{decision, retry_text};
 use guard::payment_state::PaymentState;
-use monitor::incident::NextSteps as _;
 use payments::ids::RecordId;
 use payments::next_step::NextStep;
 use payments::record::Record;

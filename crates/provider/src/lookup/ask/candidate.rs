@@ -42,7 +42,7 @@ impl LookupRunner<'_> {
             for object in &adapter.objects {
                 if let Ok(Some(wrapper)) = self.fetch_wrapper(&charge, object, steps).boxed().await
                 {
-                    charge = charge.merge_ids_from_related_object(&wrapper);
+                    charge = charge.merge_related_object(&wrapper);
                 }
             }
         }
@@ -91,7 +91,7 @@ impl LookupRunner<'_> {
                 wrapper = fetched.ok().flatten();
             }
             if let Some(wrapper) = wrapper {
-                charge = charge.merge_ids_from_related_object(&wrapper);
+                charge = charge.merge_related_object(&wrapper);
             }
         }
         charge

@@ -107,7 +107,7 @@ impl LookupRunner<'_> {
                 Err(gap) => return Err(gap),
             };
             self.known.insert(id, next.clone());
-            charge = next.merge_ids_from_related_object(&charge);
+            charge = next.merge_related_object(&charge);
         }
         Ok(charge)
     }

@@ -35,14 +35,14 @@ impl LookupRunner<'_> {
             return Ok(listed);
         };
         if let Some(known) = self.known.values().find(|known| known.refs.contains(id)) {
-            return Ok(known.clone().merge_ids_from_related_object(&listed));
+            return Ok(known.clone().merge_related_object(&listed));
         }
         let is_ours = listed.has_any_id_of_payment(query);
         if !is_ours && !self.needs_full_object_for_matching(&listed, query, steps) {
             return Ok(listed);
         }
         match self.fetch_by_id(id, steps).await {
-            Ok(Some(whole)) => Ok(whole.merge_ids_from_related_object(&listed)),
+            Ok(Some(whole)) => Ok(whole.merge_related_object(&listed)),
             _ if !is_ours => Ok(listed),
             Ok(None) => Err(no_response(format!(
                 "the provider lists {id}, but does not know that id"
@@ -96,7 +96,7 @@ impl LookupRunner<'_> {
         if let Some(state) = dispute {
             whole.set_dispute_state(state);
         }
-        whole.merge_ids_from_related_object(&charge)
+        whole.merge_related_object(&charge)
     }
 
     /// Replaces each abridged refund or dispute by its full object, where that can be fetched.

@@ -203,7 +203,7 @@ impl LookupRunner<'_> {
                 None => self.fetch_wrapper(charge, object, steps).await?,
             };
             if let Some(wrapper) = wrapper {
-                *charge = charge.clone().merge_ids_from_related_object(&wrapper);
+                *charge = charge.clone().merge_related_object(&wrapper);
             }
         }
         // Later pages hold older charges, and a wrapper is older than its charge.

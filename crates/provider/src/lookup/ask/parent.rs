@@ -122,6 +122,6 @@ impl LookupRunner<'_> {
         };
         let object = self.adapter.object_kind_by_name(&charge.object);
         let json = json.with_object_member(PARENT_JSON_FIELD, parent);
-        read::parse_charge(self.adapter, object, &json).merge_ids_from_related_object(&charge)
+        read::parse_charge(self.adapter, object, &json).merge_related_object(&charge)
     }
 }

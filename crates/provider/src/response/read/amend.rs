@@ -7,8 +7,8 @@ use super::{ParsedCharge, add_missing_ids, has_pending, reclassify_if_fully_refu
 
 impl ParsedCharge {
     /// Adds what another object of the same payment knows: its provider ids, those of our ids that this charge lacks,
-    /// the subtotal, and that the payment was settled in another way.
-    pub fn merge_ids_from_related_object(mut self, other: &Self) -> Self {
+    /// the subtotal, and that the payment was settled in another way. The last changes an unpaid charge's class.
+    pub fn merge_related_object(mut self, other: &Self) -> Self {
         add_missing_ids(&mut self.refs, other.refs.iter().cloned());
         add_missing_ids(&mut self.checkouts, other.checkouts.iter().cloned());
         self.provider_key = self.provider_key.or_else(|| other.provider_key.clone());
@@ -22,6 +22,7 @@ impl ParsedCharge {
                     .extend(wrapper.map(|name| (field.clone(), name.clone())));
             }
         }
+        // The ids are kept twice: in `self`, which has them even if the rest could not be read, and in the whole charge.
         let Ok(whole) = &mut self.whole else {
             return self;
         };
@@ -51,7 +52,7 @@ impl ParsedCharge {
     /// Marks this charge as one of the payments of a hosted checkout, and copies the checkout's ids to it.
     pub fn attach_to_checkout(mut self, checkout: &Self) -> Self {
         add_missing_ids(&mut self.checkouts, checkout.own_id.clone());
-        self.merge_ids_from_related_object(checkout)
+        self.merge_related_object(checkout)
     }
 
     /// Removes the checkout's ids from this charge, so that a row which stores one of them is not matched to the

@@ -44,57 +44,96 @@ pub fn exclude_released_hold_from_refunds(
     money: &mut ChargeAmounts,
     refunds: &mut Vec<Refund>,
 ) -> HoldRelease {
-    let (UncapturedAmountPolicy::CountsAsRefunded, Some(taken), Some(back)) =
+    let (UncapturedAmountPolicy::CountsAsRefunded, Some(captured), Some(refunded)) =
         (adapter.uncaptured, money.captured, money.refunded)
     else {
         return HoldRelease::NotCounted;
     };
-    let rest = money.amount.saturating_sub(taken);
-    if rest <= 0 || back < rest {
+    // Only a refunded amount that is at least the uncaptured rest can contain it.
+    let rest = money.amount.saturating_sub(captured);
+    if rest <= 0 || refunded < rest {
         return HoldRelease::NotCounted;
     }
-    let made = || {
-        refunds
-            .iter()
-            .filter(|refund| refund.state != RefundState::Failed)
-    };
-    let listed = made().filter_map(|refund| refund.amount);
-    let is_listed = listed.fold(0, i64::saturating_add) >= back;
-    let first_at = made().map(|refund| refund.created_at).min().flatten();
-    let first = refunds.iter().position(|refund| {
-        refund.state != RefundState::Failed
-            && refund.created_at == first_at
-            && refund.amount == Some(rest)
-    });
+    let candidate = find_first_refund_of(rest, refunds);
     let in_full = object.fields.refunded_in_full.as_ref();
-    let release = if back > taken {
-        HoldRelease::Counted
-    } else if in_full.and_then(|at| json.value_at(at)) == Some(&Json::Truth(true)) {
-        HoldRelease::NotCounted
-    } else if !is_listed {
-        HoldRelease::Counted
-    } else if first.is_none() {
-        HoldRelease::NotCounted
-    } else {
-        match first_at.zip(captured_at(adapter, object, json)) {
-            Some((at, capture)) if age(capture, at) > MAX_HOLD_RELEASE_DELAY => {
-                HoldRelease::NotCounted
-            }
-            Some(_) => HoldRelease::Counted,
-            None => HoldRelease::Assumed,
-        }
-    };
-    if release != HoldRelease::NotCounted {
-        money.refunded = Some(back.saturating_sub(rest));
-        if let Some(first) = first {
-            refunds.remove(first);
-        }
+    let release = PartialCapture {
+        captured,
+        refunded,
+        is_refunded_in_full: in_full.and_then(|at| json.value_at(at)) == Some(&Json::Truth(true)),
+        listed: (refunds.iter().filter(|refund| was_made(refund)))
+            .filter_map(|refund| refund.amount)
+            .fold(0, i64::saturating_add),
+        candidate: candidate.and_then(|index| refunds.get(index)),
+        captured_at: captured_at(adapter, object, json),
+    }
+    .release();
+    if release == HoldRelease::NotCounted {
+        return release;
+    }
+    money.refunded = Some(refunded.saturating_sub(rest));
+    if let Some(index) = candidate {
+        refunds.remove(index);
     }
     release
 }
 
+/// What a response says about a charge whose refunded amount may contain its uncaptured rest.
+struct PartialCapture<'a> {
+    captured: i64,
+    refunded: i64,
+    is_refunded_in_full: bool,
+    /// The sum of the refunds that the response lists.
+    listed: i64,
+    /// The first refund, if it has exactly the amount of the rest.
+    candidate: Option<&'a Refund>,
+    captured_at: Option<Instant>,
+}
+
+impl PartialCapture<'_> {
+    fn release(&self) -> HoldRelease {
+        // No more can be refunded than was captured, so the surplus is the release.
+        if self.refunded > self.captured {
+            return HoldRelease::Counted;
+        }
+        // With the release among them, the refunds of a charge that is refunded in full would exceed the capture.
+        if self.is_refunded_in_full {
+            return HoldRelease::NotCounted;
+        }
+        // The response lacks some refunds, so they cannot show which applies. What the adapter declares holds.
+        if self.listed < self.refunded {
+            return HoldRelease::Counted;
+        }
+        // A release is made at the capture, so it would be the first refund.
+        let Some(candidate) = self.candidate else {
+            return HoldRelease::NotCounted;
+        };
+        let Some((refunded_at, captured_at)) = candidate.created_at.zip(self.captured_at) else {
+            return HoldRelease::Assumed;
+        };
+        // A later refund has the amount of the rest by chance.
+        if age(captured_at, refunded_at) > MAX_HOLD_RELEASE_DELAY {
+            return HoldRelease::NotCounted;
+        }
+        HoldRelease::Counted
+    }
+}
+
+fn was_made(refund: &Refund) -> bool {
+    refund.state != RefundState::Failed
+}
+
+/// Returns the position of the earliest refund if it has this amount. A refund without a time counts as the earliest.
+fn find_first_refund_of(amount: i64, refunds: &[Refund]) -> Option<usize> {
+    let made = refunds.iter().filter(|refund| was_made(refund));
+    let earliest = made.map(|refund| refund.created_at).min()?;
+    refunds.iter().position(|refund| {
+        was_made(refund) && refund.created_at == earliest && refund.amount == Some(amount)
+    })
+}
+
 /// Returns the time at which a charge was captured. If the charge shows no sign of a delayed capture, the time at which
-/// it was paid is used.
+/// it was paid is used. The signs are the expiry of a hold, and a parent such as a payment intent, whose capture the
+/// charge alone does not date.
 fn captured_at(adapter: &Adapter, object: &ProviderObjectKind, json: &Json) -> Option<Instant> {
     let fields = &object.fields;
     let parent = object.parent.iter().map(|parent| &parent.id);
