@@ -61,7 +61,7 @@ impl<'a> ChargeAmountReader<'a> {
 
     /// The amount of the charge, which may include a fee that the customer paid.
     fn total_amount(&self) -> Result<i64, String> {
-        // Without fees, a provider may leave out the amount that it was asked for.
+        // A provider that can pass its fee on may state only what was paid, if it has passed none on.
         let paid = match self.adapter.fees {
             CustomerFeeHandling::InCaptured => self.fields.paid.as_ref(),
             CustomerFeeHandling::Separate => None,
@@ -92,6 +92,20 @@ impl<'a> ChargeAmountReader<'a> {
             Some(Json::Truth(all)) => Ok(Some(if *all { whole } else { 0 })),
             Some(_) | None => self.read_first_present_amount(at),
         }
+    }
+
+    /// Returns what the customer paid, including any fee. It is `None` if the response says no more than the price.
+    fn captured_with_fee(&self, class: ChargeStatusClass) -> Result<Option<i64>, String> {
+        let (fields, total) = (self.fields, self.total_amount()?);
+        // `paid` also has a value while nothing is captured, so it counts only for a charge that took money.
+        if !class.has_ever_moved_money() {
+            return self.captured_or_refunded_amount(fields.captured.as_ref(), total);
+        }
+        let at = fields.captured.as_ref().or(fields.paid.as_ref());
+        if let Some(stated) = self.captured_or_refunded_amount(at, total)? {
+            return Ok(Some(stated));
+        }
+        Ok((total > self.requested_amount()?).then_some(total))
     }
 
     /// Whether the provider's fee explains why the amount that the customer paid, `taken`, is more than `price`.
@@ -128,7 +142,7 @@ pub fn read_observed_money(
     let money = ChargeAmountReader::from_response(adapter, fields, json)
         .and_then(|amounts| read_all_amounts(&amounts, class));
     match money {
-        // A checkout may have no amount until the customer pays.
+        // A checkout may have no amount until the customer pays. It took no money, so a faulty amount does no harm.
         Err(_) if object.role == ProviderObjectRole::Wrapper && !class.has_ever_moved_money() => {
             let currency = try_text_at(json, fields.currency.as_ref(), "currency")?;
             Ok(ChargeAmounts {
@@ -142,36 +156,31 @@ pub fn read_observed_money(
     }
 }
 
+/// Reads the amounts so that they can be compared with a row's price. A fee that the customer paid on top is left out:
+/// with a price of 100, a fee of 3 and a total of 103, 100 are captured. With a total of 120, all 120 are, so that the
+/// charge differs from its row and a person looks at it.
 fn read_all_amounts(
     amounts: &ChargeAmountReader<'_>,
     class: ChargeStatusClass,
 ) -> Result<ChargeAmounts, String> {
     let fields = amounts.fields;
-    let (total, amount) = (amounts.total_amount()?, amounts.requested_amount()?);
-    // `paid` also has a value while nothing is captured, so it counts only for a charge that took money.
-    let paid = if class.has_ever_moved_money() {
-        fields.paid.as_ref()
-    } else {
-        None
-    };
-    let above_price = (total > amount && class.has_ever_moved_money()).then_some(total);
-    let captured = amounts.captured_or_refunded_amount(fields.captured.as_ref().or(paid), total)?;
-    let mut captured = captured.or(above_price);
+    let (total, price) = (amounts.total_amount()?, amounts.requested_amount()?);
+    let mut captured = amounts.captured_with_fee(class)?;
     let mut refunded = amounts.captured_or_refunded_amount(fields.refunded.as_ref(), total)?;
-    if let Some(taken) = captured
-        && amounts.is_overpayment_explained_by_fee(taken, amount)?
+    if let Some(with_fee) = captured
+        && amounts.is_overpayment_explained_by_fee(with_fee, price)?
     {
-        captured = Some(amount);
-        refunded = refunded.map(|refunded| refunded.min(amount));
+        captured = Some(price);
+        refunded = refunded.map(|refunded| refunded.min(price));
     }
-    // The refunded amount may leave out the same parts as the charge's own.
+    // A provider whose amount leaves out shipping leaves it out of a full refund too, so it is added to both.
     if class == ChargeStatusClass::Reversed
         && refunded == Some(total.saturating_sub(amounts.sum_of_extra_price_components()?))
     {
         refunded = Some(total);
     }
     Ok(ChargeAmounts {
-        amount,
+        amount: price,
         captured,
         refunded,
         currency: amounts.currency.code().to_owned(),
