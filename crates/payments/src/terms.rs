@@ -19,6 +19,7 @@ pub use uncharged::{SendFence, UnchargedTerms};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MappingTerms {
+    /// The party that marks the payment as paid, with a charge that was found at the provider.
     pub adopt: ResumeExecutor,
     /// The party that marks the payment as failed, as reversed or as not charged.
     pub fail: ResumeExecutor,
@@ -90,6 +91,7 @@ pub enum ResumeExecutor {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowWritesOnResume {
+    /// Whether the resume increases the attempt counter.
     pub raises_attempt: bool,
     pub payment: PaymentRowWriteOnResume,
     pub record: IdempotencyRecordWriteOnResume,
@@ -152,9 +154,11 @@ pub enum OperatorHoldKind {
     },
 }
 
+/// The setting `PaymentsAllowedPerOrder`, combined with whether the table mapping has an order id at all.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OrderPaymentModel {
+    /// The table mapping has no order id. The balance treats this like `PaidOnce`.
     NotMapped,
     #[default]
     PaidOnce,
@@ -189,6 +193,7 @@ pub enum PaymentRowInsertTiming {
     /// therefore cannot be finished.
     #[default]
     First,
+    /// The service writes the payment row at the end or keeps none, so a record without a payment row is normal.
     LastOrNever,
 }
 
@@ -221,7 +226,7 @@ impl PaidState {
     }
 }
 
-/// Whether an order may be paid more than once.
+/// Whether an order may be paid more than once, as `order_paid` in the table mapping declares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PaymentsAllowedPerOrder {
@@ -274,11 +279,12 @@ impl MappingTerms {
         self.application.as_ref()?.resend.as_deref()
     }
 
+    /// Returns what an event does that arrives after its payment was finished.
     pub fn second_delivery(&self) -> SecondDelivery {
         if let Some(application) = &self.application {
             return application.second_delivery;
         }
-        // Row writes need either `worker_life` or `late_worker = "guarded"`.
+        // Row writes need either `worker_life` or `late_worker = "guarded"`, so here the late write is guarded.
         if self.adopt != ResumeExecutor::Service && self.worker_life.is_none() {
             return SecondDelivery::ChangesNothing;
         }

@@ -26,7 +26,8 @@ pub struct ForeignChargeId {
 }
 
 impl LiveReconciliationSettings {
-    /// Returns the other configured provider that a row's payment method names.
+    /// Returns the other configured provider whose name occurs in a row's lower-case payment method. If several names
+    /// occur, the longest wins, and if that is this comparison's own provider, the result is `None`.
     pub fn other_provider_of(&self, method: &str) -> Option<&ProviderName> {
         let named = self
             .others
@@ -41,7 +42,8 @@ impl LiveReconciliationSettings {
 
 impl ReconciliationState {
     /// Returns the charges to read before the tracked ones are judged, and forgets those that are no longer needed.
-    /// Each is read once in a round while its purchase has a finding, and otherwise whenever its own charge was.
+    /// If the tracked charge has a finding, its purchase's foreign charges are read once in each round. Otherwise they
+    /// are read again only when the tracked charge has a newer reading than they have.
     pub fn foreign_charges_to_read(
         &mut self,
         scope: &LiveReconciliationSettings,
@@ -52,6 +54,7 @@ impl ReconciliationState {
         }
         let mut needed = BTreeSet::new();
         let mut due = BTreeSet::new();
+        // `databases` must have been matched against the tracked charges in this order, as it names them by index.
         for (own, owner) in self
             .tracked
             .values()
@@ -73,6 +76,7 @@ impl ReconciliationState {
                     continue;
                 };
                 needed.insert(id);
+                // `None` is less than any time, so a charge that was never read comes first in `due`.
                 let read_at = self.foreign.get(id).map(|known| known.read_at);
                 if (read_at.is_none() || read_at < fresh_from) && !own.charge.is_known_by_id(id) {
                     let charge = ChargeId {

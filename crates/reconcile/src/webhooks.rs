@@ -1,6 +1,7 @@
 //! What Stripe has not delivered about the charges that are not recorded.
 //!
-//! "Undelivered" covers every endpoint of the account, so it raises no alarm. It only explains findings.
+//! "Undelivered" covers every endpoint of the account, so it raises no alarm. It explains findings, and shows where a
+//! late delivery may still record a charge that must not be recorded.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,6 +69,7 @@ pub struct WebhookCause<'f> {
 }
 
 impl UndeliveredWebhooks {
+    /// Whether neither the events nor the endpoint have been read, so that there is nothing to serialise.
     pub fn is_empty(&self) -> bool {
         self.read_at.is_none() && self.endpoint.is_none()
     }
@@ -183,12 +185,13 @@ impl ReconciliationState {
             });
         }
         for finding in self.findings().filter(|finding| finding.at > from) {
-            let is_settled =
+            let is_dismissed =
                 finding.record.is_none() && acknowledged.contains(&finding.acknowledgement_key());
-            if is_settled || finding.kind == FindingKind::ChargedTwice {
+            if is_dismissed || finding.kind == FindingKind::ChargedTwice {
                 charges.extend(self.tracked_charge(&finding.charge));
             }
         }
+        // The loop asks whether a finding has an operation. This asks whether any payment row stores the charge's id.
         charges.retain(|asked| asked.charge.details.stored_by.is_empty());
         charges
     }

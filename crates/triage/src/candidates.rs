@@ -18,12 +18,13 @@ pub struct PaymentSearchMatch {
     pub id: RecordId,
     pub order: Option<OrderId>,
     pub payment: Option<PaymentId>,
+    /// The field in which the search term was found.
     #[serde(rename = "why")]
     pub field: MatchedField,
     pub money: Option<Money>,
     /// The time of the payment, or of the record's creation.
     pub at: Option<Instant>,
-    /// The way in which the payment matched the search term.
+    /// How much the match says. It starts as `field.kind()`, and the rest of the customer's message may change it.
     pub matched: SearchMatchKind,
     #[serde(flatten)]
     pub names: PaymentDisplayInfo,
@@ -57,7 +58,8 @@ impl PaymentSearchMatch {
         !self.id.is_keyless_payment()
     }
 
-    /// Whether an address of the search text led to this payment, although our database has another one for it.
+    /// Whether an address of the search text led to this payment, although our database has another one for it. Our
+    /// address counts as the same if it occurs anywhere in the text.
     pub fn has_other_address_than(&self, asked: &str) -> bool {
         let own = self.names.email.as_ref();
         self.field == MatchedField::Email
@@ -78,6 +80,7 @@ impl PaymentSearchMatch {
                 != asked.trim()
         };
         match self.matched {
+            // For example, "1042" finds the row with id 1042, whose order number is "R-2077" and not "R-1042".
             SearchMatchKind::Id
                 if is_number
                     && self.names.order_code.as_ref().is_some_and(has_other_digits)
@@ -85,6 +88,7 @@ impl PaymentSearchMatch {
             {
                 Some(MatchDoubt::InternalId)
             }
+            // An address is a `Hint`, unless the amount or day in the message differs.
             SearchMatchKind::Word if self.field == MatchedField::Email => {
                 Some(MatchDoubt::OtherAmountOrDay)
             }

@@ -25,7 +25,8 @@ pub(super) struct PublishedSummaries {
     pub waiting: Vec<usize>,
     pub warning: Option<String>,
     pub storage: StorageFaults,
-    /// For each database, how far the candidates of the rules about money have been judged.
+    /// For each database, how far its candidates have been judged. A candidate is a violation of rule I1 (an order has
+    /// several paid rows) or I17 (a paid row's order is not paid), which only its charge can decide.
     pub progress: Vec<CandidateProgress>,
     /// The candidates that had been offered when these results were made.
     pub answered: Vec<Vec<RuleCandidate>>,
@@ -87,6 +88,7 @@ impl ReconciliationFeedWatcher {
             for one in &mut self.subscriptions {
                 changes.push(Box::pin(one.published.changed()));
             }
+            // Without a provider, or once a provider's task has ended, this never signals a change.
             if changes.is_empty() || select_all(changes).await.0.is_err() {
                 pending::<()>().await;
             }
@@ -120,7 +122,8 @@ impl ReconciliationFeed {
         }
     }
 
-    /// Waits until each provider has been asked for the charges of the snapshot's rule violations.
+    /// Waits until each provider has been asked for the charges of the snapshot's rule violations. An offer goes out
+    /// through `candidates`, and is done when it comes back in `answered`. This repeats until there is no new offer.
     pub(crate) async fn wait_for_rule_candidates(&self, snapshot: &Snapshot) {
         for mut one in self.subscriptions.iter().cloned() {
             while let Some(offered) = one.offer_candidates(snapshot)
@@ -165,8 +168,8 @@ impl ReconciliationFeed {
         compared.chain(self.left_out.iter().cloned()).collect()
     }
 
-    /// Adds each provider's reconciliation summary to a snapshot, and reports the mismatches as
-    /// violations of the built-in rules P1 to P7. The violations of the rules about money are
+    /// Adds each provider's reconciliation summary to a snapshot, and reports the mismatches as violations of the
+    /// built-in rules P1 to P7, which compare the provider's charges with our rows. The violations of I1 and I17 are
     /// replaced by what the balance makes of them.
     pub(crate) fn add_results_to_snapshot(
         &self,

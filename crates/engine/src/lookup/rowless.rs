@@ -74,32 +74,34 @@ impl RowlessCharge {
     }
 }
 
-/// Tells the store about the charges behind these operations, so that it can read them. A lookup corrects what was saved.
+/// Tells the store about the charges behind these operations, so that it can read them. They come from the saved state
+/// of live reconciliation, which a later lookup corrects, or else from the provider. A charge that cannot be read or
+/// matched to our rows stays unknown to the store, and no error is reported.
 pub async fn load_operations(
     store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     ids: &[RecordId],
 ) {
-    let mut unsaved: Vec<ProviderRef> = ids.iter().filter_map(RecordId::as_charge).collect();
-    unsaved.retain(|id| is_unread(store, id));
-    if unsaved.is_empty() {
+    let mut unread: Vec<ProviderRef> = ids.iter().filter_map(RecordId::as_charge).collect();
+    unread.retain(|id| is_unread(store, id));
+    if unread.is_empty() {
         return;
     }
     for account in providers {
         account.ensure_state_loaded().await;
-        for saved in unsaved.iter().filter_map(|id| account.tracked_charge(id)) {
+        for saved in unread.iter().filter_map(|id| account.tracked_charge(id)) {
             store.remember_rowless_charge(account.name(), &saved.charge);
         }
     }
     for account in providers {
-        unsaved.retain(|id| is_unread(store, id));
-        if unsaved.is_empty() {
+        unread.retain(|id| is_unread(store, id));
+        if unread.is_empty() {
             return;
         }
         // The calibration learns which fields of a charge name our orders.
         account.reuse_saved_calibration();
         calibrate_provider(store, account.provider()).await;
-        let mut charges = read_charges(account, &unsaved).await;
+        let mut charges = read_charges(account, &unread).await;
         let links = account.provider().charge_fields_holding_our_ids();
         if store
             .attribute_charges_to_rows(&mut charges, &links)
@@ -117,7 +119,7 @@ fn is_unread(store: &ServiceStore, charge: &ProviderRef) -> bool {
     store.rowless_charge(&RecordId::of_charge(charge)).is_none()
 }
 
-/// Reads charges by their ids, and leaves out those that the provider does not return.
+/// Reads charges by their ids. A charge is left out both if the provider does not know it and if the request fails.
 async fn read_charges(
     account: &ProviderAccountContext,
     ids: &[ProviderRef],

@@ -60,11 +60,12 @@ pub enum SnapshotDetailLevel {
     /// The snapshot contains the same as with `Complete`, but the consistency rules are checked against all rows
     /// instead of only recent ones.
     Audited,
-    /// The rules are checked against all rows, but their violations are not remembered for `check`.
+    /// The rules are checked against all rows. Unlike `Audited`, it does not wait for the first reads of the logs, and
+    /// does not remember the violations for `check`.
     AllViolations,
 }
 
-/// The stage that a snapshot has reached while it waits for background data sources, which it does at the depths
+/// The stage that a snapshot has reached while it waits for background data sources, which it does at the levels
 /// `Complete` and `Audited`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SnapshotStage {
@@ -83,19 +84,19 @@ pub(crate) struct BackgroundSourceWatcher {
     live: ReconciliationFeedWatcher,
     side_reads: watch::Receiver<SideReads>,
     scans: watch::Receiver<()>,
-    survey: Option<watch::Receiver<Arc<BackgroundProviderLookups>>>,
+    lookups: Option<watch::Receiver<Arc<BackgroundProviderLookups>>>,
     details: Option<watch::Receiver<Arc<ConsoleOnlySnapshotData>>>,
 }
 
 impl BackgroundSourceWatcher {
     pub async fn wait_for_change(&mut self) {
-        let survey = async { self.survey.as_mut()?.changed().await.ok() };
+        let lookups = async { self.lookups.as_mut()?.changed().await.ok() };
         let details = async { self.details.as_mut()?.changed().await.ok() };
         tokio::select! {
             () = self.live.wait_for_change() => {}
             Ok(()) = self.side_reads.changed() => {}
             Ok(()) = self.scans.changed() => {}
-            Some(()) = survey => {}
+            Some(()) = lookups => {}
             Some(()) = details => {}
         }
     }
@@ -105,7 +106,7 @@ impl BackgroundSourceWatcher {
 pub struct Observer {
     store: Arc<ServiceStore>,
     sources: ExternalDataSources,
-    survey: Option<LookupTask>,
+    lookups: Option<LookupTask>,
     details: Option<ScreenDetailsFeed>,
     open_with_findings: OpenPaymentsWithFindings,
     acknowledged: AcknowledgedViolations,
@@ -118,7 +119,7 @@ impl Observer {
         Self {
             store,
             sources,
-            survey: None,
+            lookups: None,
             details: None,
             open_with_findings: OpenPaymentsWithFindings::default(),
             acknowledged: AcknowledgedViolations::default(),
@@ -143,7 +144,7 @@ impl Observer {
         context: OperatorContext,
     ) -> Self {
         if !providers.is_empty() {
-            self.survey = Some(LookupTask::start(
+            self.lookups = Some(LookupTask::start(
                 Arc::clone(&self.store),
                 providers,
                 context,
@@ -157,7 +158,7 @@ impl Observer {
             live: self.sources.live.watch_for_updates(),
             side_reads: self.side_reads.subscribe(),
             scans: self.store.subscribe_to_scans(),
-            survey: self.survey.as_ref().map(LookupTask::subscribe_to_results),
+            lookups: self.lookups.as_ref().map(LookupTask::subscribe_to_results),
             details: self.details.as_ref().map(ScreenDetailsFeed::subscribe),
         }
     }
@@ -168,10 +169,11 @@ impl Observer {
 
     /// Takes a snapshot. If a single query fails, that part of the snapshot is marked NOT KNOWN and
     /// the call still succeeds.
-    pub async fn take_snapshot(&self, depth: SnapshotDetailLevel) -> PollResult {
-        match depth {
+    pub async fn take_snapshot(&self, level: SnapshotDetailLevel) -> PollResult {
+        match level {
             SnapshotDetailLevel::Latest => {
-                // They are taken first, because a poll knows only the periods that were queued before it.
+                // The side reads queue the periods of the remembered violations to be checked again. They are taken
+                // first, because a poll knows only the periods that were queued before it.
                 let side_reads = self.side_reads.borrow().clone();
                 let mut snapshot = self.store.poll().await?;
                 side_reads.add_to_snapshot(&mut snapshot, self.sources.violations.as_ref());
@@ -186,8 +188,8 @@ impl Observer {
                 if let Some(details) = &self.details {
                     details.add_to_snapshot(&mut snapshot);
                 }
-                if let Some(survey) = &self.survey {
-                    survey.add_to_snapshot(&mut snapshot);
+                if let Some(lookups) = &self.lookups {
+                    lookups.add_to_snapshot(&mut snapshot);
                 }
                 Ok(snapshot)
             }
@@ -275,13 +277,14 @@ impl Observer {
         let (reconciled, recalled) = reconciled?;
         let mut snapshot = self.add_background_results(reconciled);
         if let Some((memory, recalled)) = self.sources.violations.as_ref().zip(recalled) {
-            let remarks = snapshot.remarks.len();
+            let earlier = snapshot.remarks.len();
             Box::pin(memory.remember(recalled, &mut snapshot)).await;
+            // `partial_snapshot` returns an earlier copy, which also has to show what remembering has reported.
             if let Some((_, Ok(partial))) = &mut *self.lock_progress() {
                 partial.storage.is_unsaved = snapshot.storage.is_unsaved;
                 partial
                     .remarks
-                    .extend(snapshot.remarks.iter().skip(remarks).cloned());
+                    .extend(snapshot.remarks.iter().skip(earlier).cloned());
             }
         }
         Ok(snapshot)

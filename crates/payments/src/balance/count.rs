@@ -79,6 +79,7 @@ pub(super) fn count_charges(purchase: &Purchase, entries: &[Entry]) -> Count {
     let groups = group_kept_charges(purchase, entries);
     for (group, members) in &groups {
         let mut kept = count.without_verifications(members);
+        // The best charge to keep comes first. `Relation::paying` holds positions in this order, not entry indexes.
         kept.sort_by_cached_key(|entry| preference_to_keep(purchase, entry));
         let relation = if *group == Group::Order {
             relate_to_order(purchase, entries, &kept)
@@ -100,14 +101,16 @@ pub(super) fn count_charges(purchase: &Purchase, entries: &[Entry]) -> Count {
             "whether the order's paid payment still holds its money, because its charge was not read",
         ));
     }
-    // The customer did pay, although the charge that such a row stores counts for another order.
+    // A row of order B may store the charge of the same customer's order A. That charge counts for A, but the customer
+    // did pay, so B is not reported as never charged.
     if purchase.has_row_with_shared_charge() {
         count.raise_to(Charged::Once);
     }
     count
 }
 
-/// Whether money that no row records may be a second payment, because the charge of a paid row was not read.
+/// Whether money that no row records may be a second payment, because the charge of a paid row was not read. A row with
+/// a `buyer` does not count. It has one only where the order id is not proven to name a single order.
 fn may_be_paid_by_unread_row(purchase: &Purchase, entries: &[Entry]) -> bool {
     if purchase.terms.payments_per_order != PaymentsPerOrder::Once {
         return false;
@@ -232,7 +235,8 @@ impl Count {
             self.roles.insert(index, role);
         }
         match relation.charged {
-            // Each such part is compared with its own row.
+            // Parts of the order's total that have a row each are compared with those rows one by one. Without a total,
+            // the price is that of one row, so the parts are compared as a sum.
             Charged::InParts(_) if purchase.total.is_some() && has_own_row_each(kept) => {}
             Charged::InParts(_) => self.parts.push(indexes.collect()),
             Charged::Unclear(_) => self.unclear.extend(indexes),

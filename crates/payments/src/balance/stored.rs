@@ -70,6 +70,7 @@ impl Purchase {
         };
         // If it is not known who was asked about, any row may be theirs.
         if has_buyer(Relevance::Required) && has_buyer(Relevance::SameOrderId) {
+            // Only a purchase can tell whose row a charge belongs to, so a first one is built of all rows.
             let with_all = Self::with_rows(rows.clone(), read.clone(), decisions, terms);
             let buyers = with_all.buyers_concerned(&rows);
             rows.retain(|row| row.buyer().is_none_or(|buyer| buyers.contains(&buyer)));
@@ -77,7 +78,8 @@ impl Purchase {
         Self::with_rows(rows, read, decisions, terms)
     }
 
-    /// Returns the customers of the required rows, and those whose charges the reader has seen.
+    /// Returns the customers of the required rows, and those whose charges the reader has seen. `self` must have been
+    /// built of `rows`, so that an index means the same row in both.
     fn buyers_concerned(&self, rows: &[ReadRow]) -> BTreeSet<u32> {
         let owners = Owners::new(self);
         let charges = self.charges.iter();
@@ -107,8 +109,8 @@ impl Purchase {
         for row in rows.iter_mut().filter(|row| row.is_only_a_charge()) {
             row.end_with_refund(&charges);
         }
-        // Where an order is paid once, an unread payment may be a second one. `Contradiction` also stands for rows that
-        // could not be read, and makes the state of the balance unknown.
+        // `is_order_cut` means that some of the order's payments were not read. Where an order is paid once, one of
+        // them may be a second payment. `Contradiction` covers this too, and makes the state of the balance unknown.
         if is_paid_once && rows.iter().any(|row| row.books.is_order_cut) {
             let why = "The order has too many payments to read them all.";
             coverage
@@ -130,7 +132,7 @@ impl Purchase {
 }
 
 impl Row {
-    /// A charge without a row leaves nothing to finish once it is refunded.
+    /// Closes the stand-in row of a charge that has no payment row, if a full refund has left nothing to finish.
     fn end_with_refund(&mut self, charges: &[ObservedCharge]) {
         let Some(id) = &self.provider_ref else {
             return;
@@ -163,7 +165,8 @@ fn order_state(rows: &[ReadRow]) -> OrderState {
         .unwrap_or_default()
 }
 
-/// Returns the order's total. An order without a currency of its own has none if its rows are in several.
+/// Returns the order's total, in the currency of its rows. It is `None` if no row has both a total and a currency, or
+/// if the rows disagree on either.
 fn total(rows: &[Row]) -> Option<Money> {
     let mut totals = rows.iter().filter_map(|row| {
         Some(Money {

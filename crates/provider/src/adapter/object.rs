@@ -41,11 +41,13 @@ pub struct ProviderObjectKind {
     /// Maps each provider status to its class, such as succeeded or pending. Any other status is unrecognised and never
     /// final.
     pub words: BTreeMap<String, ChargeStatusClass>,
-    /// The request that lists the provider objects of this kind that refer to a given charge.
+    /// The request that finds the wrapper of this kind, such as a Checkout Session, that refers to a given charge.
     pub of_charge: Option<RelatedObjectsRequest>,
-    /// The request that lists the disputes of a provider object of this kind.
+    /// The request that lists a charge's disputes. It is sent only for a charge that is already known to be disputed.
     pub disputes: Option<RelatedObjectsRequest>,
+    /// The request for refunds or disputes that is sent for every successful charge.
     pub follow_up: Option<RefundOrDisputeLookup>,
+    /// The refunds to add up, for a provider that reports no total. They replace those of `fields.refunds`.
     pub refund_list: Option<RefundListSettings>,
     /// The ways to get the payments of a hosted checkout. The first that gives a usable response is used.
     pub payments: Vec<CheckoutPaymentsSource>,
@@ -166,7 +168,7 @@ pub enum ProviderObjectRole {
     Wrapper,
 }
 
-/// The request for a short list of provider objects that belong to one charge. Only its first page is read.
+/// The request for a short list of provider objects that belong to one charge. Further pages are ignored.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RelatedObjectsRequest {
     pub path: RequestPathTemplate,
@@ -190,6 +192,7 @@ pub struct ObjectFieldPointers {
     pub subscription: Option<JsonPointer>,
     /// The price of a checkout or an invoice before tax and discounts.
     pub subtotal: Option<JsonPointer>,
+    /// The merchant's location at which the charge was taken.
     pub location: Option<JsonPointer>,
     /// Our payment's id, as it was sent to the provider.
     pub reference: Option<JsonPointer>,
@@ -201,6 +204,7 @@ pub struct ObjectFieldPointers {
     pub status: Option<JsonPointer>,
     /// The provider's decline code.
     pub reason: Option<JsonPointer>,
+    /// The amount of the charge, whether or not it has been captured.
     pub amount: Option<JsonPointer>,
     /// The JSON pointers to parts of the price that `amount` leaves out, such as shipping.
     pub added: Vec<JsonPointer>,
@@ -209,10 +213,12 @@ pub struct ObjectFieldPointers {
     pub price: Vec<JsonPointer>,
     /// The JSON pointers to the provider's fee. The fee is the most that a customer can have paid on top of the price.
     pub fee: Vec<JsonPointer>,
+    /// The amount that was captured. It takes precedence over `paid`.
     pub captured: Option<JsonPointer>,
     /// The JSON field with the captured amount, for a provider that fills it in even while nothing is captured. It is
     /// read as the captured amount only if the charge has moved money.
     pub paid: Option<JsonPointer>,
+    /// The total of the charge's refunds.
     pub refunded: Option<JsonPointer>,
     /// The boolean that says that all of the captured amount was refunded.
     pub refunded_in_full: Option<JsonPointer>,
@@ -230,7 +236,7 @@ pub struct ObjectFieldPointers {
     pub email: Vec<JsonPointer>,
     pub paid_at: Option<JsonPointer>,
     pub hold_expires: Option<JsonPointer>,
-    /// The field with the list of the charge's refunds.
+    /// The field with the list of the charge's refunds, which are read as objects of the kind `refund`.
     pub refunds: Option<JsonPointer>,
 }
 

@@ -24,12 +24,13 @@ pub enum AttemptPeriodListing {
 pub struct LookUpReply {
     pub evidence: Evidence,
     /// The result of the provider search for all charges of the order. It is set only if a search was read to its last
-    /// page and contained every charge that is already known.
+    /// page and contained every known paid charge, except those too young to be in the search index.
     pub search: Option<OrderSearchResult>,
     /// The ids of the charges that came only from the provider's search index, whose data may be out of date.
     pub unconfirmed: Vec<ProviderRef>,
 }
 
+/// Whether the response comes from asking the search index for an id. A list by time asks for no id.
 fn is_search(response: &LookupResponse<'_>) -> bool {
     response.lookup.consistency == LookupConsistency::Search && !response.lookup.is_by_time()
 }
@@ -80,6 +81,7 @@ pub(crate) fn search_by_order(
                 || (query.order.is_some() && charge.order == query.order)
         })
         .collect();
+    // The first response that is complete and has missed nothing decides the result and its lag.
     for LookupResponse {
         lookup,
         charges,

@@ -128,7 +128,7 @@ pub(super) async fn read_data_warnings(
             role.settle_promotion_by_payment_count(made);
     }
     if matches!(role, ReplicationRole::Primary) && asking.bound.was_standby() {
-        // Inspect the database again, so that actions become available.
+        // The server was a standby when it was inspected. Inspect it again, so that actions become available.
         asking.reading.fit = SqlFitsCurrentTables::InDoubt;
     }
     fetch_and_check_server_status(shared_state, asking, |seen| {
@@ -146,6 +146,7 @@ pub(crate) async fn data_warnings_between_polls(
     asking: &mut QueryTransaction<'_>,
 ) -> Vec<String> {
     let judge = |seen: &ServerStatusRow| {
+        // The check runs on a copy, and leaves out the warning about a clock jump.
         ServerReplicationAndClockState {
             jumped: None,
             ..lock_ignoring_poison(shared_state).server.clone()
@@ -287,22 +288,22 @@ impl ServerReplicationAndClockState {
     }
 
     fn check_replication_lag(&mut self, look: &ServerStatusRow, found: &mut DataWarnings) {
-        // A change that was replayed after the last poll but made long before it shows replication
-        // lag.
+        // A standby that has replayed all it received may still receive late. That shows when a change was replayed
+        // after the last poll, but made long before it.
         let before = self.last.replace((look.now, look.replayed_at));
-        let slow = before
+        let came_late = before
             .zip(look.replayed_at)
             .is_some_and(|((polled, newest), replayed)| {
                 Some(replayed) > newest && age(replayed, polled) > MAX_REPLICA_LAG
             });
-        if look.up_to_date && !slow {
+        if look.up_to_date && !came_late {
             self.up_to_date = Some(look.now);
             return;
         }
         let next = "Connect to the primary, or find out why replication is behind.";
         // The last replayed change may be old only because nothing was written since. In that case,
         // use the time at which a poll last saw the standby up to date.
-        let Some(known) = look.replayed_at.max(self.up_to_date.filter(|_| !slow)) else {
+        let Some(known) = look.replayed_at.max(self.up_to_date.filter(|_| !came_late)) else {
             let what = "The age of this data is NOT KNOWN: this standby has not replayed any changes \
              yet.";
             return found.add(what.to_owned(), next);

@@ -12,12 +12,13 @@ use payments::time::{Seconds, age};
 /// Two orders this close together may be one purchase that was sent twice.
 const MAX_DUPLICATE_GAP: Seconds = Seconds(60);
 
-pub(super) fn judge(paid: &[&Purchase<'_>], each: PurchaseVerdict) -> PurchaseVerdict {
+/// `merged` combines the verdicts on the purchases in `paid`, each of which was charged once.
+pub(super) fn judge(paid: &[&Purchase<'_>], merged: PurchaseVerdict) -> PurchaseVerdict {
     if !are_distinct(paid) {
         let why = "There are several unrefunded charges. An order id is missing, so it is not known \
          whether they are for one purchase.";
         return PurchaseVerdict {
-            charges: each.charges,
+            charges: merged.charges,
             ..PurchaseVerdict::not_known(why.to_owned())
         };
     }
@@ -28,15 +29,17 @@ pub(super) fn judge(paid: &[&Purchase<'_>], each: PurchaseVerdict) -> PurchaseVe
     }
     let count = format!("{} purchases were paid, each once.", paid.len());
     remarks.push(Remark::lead(count));
-    remarks.extend(each.remarks);
+    remarks.extend(merged.remarks);
     PurchaseVerdict {
         verdict: DoubleChargeVerdict::TwoOrders,
         note: None,
         remarks,
-        ..each
+        ..merged
     }
 }
 
+/// Whether every purchase has its own scope, or every one its own order id, or every one its own pair of both. A scope
+/// is the namespace of a purchase's idempotency keys.
 fn are_distinct(paid: &[&Purchase<'_>]) -> bool {
     let scopes: BTreeSet<_> = paid.iter().filter_map(|paid| paid.scope).collect();
     let orders: BTreeSet<_> = paid.iter().filter_map(|paid| paid.order.as_ref()).collect();
@@ -45,11 +48,12 @@ fn are_distinct(paid: &[&Purchase<'_>]) -> bool {
         .iter()
         .filter_map(|paid| paid.order.as_ref().zip(paid.scope))
         .collect();
+    // A set is as large as `paid` only if no purchase lacks the value and no two share it.
     [scopes.len(), orders.len(), pairs.len()].contains(&paid.len())
 }
 
-/// Explains why two orders may be one purchase: they have the same amount, and are seconds apart or
-/// the first got an error.
+/// Explains why two orders may be one purchase: they have the same amount, and are seconds apart or the first got an
+/// error. Only purchases that directly follow each other in time are compared.
 fn possible_duplicate(paid: &[&Purchase<'_>]) -> Option<String> {
     let mut paid: Vec<(&Purchase<'_>, &LinkedCharge<'_>)> = paid
         .iter()
