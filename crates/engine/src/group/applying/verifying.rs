@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use futures_util::future::FutureExt as _;
 use guard::log::Outcome;
 use guard::plan::Armed;
 use guard::plan_line::PlanLine;
