@@ -1,12 +1,12 @@
 //! Makes untrusted text safe to display by escaping characters, never by removing them.
 //!
-//! This module decides what may reach a terminal cell or a plain output line. A key, a name or a
+//! This crate decides what may reach a terminal cell or a plain output line. A key, a name or a
 //! provider's answer may carry escape sequences, direction overrides or invisible characters;
 //! a person must see that they are there, because a hidden character can disguise the target of
 //! a confirmation. It does not handle widths, styles or screens; [`wide`] measures text.
 //!
 //! ```
-//! use crate::safe_text;
+//! use safetext::safe_text;
 //! assert_eq!(safe_text("ord\u{202e}1\n"), "ord<202E>1⏎");
 //! ```
 

@@ -262,7 +262,7 @@ fn a_ticket_is_not_sure_while_a_retry_waits() {
     let (_, before) = ticket.answer_after(&no_charge);
     assert_eq!(
         before.next,
-        NextStep::Resume(ResumeKind::Adopt),
+        NextStep::Resume(ResumeKind::LetRetry),
         "{:?}",
         before.because
     );

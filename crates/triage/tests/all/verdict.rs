@@ -10,6 +10,7 @@ use payments::ids::ProviderRef;
 use payments::next_step::NextStep;
 use serde::Deserialize;
 use triage::bundle::{Bundle, ChargeRow, PaymentRow};
+use triage::next::SupportNextStep;
 use triage::verdict::*;
 
 /// The answer a case is expected to have; what is absent is not asked.
@@ -20,7 +21,7 @@ struct Expect {
     cause: Option<DoubleChargeCause>,
     note: Option<ChargedOnceNote>,
     charges: Option<Vec<ProviderRef>>,
-    next: Option<NextStep>,
+    next: Option<SupportNextStep>,
     confidence: Option<Confidence>,
 }
 
@@ -66,7 +67,7 @@ fn every_case_comes_out_right() {
             expect.cause,
             expect.note,
             expect.charges.unwrap_or_else(|| is.charges.clone()),
-            expect.next.unwrap_or(is.next),
+            expect.next.unwrap_or(is.next.into()),
             expect.confidence.unwrap_or(is.confidence),
         );
         let came = (
@@ -74,7 +75,7 @@ fn every_case_comes_out_right() {
             is.cause,
             is.note,
             is.charges.clone(),
-            is.next,
+            SupportNextStep::from(is.next),
             is.confidence,
         );
         if asked != came {
