@@ -69,7 +69,7 @@ fn hmac_sha256_hex(secret: &str, at: i64, body: &[u8]) -> String {
     let mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).into_iter();
     mac.map(|mac| {
         hex::encode(
-            &mac.chain_update(format!("{at}."))
+            mac.chain_update(format!("{at}."))
                 .chain_update(body)
                 .finalize()
                 .into_bytes(),

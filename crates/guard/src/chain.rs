@@ -136,7 +136,7 @@ impl AuditChainRow {
         }
         let before = decode_hex(self.prev_hash.as_deref()?)?;
         Some(hex::encode(
-            &Sha256::new()
+            Sha256::new()
                 .chain_update(before)
                 .chain_update(self.hashed_text())
                 .finalize(),

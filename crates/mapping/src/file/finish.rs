@@ -77,7 +77,6 @@ pub(super) fn parse_finish_config_section(
             Some(true) => SendFence::Declared,
             Some(false) | None => SendFence::Undeclared,
         },
-        ..UnchargedTerms::default()
     };
     let mut application = parse_mark_paid_settings(&mut section, timeout);
     // A guarded last write ends the warning about a late webhook. It is not enough for sending one.

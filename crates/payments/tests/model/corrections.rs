@@ -10,7 +10,7 @@ use payments::record::{
     FinalPaymentFacts, OrderRowState, OrderStatusCategory, RecordDetail, RecordStatus,
     SiblingPayment,
 };
-use payments::recovery::{Decision, RecoveryStep};
+use payments::recovery::{Case, Decision, RecoveryStep};
 use payments::resume::Correction;
 use payments::samples::{
     charge_matching_order_only, charge_of_sample_payment, paid_sibling_payment,

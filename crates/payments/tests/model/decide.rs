@@ -10,7 +10,8 @@ use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderGuarantees};
 use payments::record::{self, RecordDetail, RecordStatus, RecoveryPoint};
-use payments::recovery::RecoveryStep;
+use payments::recovery::{Case, RecoveryStep};
+use payments::resume::NamedStep;
 use payments::terms::{MappingTerms, OperatorHoldKind, ResumeExecutor};
 use payments::time::{Instant, Seconds};
 
@@ -118,10 +119,11 @@ impl Table {
                                         others,
                                     };
                                     assert_eq!(index(situation), answers.len());
-                                    answers.push(
-                                        ask(&detail(fence, situation), &stored(situation)),
+                                    answers.push(ask(
+                                        &detail(fence, situation),
+                                        &stored(situation),
                                         None,
-                                    );
+                                    ));
                                 }
                             }
                         }
@@ -251,7 +253,8 @@ pub fn detail(fence: Fence, s: Situation) -> RecordDetail {
     let has_attempt = fence == Fence::Attempt;
     let knows_ref = matches!(s.point, Point::Charged | Point::Succeeded);
     RecordDetail {
-        terms: operation_terms(fence, until),
+        mapping: operation_terms(fence, until),
+        rows: record::RowFacts::default(),
         record: record::Record {
             id: RecordId::new("shop-eu", "7Q4K-91ab"),
             order: Some(OrderId::new("ord_88213")),

@@ -7,7 +7,7 @@ use payments::evidence::ChargeStatusClass;
 use payments::ids::Version;
 use payments::payment::PaymentStatus;
 use payments::record::{OrderRowState, OrderStatusCategory, ResumeEffectOnOrder, SiblingPayment};
-use payments::recovery::RecoveryStep;
+use payments::recovery::{Case, RecoveryStep};
 use payments::samples::{
     charge_of_sample_payment, paid_sibling_payment, sample_lookup_with_charges, sample_now,
     sample_operator_context, sample_provider_guarantees, seconds_before_sample_now,

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use payments::evidence::{AbsenceCertainty, LookupOutcome};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordDetail, SiblingPayment};
-use payments::resume::UnchargedStep;
+use payments::resume::{NamedStep, UnchargedStep};
 use payments::samples::charge_matching_order_only;
 use payments::terms::{FinishCommandTemplate, UnchargedTerms};
 use payments::time::Seconds;
