@@ -12,6 +12,7 @@ use console::update;
 use engine::clock;
 use payments::ids::RecordId;
 use serde_json::{Value, json};
+use triage::next::SupportNextStep;
 use unstuck::cli::args::CommonArgs;
 
 use crate::support::command;
@@ -255,7 +256,8 @@ async fn on_screen(console: &mut Console, settings: &Settings, place: ConsolePag
         wished.extend(update(&mut model, read, clock::now()));
     }
     let is = model.screens.purchase.case_verdict().expect("an answer");
-    json!({"verdict": is.verdict, "next": is.next, "confidence": is.confidence})
+    let next = SupportNextStep::from(is.next);
+    json!({"verdict": is.verdict, "next": next, "confidence": is.confidence})
 }
 
 fn printed(place: &command::Place, words: &[&str]) -> Value {
