@@ -1,7 +1,7 @@
 //! Rehearses resumes on the payments that the service has finished itself. It only reads.
 //!
 //! The real lookup and recovery table run on a store that reads those payments as a crash would have left them
-//! ([`SimulatedCrash`]), so neither has a case for the rehearsal.
+//! (`SimulatedCrash`), so neither has a case for the rehearsal.
 
 mod crash;
 mod events;

@@ -4,7 +4,8 @@
 //! `mark_batch_sql_as_safe` and `install_script_as_sqlx_sql` below, which are the only places that
 //! tell sqlx to trust it. Every other statement is a literal.
 //!
-//! A change to a table of schema `unstuck` needs a file in `queries/install/migrations`, and a new number in [`version`].
+//! A change to a table of schema `unstuck` needs a file in `queries/install/migrations`, and a new number in
+//! [`schema::version`].
 
 use std::sync::Arc;
 

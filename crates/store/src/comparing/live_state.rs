@@ -34,7 +34,7 @@ struct ProgressToSave<'a> {
 }
 
 impl PgStore {
-    /// Returns the progress under a key, and then the items of a subject as [`Self::load_open_items`] does.
+    /// Returns the progress under a key, and the open items of a subject.
     pub async fn load_progress_and_items(
         &self,
         key: &str,
