@@ -67,9 +67,8 @@ cargo_tool() {
 # Runs `cargo test` with the given arguments, which must include `--`, and prints the time of each test.
 # It fails if no test ran, so that a filter does not silently outlive a rename.
 run_tests() {
-  # --report-time is unstable. The runner unlocks it for the test binaries only, so nothing is rebuilt.
-  local runner='target."cfg(all())".runner = "env RUSTC_BOOTSTRAP=1"'
-  cargo test --locked --config "$runner" "$@" -Z unstable-options --report-time | {
+  local runner="target.\"cfg(all())\".runner = ['$PWD/.ci/timed']"
+  cargo test --locked --config "$runner" "$@" | {
     local line ran=0
     while IFS= read -r line; do
       printf '%s\n' "$line"
