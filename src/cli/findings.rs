@@ -79,10 +79,17 @@ impl ReconciledDatabase {
 
     /// Returns every open reconciliation finding, with the id that names it on the command line.
     fn open_findings_with_ids(&self) -> impl Iterator<Item = (String, FindingToAcknowledge)> {
-        let live = self.snapshot.live.iter().flat_map(|one| &one.findings);
-        let live = live.map(|one| (one.charge.to_string(), FindingToAcknowledge::from(one)));
+        let live = self.snapshot.live.iter().flat_map(|live| &live.findings);
+        let live = live.map(|finding| {
+            (
+                finding.charge.to_string(),
+                FindingToAcknowledge::from(finding),
+            )
+        });
         let reported = self.settlement_mismatches().iter();
-        live.chain(reported.map(|one| (one.acknowledgement_key().to_string(), one.into())))
+        live.chain(
+            reported.map(|mismatch| (mismatch.acknowledgement_key().to_string(), mismatch.into())),
+        )
     }
 
     fn has_findings(&self) -> bool {

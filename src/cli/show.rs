@@ -3,7 +3,7 @@
 
 mod text;
 
-use guard::advice::Request;
+use guard::advice::DecisionRequest;
 use payments::next_step::{NextStep, Underway};
 use payments::timeline::TimelineEntry;
 use serde_json::{Value, json};
@@ -56,7 +56,7 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
             return Err(Failure::problem_or_refusal(why));
         }
     };
-    let decision = record_facts.decide(&Request::new(
+    let decision = record_facts.decide(&DecisionRequest::new(
         &settings.safety_check_context(),
         record_facts.at,
     ));

@@ -12,7 +12,7 @@ use payments::time::Instant;
 
 /// Who asks the recovery table, for which step, and when.
 #[derive(Debug, Clone)]
-pub struct Request<'a> {
+pub struct DecisionRequest<'a> {
     pub context: &'a OperatorContext,
     /// It is the operator, unless an approver checks somebody else's plan.
     pub caller: Holder,
@@ -21,7 +21,7 @@ pub struct Request<'a> {
     pub at: Instant,
 }
 
-impl<'a> Request<'a> {
+impl<'a> DecisionRequest<'a> {
     /// The operator asks for whatever step the table chooses.
     pub fn new(context: &'a OperatorContext, at: Instant) -> Self {
         let caller = context.operator_as_lease_holder();
@@ -40,7 +40,7 @@ impl<'a> Request<'a> {
 }
 
 impl RecordWithHistory {
-    pub fn decide(&self, request: &Request<'_>) -> Decision {
+    pub fn decide(&self, request: &DecisionRequest<'_>) -> Decision {
         let reported = self.reported_charge_changes();
         self.case(request, &reported)
             .decide_in(&request.context.environment)
@@ -48,7 +48,7 @@ impl RecordWithHistory {
 
     pub(crate) fn case<'a>(
         &'a self,
-        request: &'a Request<'_>,
+        request: &'a DecisionRequest<'_>,
         reported: &'a [ReportedChargeChange],
     ) -> Case<'a> {
         Case {
@@ -67,7 +67,7 @@ impl RecordWithHistory {
 
     /// Returns this operator's next step. It is a resume only if a plan can be made for it.
     pub fn next_step(&self, context: &OperatorContext, at: Instant) -> NextStep {
-        self.step_after(&self.decide(&Request::new(context, at)))
+        self.step_after(&self.decide(&DecisionRequest::new(context, at)))
     }
 
     pub(crate) fn step_after(&self, decision: &Decision) -> NextStep {
@@ -92,6 +92,7 @@ impl RecordWithHistory {
             let reason = Reason::Table(RecoveryStep::Refuse(objection));
             return Advice { step, reason };
         }
+        // A claimed retry may be charging at this moment, so even a refund waits for its result.
         let is_leased = self.detail.record.lease.is_live(at);
         if decision.step != RecoveryStep::NothingToDo
             && newest.is_some_and(|request| request.has_next_move(is_leased))

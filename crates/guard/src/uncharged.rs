@@ -1,6 +1,6 @@
 //! Says which records without a charge a plan can end, before anybody has waited for their proof.
 
-use crate::advice::Request;
+use crate::advice::DecisionRequest;
 use crate::plan::StepRefusal;
 use crate::record_history::RecordWithHistory;
 use payments::command_line::CommandLine;
@@ -129,7 +129,7 @@ impl RecordWithHistory {
         context: &OperatorContext,
         at: Instant,
     ) -> Decision {
-        let request = Request::new(context, at).naming(Some(NamedStep::Uncharged(step)));
+        let request = DecisionRequest::new(context, at).naming(Some(NamedStep::Uncharged(step)));
         self.case(&request, &[]).decide_once_proven()
     }
 
@@ -223,7 +223,8 @@ impl RecordWithHistory {
         step: UnchargedStep,
         context: &OperatorContext,
     ) -> Option<ProofWait> {
-        let request = Request::new(context, self.at).naming(Some(NamedStep::Uncharged(step)));
+        let request =
+            DecisionRequest::new(context, self.at).naming(Some(NamedStep::Uncharged(step)));
         let RecoveryStep::Wait { look_again, .. } = self.decide(&request).step else {
             return None;
         };

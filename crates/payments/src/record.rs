@@ -220,12 +220,14 @@ impl RecordDetail {
     /// Like [`Self::latest_possible_charge_request_time`], for a payment that the provider has declined. An open record
     /// without a lease turns retries away, so only its own worker can send, and `worker_life` says for how long.
     pub fn latest_request_after_decline(&self, policy: &Policy) -> Option<Instant> {
-        self.latest_possible_charge_request_time(policy)
-            .or_else(|| {
-                let is_guarded = self.rows.is_record_open && self.provider_key.is_some();
-                let life = self.mapping.worker_life.filter(|_| is_guarded)?;
-                Some(life.after(self.record.changed_at))
-            })
+        if let Some(latest) = self.latest_possible_charge_request_time(policy) {
+            return Some(latest);
+        }
+        let turns_retries_away = self.rows.is_record_open && self.provider_key.is_some();
+        if !turns_retries_away {
+            return None;
+        }
+        Some(self.mapping.worker_life?.after(self.record.changed_at))
     }
 
     /// Returns the time at which the lease in the service's own rows ends. An operator's advisory hold does not extend

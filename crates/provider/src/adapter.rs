@@ -131,13 +131,16 @@ impl Adapter {
 
     /// Returns the adapter's lookup that lists all charges in a time period, if the provider offers one.
     pub(crate) fn charge_list_by_time(&self) -> Option<&LookupDefinition> {
-        let lists = || self.look_ups.iter().filter(|one| one.matched.is_none());
-        let marked = || lists().find(|one| one.usage == LookupSendCondition::ReconciliationToo);
-        let plain = || lists().find(|one| one.usage == LookupSendCondition::Always);
         self.reconciliation_list
             .as_ref()
-            .or_else(marked)
-            .or_else(plain)
+            .or_else(|| self.unfiltered_list(LookupSendCondition::ReconciliationToo))
+            .or_else(|| self.unfiltered_list(LookupSendCondition::Always))
+    }
+
+    fn unfiltered_list(&self, usage: LookupSendCondition) -> Option<&LookupDefinition> {
+        self.look_ups
+            .iter()
+            .find(|lookup| lookup.matched.is_none() && lookup.usage == usage)
     }
 
     /// Returns the kind of provider object with this name, or else the main kind, which represents a charge.

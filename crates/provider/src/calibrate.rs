@@ -222,10 +222,11 @@ impl HttpProvider {
         adapter: &Adapter,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> PaidRowLookupOutcome {
-        let stored = row
-            .provider_ref
-            .as_ref()
-            .filter(|_| adapter.has_lookup_by_id());
+        let stored = if adapter.has_lookup_by_id() {
+            row.provider_ref.as_ref()
+        } else {
+            None
+        };
         if let Some(id) = stored {
             let answer = self.look_up_sample_by_charge_id(row, id, steps).await;
             if answer != PaidRowLookupOutcome::Missing {

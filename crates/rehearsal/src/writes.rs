@@ -176,7 +176,7 @@ impl<'h> RecoveryStepRehearsal<'h> {
             .operations_with_outcome(self.step.resulting_payment_outcome());
         if operations
             .next()
-            .is_some_and(|one| one.detail.mapping.application.is_none())
+            .is_some_and(|operation| operation.detail.mapping.application.is_none())
         {
             self.add_inconclusive_note(
                 "what a resume would write, because that step is not turned on",

@@ -2,7 +2,7 @@
 
 use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
-use guard::advice::Request;
+use guard::advice::DecisionRequest;
 use guard::approval::ApprovalRequirement;
 use guard::plan::plan_requested_action;
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
@@ -91,7 +91,7 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     facts.evidence = vec![evidence];
     let context = context();
     assert!(
-        matches!(facts.decide(&Request::new(&context, facts.at)).step, RecoveryStep::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
+        matches!(facts.decide(&DecisionRequest::new(&context, facts.at)).step, RecoveryStep::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
     );
     let plan =
         plan_requested_action(RequestedAction::Resume, &facts, &context, Now(facts.at)).unwrap();
@@ -103,7 +103,7 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     facts.evidence = vec![other];
     assert!(
         matches!(
-            facts.decide(&Request::new(&context, facts.at)).step,
+            facts.decide(&DecisionRequest::new(&context, facts.at)).step,
             RecoveryStep::Refuse(_)
         ),
         "another provider's charge is not ours"
@@ -139,7 +139,7 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     ];
     assert!(
         matches!(
-            facts.decide(&Request::new(&context, facts.at)).step,
+            facts.decide(&DecisionRequest::new(&context, facts.at)).step,
             RecoveryStep::Refuse(_)
         ),
         "it was given back since"
@@ -200,7 +200,9 @@ async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
                 .await
                 .unwrap(),
         );
-        let step = facts.decide(&Request::new(&context(), facts.at)).step;
+        let step = facts
+            .decide(&DecisionRequest::new(&context(), facts.at))
+            .step;
         assert_eq!(
             matches!(step, RecoveryStep::Adopt { .. }),
             is_adopted,

@@ -1,7 +1,7 @@
 //! Chooses the next step of one payment. Lists, previews, menus and the page of a purchase only word it.
 
 use super::ConsoleData;
-use guard::advice::Request;
+use guard::advice::DecisionRequest;
 use guard::record_history::RecordWithHistory;
 use monitor::incident::NextSteps as _;
 use monitor::lookup_summary::PaymentLookupSummary;
@@ -78,7 +78,7 @@ impl ConsoleData {
     }
 
     fn decide(&self, history: &RecordWithHistory, now: Now) -> Decision {
-        history.decide(&Request::new(
+        history.decide(&DecisionRequest::new(
             &self.setup.context,
             self.time_for(history, now),
         ))

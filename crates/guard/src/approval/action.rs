@@ -4,7 +4,7 @@
 use std::mem::discriminant;
 
 use super::request::{ApprovalRequest, ApprovalState, ResumeRequest};
-use crate::advice::Request;
+use crate::advice::DecisionRequest;
 use crate::plan::{
     ConfirmationPhrase, GuardedCallArguments, OperatorInput, StepRefusal,
     check_mapping_and_order_unchanged, named_step, plan_resume,
@@ -122,7 +122,7 @@ fn check_approval_conditions(
     }
     let kind: Option<ResumeKind> = request.action.parse().ok();
     // The approver plans again as the operator who asked, whose hold would otherwise be in the way.
-    let as_asker = Request {
+    let as_asker = DecisionRequest {
         context,
         caller: Holder::for_operator(&request.operator),
         step: kind.and_then(|kind| named_step(kind, &plan.promises)),

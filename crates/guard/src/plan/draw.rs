@@ -7,7 +7,7 @@ use super::hold::{plan_hold, plan_release, plan_withdrawal};
 use super::resume::plan_resume;
 use super::{ConfirmationPhrase, Plan, hash_plan_parts};
 use crate::action::{GuardedChange, RequestedAction};
-use crate::advice::Request;
+use crate::advice::DecisionRequest;
 use crate::approval::request::approval_needed;
 use crate::plan_line::PlanLine;
 use crate::record_history::RecordWithHistory;
@@ -42,9 +42,10 @@ pub(crate) fn plan_action(
 ) -> Result<Plan, StepRefusal> {
     let draft = match action {
         RequestedAction::LookUp => plan_lookup(history)?,
-        RequestedAction::Resume => {
-            plan_resume(history, &Request::new(context, history.at).naming(named))?
-        }
+        RequestedAction::Resume => plan_resume(
+            history,
+            &DecisionRequest::new(context, history.at).naming(named),
+        )?,
         RequestedAction::Hold => plan_hold(history, context)?,
         RequestedAction::Release => plan_release(history)?,
         RequestedAction::Withdraw => plan_withdrawal(history)?,

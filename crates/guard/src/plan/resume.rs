@@ -3,7 +3,7 @@
 use super::Finishing;
 use super::draw::Draft;
 use crate::action::{GuardedChange, NoChargeProof, ProviderKeyLimits};
-use crate::advice::Request;
+use crate::advice::DecisionRequest;
 use crate::plan_line::{CorrectionNotice, PlanLine};
 use crate::record_history::RecordWithHistory;
 use crate::underway::{
@@ -24,7 +24,7 @@ const STORE_LOOKUP_ADVICE: &str = "Restart with --act and look the payment up ag
 
 pub(crate) fn plan_resume(
     history: &RecordWithHistory,
-    request: &Request<'_>,
+    request: &DecisionRequest<'_>,
 ) -> Result<Draft, StepRefusal> {
     check_no_unclaimed_resume_request(history)?;
     let step = history.decide(request).step;
@@ -65,7 +65,7 @@ pub(crate) fn plan_resume(
 
 struct Resume<'a> {
     history: &'a RecordWithHistory,
-    request: &'a Request<'a>,
+    request: &'a DecisionRequest<'a>,
 }
 
 #[derive(Clone, Copy)]

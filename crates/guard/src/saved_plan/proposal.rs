@@ -2,7 +2,7 @@
 
 use super::{SavedPlanStep, UnwantedRetry};
 use crate::action::RequestedAction;
-use crate::advice::Request;
+use crate::advice::DecisionRequest;
 use crate::approval::{ApprovalProgress, ApprovalRequirement};
 use crate::payment_state::PaymentState;
 use crate::plan::{Plan, PlanAssumptions, plan_action};
@@ -97,7 +97,7 @@ impl ProposedRecoveryStep {
         context: &OperatorContext,
         now: Now,
     ) -> Self {
-        let decision = record.decide(&Request::new(context, record.at).naming(named));
+        let decision = record.decide(&DecisionRequest::new(context, record.at).naming(named));
         if let Some(objection) = record.objection_to_open_request(&decision) {
             let why = objection.to_string();
             return Self::unplanned(record.detail.record, NextStep::Escalate, why);
@@ -152,7 +152,7 @@ impl ProposedRecoveryStep {
         why: &str,
         context: &OperatorContext,
     ) -> Self {
-        let decision = record.decide(&Request::new(context, record.at));
+        let decision = record.decide(&DecisionRequest::new(context, record.at));
         let (step, why) = if decision.step == RecoveryStep::NothingToDo {
             (NextStep::Nothing, format!("The record is done. {why}"))
         } else if let RecoveryStep::Refuse(refused) = decision.step

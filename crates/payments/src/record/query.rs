@@ -27,7 +27,7 @@ impl ProviderLookUpQuery {
                 to: last,
             }),
             account: None,
-            has_paid_sibling: siblings.any(|one| one.status == PaymentStatus::Succeeded),
+            has_paid_sibling: siblings.any(|payment| payment.status == PaymentStatus::Succeeded),
             operator,
         }
     }
@@ -37,10 +37,10 @@ impl ProviderLookUpQuery {
     #[must_use]
     pub fn extend_window_to_last_attempt(mut self, detail: &RecordDetail, policy: &Policy) -> Self {
         let record = &detail.record;
-        let declared = policy
-            .last_send_after
-            .filter(|_| record.lease.until.is_none());
-        let declared = declared.map(|after| after.after(record.created_at));
+        let declared = match (record.lease.until, policy.last_send_after) {
+            (None, Some(period)) => Some(period.after(record.created_at)),
+            _ => None,
+        };
         let last = declared.max(detail.latest_possible_charge_request_time(policy));
         if let (Some(window), Some(last)) = (&mut self.window, last) {
             window.to = window.to.max(last);

@@ -66,7 +66,9 @@ impl ParsedChargePage {
                     .with_object_member(PARENT_JSON_FIELD, entry.clone()));
             }
         }
-        if let Some(window) = window.filter(|_| lookup.sorting != ChargeListTimeFilter::Filtered) {
+        if let Some(window) = window
+            && lookup.sorting != ChargeListTimeFilter::Filtered
+        {
             page.retain_charges_in_period(window, lookup.sorting)?;
         }
         Ok(page)

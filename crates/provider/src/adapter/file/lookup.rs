@@ -175,7 +175,9 @@ pub fn parse_lookup(
             .map(|section| headers::parse_headers(section, secret_header))
             .unwrap_or_default(),
     };
-    if let Some(optional) = optional.filter(|_| !is_allowed_to_be_optional(&lookup, purpose)) {
+    if let Some(optional) = optional
+        && !is_allowed_to_be_optional(&lookup, purpose)
+    {
         section.report_error(
             &optional.span(),
             "only a lookup of another `object`, or a list by \"key\" or \"order\" with \

@@ -303,7 +303,8 @@ impl ServerReplicationAndClockState {
         let next = "Connect to the primary, or find out why replication is behind.";
         // The last replayed change may be old only because nothing was written since. In that case,
         // use the time at which a poll last saw the standby up to date.
-        let Some(known) = look.replayed_at.max(self.up_to_date.filter(|_| !came_late)) else {
+        let seen_up_to_date = if came_late { None } else { self.up_to_date };
+        let Some(known) = look.replayed_at.max(seen_up_to_date) else {
             let what = "The age of this data is NOT KNOWN: this standby has not replayed any changes \
              yet.";
             return found.add(what.to_owned(), next);
