@@ -34,13 +34,14 @@ pub enum Page {
     Refunds(Option<Key>),
 }
 
-const BUSY_WORDS: [&str; 9] = [
+const BUSY_WORDS: [&str; 10] = [
     "wait for the first poll",
     "wait for the next poll",
     "wait while unstuck asks",
     "wait for the plan to",
     "Writing the incident report",
     "Asking the provider",
+    "ASKING THE PROVIDER",
     "Reading the open payments",
     "loading the record",
     "The rows and their charges are read again",
