@@ -78,7 +78,15 @@ impl ConsoleData {
                 .map_or(history.at, |snapshot| snapshot.db_now);
             PaymentLookupSummary::from_newest_lookup(history, &self.setup.context, now)
         });
-        let newest = background.into_iter().chain(own).max_by_key(|one| one.at);
+        let newest = match (background, own) {
+            // A stored lookup that has become too old names no step. The background's step holds if both saw the same.
+            (Some(background), Some(own))
+                if own.next == NextStep::LookUp && own.state == background.state =>
+            {
+                Some(background)
+            }
+            (background, own) => background.into_iter().chain(own).max_by_key(|one| one.at),
+        };
         newest.or_else(|| {
             self.latest_poll
                 .displayed_snapshot()?

@@ -8,9 +8,11 @@ use guard::payment_state::PaymentState;
 use monitor::lookup_summary::{BackgroundProviderLookups, PaymentLookupSummary};
 use monitor::snapshot::{ConsoleOnlySnapshotData, Signal, SignalCount, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
-use payments::evidence::LookUpCalibrationResult;
+use payments::evidence::{
+    AbsenceCertainty, ChargeStatusClass, Evidence, LookUpCalibrationResult, LookupOutcome,
+};
 use payments::finding::FindingKind;
-use payments::ids::{LogId, Operator, OrderId, ProviderName, ProviderRef};
+use payments::ids::{EvidenceId, LogId, Operator, OrderId, ProviderName, ProviderRef};
 use payments::money::{ExactOrCappedCount, MoneyAtRisk, Totals};
 use payments::names::PaymentDisplayInfo;
 use payments::next_step::NextStep;
@@ -26,7 +28,7 @@ use reconcile::{
 use crate::support::console::Console;
 use crate::support::mock_store::{MockStore, oldest};
 use crate::support::rendered::{draw, words};
-use crate::support::samples::{ago, healthy, noon, record, record_facts};
+use crate::support::samples::{ago, charge, healthy, noon, record, record_facts};
 
 fn payment(number: u64) -> Record {
     let (key, order) = (number.to_string(), format!("ord{number}"));
@@ -259,6 +261,41 @@ fn a_charged_payment_that_is_not_stuck_yet_is_not_promised_to_the_plan() {
     ] {
         assert!(lines.iter().any(|shown| shown == line), "{lines:#?}");
     }
+}
+
+#[test]
+fn a_stored_lookup_that_has_become_too_old_does_not_take_a_payment_out_of_the_plan() {
+    let mut snapshot = bad_night();
+    let background = PaymentLookupSummary {
+        at: ago(500),
+        ..looked_up(
+            1,
+            PaymentState::Charged,
+            NextStep::Resume(ResumeKind::Adopt),
+        )
+    };
+    snapshot.survey = Some(Arc::new(BackgroundProviderLookups::new(vec![background])));
+    let mut console = Console::with(snapshot, "ascii", WriteMode::On);
+    let before = checklist_of(&console);
+
+    let mut history = record_facts(&payment(1), noon());
+    history.evidence.push(Evidence {
+        id: Some(EvidenceId(31)),
+        operator: Operator::new("kim"),
+        provider: ProviderName::new("acme-psp"),
+        started_at: ago(400),
+        outcome: LookupOutcome::Found {
+            observed: vec![charge(&payment(1), ChargeStatusClass::Succeeded)],
+            unanswered: None,
+            others: AbsenceCertainty::Consistent,
+        },
+        disputed: None,
+        steps: Vec::new(),
+    });
+    console.records.insert(payment(1).id, history);
+    console.keys("<Enter><Enter>").shows("order R101");
+    console.keys("1");
+    assert_eq!(checklist_of(&console), before);
 }
 
 #[test]
