@@ -347,7 +347,8 @@ async fn a_clock_that_jumps_is_reported_and_hides_no_breach() {
     let mut options = StoreOptions::new(copy.reach(ground.database.login_options(&ground.login)));
     options.poll_within = Duration::from_secs(20);
     let store = ServiceStore::new(options);
-    assert_eq!(store.poll().await.unwrap().warnings, []);
+    // The first connection to a server that has just been promoted may be lost.
+    assert_eq!(until(&store, |_| true).await.warnings, []);
     set("+2h");
     let ahead = store.poll().await.unwrap().warnings.remove(0).what;
     assert!(
