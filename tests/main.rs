@@ -34,6 +34,7 @@ mod main {
     mod shell;
     mod signals;
     mod simulator;
+    mod statements;
     mod tenants;
     mod unindexed;
 }

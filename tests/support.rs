@@ -1,5 +1,6 @@
 //! What several integration tests share.
 
+pub mod acquirer;
 pub mod acting;
 pub mod barrier;
 pub mod closed_port;

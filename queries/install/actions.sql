@@ -328,9 +328,9 @@ LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $b
 $body$;
 
 -- Checks the approval. One is always required for an action that may lead to a charge or that fails
--- a payment without a failure from the provider, and for a correction. It is also required if a
+-- a payment without a failure from the provider, and for a correction or a statement. It is also required if a
 -- lookup is disputed, if settlement reports replaced the lookup, or if the charge names only the
--- order or has no row, and in production for large amounts.
+-- order, has no row or shows no amount, and in production for large amounts.
 -- `approval` is the request to use up. `glass` means break-glass: nobody decided, and the incident
 -- could not wait.
 CREATE OR REPLACE FUNCTION unstuck.check_approval(
@@ -354,11 +354,11 @@ BEGIN
   -- A client may see further reasons for an approval, such as a repeated order. One that it names is checked and used.
   IF NOT EXISTS (SELECT 1 FROM unstuck.approval_request v WHERE v.id = unstuck.number(o ->> 'approval'))
      AND p_action IN ('adopt', 'fail') AND (place <> 'production' OR t.amount < most) AND unstuck.any_disputed(t.scope, t.key) IS NULL
-     AND unstuck.correction(o) IS NULL AND NOT unstuck.is_from_reports(unstuck.number(o ->> 'evidence_id'))
+     AND unstuck.correction(o) IS NULL AND unstuck.statement(o) IS NULL AND NOT unstuck.is_from_reports(unstuck.number(o ->> 'evidence_id'))
      AND (t.has_payment OR t.record_state IS NOT NULL)
      AND (p_action = 'fail' OR EXISTS (
        SELECT 1 FROM unstuck.evidence v, pg_catalog.jsonb_array_elements(v.observed) AS h(one)
-       WHERE v.id = unstuck.number(o ->> 'evidence_id') AND h.one ->> 'class' = 'succeeded'
+       WHERE v.id = unstuck.number(o ->> 'evidence_id') AND h.one ->> 'class' = 'succeeded' AND NOT h.one ? 'lacks_amount'
          AND (h.one ->> 'provider_key' = t.provider_key OR h.one ->> 'reference' = t.payment_id OR t.stored_ref = ANY (unstuck.refs(h.one))))) THEN
     RETURN;
   END IF;
@@ -394,7 +394,7 @@ BEGIN
       why := pg_catalog.format('%s''s approval was valid until %s and has expired. Request approval again.', d.operator, unstuck.shown_time(unstuck.approval_valid_until(r, d)));
       RETURN;
     END IF;
-  ELSIF p_action <> 'adopt' OR unstuck.correction(o) IS NOT NULL OR coalesce(pg_catalog.btrim(o ->> 'incident'), '') = ''
+  ELSIF p_action <> 'adopt' OR unstuck.correction(o) IS NOT NULL OR unstuck.statement(o) IS NOT NULL OR coalesce(pg_catalog.btrim(o ->> 'incident'), '') = ''
       OR unstuck.any_disputed(t.scope, t.key) IS NOT NULL THEN
     why := pg_catalog.format('Request %s has not been decided yet. Wait for an approver.', r.id);
     RETURN;
@@ -433,6 +433,8 @@ DECLARE
   wanted   text := CASE p_action WHEN 'adopt' THEN 'succeeded' WHEN 'fail' THEN 'failed' WHEN 'reverse' THEN 'reversed' WHEN 'not_charged' THEN 'not charged' END;
   stored   unstuck.target := unstuck.target_of(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'payment_id');
   t        unstuck.target := unstuck.completed(o, stored);
+  tied     unstuck.target := t;
+  stated   jsonb := unstuck.statement(o);
   e        unstuck.evidence;
   ref      text;
   approval bigint;
@@ -459,22 +461,27 @@ BEGIN
     outcome := 'refused';
     why := 'The provider''s reason for the failure is missing. Look the payment up again.';
   END IF;
-  IF outcome IS NULL AND wanted = 'not charged' THEN
-    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_absence(t, o || '{"action": "not_charged"}') c;
-  ELSIF outcome IS NULL THEN
-    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_evidence(o) c;
+  IF outcome IS NULL THEN
+    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_statement(o, t, p_action) c;
   END IF;
-  SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
+  IF outcome IS NULL AND wanted <> 'not charged' THEN
+    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_evidence(o) c;
+  ELSIF outcome IS NULL AND stated IS NULL THEN
+    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_absence(t, o || '{"action": "not_charged"}') c;
+  END IF;
+  e := unstuck.lookup_of(o);
+  -- A stated charge is checked as if the rows stored its id.
+  tied.stored_ref := coalesce(t.stored_ref, stated ->> 'charge');
   IF outcome IS NULL AND e.provider IS DISTINCT FROM t.provider THEN
     outcome := 'refused';
     why := pg_catalog.format('The lookup was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
   END IF;
   IF outcome IS NULL AND wanted IN ('succeeded', 'failed') THEN
-    SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_charges(t,
+    SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_charges(tied,
       unstuck.counted_charges(o, CASE wanted WHEN 'succeeded' THEN unstuck.without_other_parts(t, e.observed) ELSE e.observed END), wanted, o) c;
   ELSIF outcome IS NULL AND wanted = 'reversed' THEN
     SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_reversed(t, unstuck.counted_charges(o, e.observed), o) c;
-  ELSIF outcome IS NULL THEN
+  ELSIF outcome IS NULL AND stated IS NULL THEN
     why := unstuck.not_charged_obstacle(o, t);
     outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
   END IF;
@@ -499,22 +506,24 @@ BEGIN
   IF approval IS NOT NULL THEN
     INSERT INTO unstuck.approval_use (request, at, break_glass, intent_id) VALUES (approval, moment, glass, unstuck.number(o ->> 'intent'));
   END IF;
-  words := CASE wanted
-    WHEN 'succeeded' THEN 'adopted charge ' || ref || ' on lookup ' || e.id::text
-    WHEN 'failed' THEN o ->> 'failure_reason'
-    WHEN 'reversed' THEN 'reversed: charge ' || ref || ' was given back' || coalesce(', payment ' || unstuck.service_paid_by(t) || ' paid the order', '')
+  words := CASE
+    WHEN stated IS NOT NULL THEN pg_catalog.format('stated by %s, not proven: %s', o ->> 'operator',
+      coalesce('charge ' || ref || ' belongs to this payment', 'the provider made no charge'))
+    WHEN wanted = 'succeeded' THEN 'adopted charge ' || ref || ' on lookup ' || e.id::text
+    WHEN wanted = 'failed' THEN o ->> 'failure_reason'
+    WHEN wanted = 'reversed' THEN 'reversed: charge ' || ref || ' was given back' || coalesce(', payment ' || unstuck.service_paid_by(t) || ' paid the order', '')
     ELSE 'not charged: lookups ' || (o ->> 'proof_id') || ' and ' || e.id::text || ' found no charge'
   END;
   -- The service may know the charge by another of its ids, which is the one that its webhooks look
   -- for.
   SELECT f.why, f.payment INTO why, payment FROM unstuck.finish(o, t, p_action, coalesce(t.provider_ref, t.stored_ref, ref), words, approval, moment, writing) f;
   outcome := 'done';
-  why := nullif(pg_catalog.concat_ws('; ', 'correction: ' || pg_catalog.replace(unstuck.correction(o), '_', ' '), why), '');
+  why := nullif(pg_catalog.concat_ws('; ', CASE WHEN stated IS NOT NULL THEN words END, 'correction: ' || pg_catalog.replace(unstuck.correction(o), '_', ' '), why), '');
   IF glass THEN
     why := pg_catalog.concat_ws('; ', pg_catalog.format('BREAK GLASS, incident %s: no approver had decided request %s', pg_catalog.btrim(o ->> 'incident'), approval), why);
   END IF;
   data := data || pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object('approval', approval, 'break_glass', CASE WHEN glass THEN o ->> 'incident' END,
-    'proof', CASE WHEN wanted = 'not charged' THEN pg_catalog.jsonb_build_array(o -> 'proof_id', o -> 'evidence_id') END));
+    'proof', CASE WHEN wanted = 'not charged' AND stated IS NULL THEN pg_catalog.jsonb_build_array(o -> 'proof_id', o -> 'evidence_id') END));
 END
 $body$;
 
@@ -633,7 +642,10 @@ BEGIN
     SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_look_up(o) c;
   END IF;
   IF outcome IS NULL THEN
-    SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
+    SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_statement(o, t, word) c;
+  END IF;
+  IF outcome IS NULL THEN
+    e := unstuck.lookup_of(o);
     SELECT r.id INTO waits FROM unstuck.approval_request r
       WHERE r.scope = t.scope AND r.key = t.key AND r.plan_hash = o ->> 'plan_hash' AND r.expires_at > moment
         AND NOT EXISTS (SELECT 1 FROM unstuck.approval_decision d WHERE d.request = r.id)
@@ -722,8 +734,10 @@ BEGIN
     SELECT n.id INTO other FROM unstuck.evidence n
       WHERE n.scope = r.scope AND n.key = r.key AND n.id > a.id AND n.outcome <> 'unreachable' AND NOT unstuck.agrees(n, a)
         AND NOT (r.action = 'adopt' AND unstuck.disputed(n.id))
+        -- An empty lookup that may have missed a charge says nothing about a statement.
+        AND NOT (unstuck.statement(r.plan) IS NOT NULL AND n.outcome = 'not_found' AND NOT n.definitive)
       ORDER BY n.id DESC LIMIT 1;
-    IF NOT unstuck.agrees(e, a) THEN
+    IF NOT unstuck.agrees(e, a) OR unstuck.checked_statement(e) -> 'statement' IS DISTINCT FROM unstuck.statement(r.plan) THEN
       outcome := 'conflict';
       why := pg_catalog.format('Your lookup (%s) and the requester''s (%s) have different results. Refuse the request, or look the payment up again.', e.id, a.id);
     ELSIF other IS NOT NULL THEN

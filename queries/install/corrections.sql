@@ -49,8 +49,8 @@ BEGIN
     RETURN;
   END IF;
   s := unstuck.service_standing(t);
-  SELECT h.one INTO charge FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.observed) AS h(one)
-    WHERE e.id = unstuck.number(o ->> 'evidence_id') AND h.one ->> 'ref' = o -> 'expect' ->> 'provider_ref'
+  SELECT h.one INTO charge FROM pg_catalog.jsonb_array_elements((unstuck.lookup_of(o)).observed) AS h(one)
+    WHERE h.one ->> 'ref' = o -> 'expect' ->> 'provider_ref'
     LIMIT 1;
   SELECT l.id INTO acknowledged FROM unstuck.action_log l, pg_catalog.unnest(unstuck.refs(charge)) AS x(ref)
     WHERE p_action = 'adopt' AND l.scope = 'finding' AND l.action = 'acknowledge' AND l.entry = 'outcome' AND l.result = 'done'

@@ -112,8 +112,8 @@ BEGIN
       unstuck.decide(o, t, p_action, p_ref, p_words, p_approval, p_at, until, 'service'), unstuck.shown_time(until));
     RETURN;
   END IF;
-  SELECT h.one INTO charge FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.observed) AS h(one)
-    WHERE e.id = unstuck.number(o ->> 'evidence_id') AND p_ref = ANY (unstuck.refs(h.one))
+  SELECT h.one INTO charge FROM pg_catalog.jsonb_array_elements((unstuck.lookup_of(o)).observed) AS h(one)
+    WHERE p_ref = ANY (unstuck.refs(h.one))
     ORDER BY h.one ->> 'class' = 'failed' LIMIT 1;
   payment := unstuck.write(o, t, step, p_at, pg_catalog.jsonb_build_object('ref', p_ref, 'order_write', p_order_write,
     -- The service replays this to its client, who needs a code. The decision keeps the words that name the evidence.

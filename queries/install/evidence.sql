@@ -212,16 +212,22 @@ AS $body$
 $body$;
 
 -- Whether two lookups have the same result. One that could not reach the provider agrees with no
--- other.
+-- other. Two that carry the same statement are compared as they read with it.
 CREATE OR REPLACE FUNCTION unstuck.agrees(a unstuck.evidence, b unstuck.evidence) RETURNS boolean
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT coalesce(CASE
+BEGIN
+  IF unstuck.checked_statement(a) -> 'statement' = unstuck.checked_statement(b) -> 'statement' THEN
+    a := unstuck.as_stated(a);
+    b := unstuck.as_stated(b);
+  END IF;
+  RETURN coalesce(CASE
     WHEN a.scope <> b.scope OR a.key <> b.key OR a.provider <> b.provider OR a.outcome <> b.outcome THEN false
     WHEN a.outcome = 'found' THEN unstuck.charges(a.observed) = unstuck.charges(b.observed)
     WHEN a.outcome = 'not_found' THEN a.definitive AND b.definitive
     ELSE false
-  END, false)
+  END, false);
+END
 $body$;
 
 -- Checks the lookup that a call names. It must exist, belong to this record, be stored by this
@@ -272,7 +278,7 @@ BEGIN
   IF outcome IS NOT NULL THEN
     RETURN;
   END IF;
-  SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
+  e := unstuck.lookup_of(o);
   IF e.outcome <> 'found' THEN
     outcome := 'refused';
     why := pg_catalog.format('Lookup %s found no charge (%s), so it is not evidence for this action.', e.id, e.outcome);
@@ -432,6 +438,11 @@ BEGIN
   IF unstuck.correction(o) IS NOT NULL AND p_action NOT IN ('adopt', 'reverse', 'ask') THEN
     outcome := 'refused';
     why := 'Only marking a payment as paid or as reversed can be a correction. Make a new plan.';
+    RETURN;
+  END IF;
+  IF unstuck.statement(o) IS NOT NULL AND p_action NOT IN ('adopt', 'not_charged', 'ask') THEN
+    outcome := 'refused';
+    why := 'A statement can only mark a payment as paid or as not charged. Make a new plan.';
     RETURN;
   END IF;
   CASE p_action

@@ -20,8 +20,7 @@ CREATE OR REPLACE FUNCTION unstuck.observed_refs(o jsonb) RETURNS text[]
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
   SELECT ARRAY(
-    SELECT pg_catalog.unnest(unstuck.refs(h.one)) FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.observed) AS h(one)
-    WHERE e.id = unstuck.number(o ->> 'evidence_id'))
+    SELECT pg_catalog.unnest(unstuck.refs(h.one)) FROM pg_catalog.jsonb_array_elements((unstuck.lookup_of(o)).observed) AS h(one))
 $body$;
 
 -- `calls` has up to 25 arguments of do_adopt, do_fail, do_reverse or do_not_charged. The rows of all are locked in the order of their

@@ -57,6 +57,18 @@ BEGIN
 END
 $body$;
 
+-- The time after which a lookup shows the charge of any attempt, if the rows allow none after p_sent. A run of retry_command is an
+-- attempt too, even if it left no trace in the rows.
+CREATE OR REPLACE FUNCTION unstuck.settled_at(o jsonb, t unstuck.target, p_sent timestamptz) RETURNS timestamptz
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+  SELECT greatest(p_sent, (
+    SELECT pg_catalog.max(d.state_at) FROM unstuck.decision d
+    WHERE d.scope = t.scope AND d.key = t.key AND d.action = 'hand_back' AND d.worker = 'your command'
+  )) + interval '1 second' * greatest(l.settle_s, coalesce(unstuck.number(o ->> 'settle_s'), 0))
+  FROM unstuck.limits l
+$body$;
+
 -- Checks the proof that nothing was charged. It takes two lookups that could not have missed a
 -- charge, far enough apart by the database's clock, and both made after the last possible attempt
 -- has settled. No lookup may ever have found a charge that counts against the `action` of the call.
@@ -83,12 +95,7 @@ BEGIN
   -- Without a lease or an attempt, only the team can say how late a charge may be sent, and only
   -- the provider key makes a late charge harmless.
   sent := coalesce(t.last_attempt, CASE WHEN t.provider_key <> '' THEN t.first_use + interval '1 second' * l.last_send_after_s END);
-  -- A run of retry_command is an attempt, even if it left no trace in the rows.
-  IF sent IS NOT NULL THEN
-    SELECT greatest(sent, pg_catalog.max(d.state_at)) INTO sent FROM unstuck.decision d
-      WHERE d.scope = t.scope AND d.key = t.key AND d.action = 'hand_back' AND d.worker = 'your command';
-  END IF;
-  settled := sent + interval '1 second' * greatest(l.settle_s, coalesce(unstuck.number(o ->> 'settle_s'), 0));
+  settled := unstuck.settled_at(o, t, sent);
   outcome := 'refused';
   IF sent IS NULL THEN
     why := 'It is not known how late the service may still send this charge, because the limit last_send_after_s is not set. Escalate it.';
@@ -105,8 +112,8 @@ BEGIN
   ELSIF unstuck.any_disputed(t.scope, t.key) IS NOT NULL THEN
     why := pg_catalog.format('Lookup %s is disputed, so it cannot be proven that nothing was charged. Escalate it.', unstuck.any_disputed(t.scope, t.key));
   ELSIF least(e.started_at, e.at) <= settled OR least(f.started_at, f.at) <= settled THEN
-    why := pg_catalog.format('A charge may have been sent as late as %s, and can still appear until %s. Look the payment up again after that.',
-      unstuck.shown_time(sent), unstuck.shown_time(settled));
+    why := pg_catalog.format('A charge may have been sent so late that it can still appear until %s. Look the payment up again after that.',
+      unstuck.shown_time(settled));
   ELSIF e.at - f.at < interval '1 second' * l.absence_gap_s THEN
     why := pg_catalog.format('Lookups %s and %s are less than %s s apart. Look the payment up again later.', f.id, e.id, l.absence_gap_s);
   ELSIF e.at - f.at > interval '1 second' * l.absence_gap_max_s THEN

@@ -11,8 +11,10 @@ mod progress;
 mod proof;
 mod results;
 mod rowless;
+mod stated;
 mod watch;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::{ArgGroup, Args};
@@ -36,13 +38,14 @@ pub(super) use page::MARK_AS_PAID_EXPLANATION;
 #[command(
     override_usage = "unstuck resume ORDER | SCOPE KEY [--order ORDER] | payment ID | --all [--watch TIME] [--json]\n       \
         unstuck resume --all --step hand_back|not_charged|resend --act [--json]\n       \
+        unstuck resume --stated FILE [--json]\n       \
         unstuck resume --apply PLAN --act --reason TEXT --ticket TICKET [--watch TIME] [--json]\n       \
         unstuck resume --approve PLAN [--act] [--json]",
     after_help = "Planning looks up payments at the provider and changes none of them. With --act it also \
      stores the lookups. Two stored lookups are needed to prove that nothing was \
      charged, and --step makes both.\n\nExit codes:\n  0  every step is planned, or was done and verified\n  1  a \
      step was refused, was skipped or is waiting\n  3  the result is not known",
-    group = ArgGroup::new("what").required(true).args(["scope", "all", "apply", "approve"])
+    group = ArgGroup::new("what").required(true).args(["scope", "all", "stated", "apply", "approve"])
 )]
 pub struct ResumeArgs {
     /// An order number, or the scope of the key, such as a tenant, user or client, or the word "payment"
@@ -52,7 +55,7 @@ pub struct ResumeArgs {
     pub key: Option<String>,
     /// The order that this record belongs to, for cases where neither your rows nor the provider's
     /// charge name an order
-    #[arg(long, value_name = "ORDER", requires = "key", conflicts_with_all = ["all", "apply", "approve"], value_parser = parse_order_id)]
+    #[arg(long, value_name = "ORDER", requires = "key", conflicts_with_all = ["all", "stated", "apply", "approve"], value_parser = parse_order_id)]
     pub order: Option<OrderId>,
     /// Look up everything that is stuck or has an unknown outcome; without --step, the plan leaves out
     /// every step that may lead to a charge
@@ -61,8 +64,12 @@ pub struct ResumeArgs {
     /// Ask for a step by name. For records without a charge, hand_back lets your service retry, which
     /// charges customers, and not_charged marks them as failed; both need --act. resend also sends
     /// webhooks that Stripe has delivered before
-    #[arg(long, value_name = "STEP", conflicts_with_all = ["apply", "approve", "watch"], value_parser = parse_step)]
+    #[arg(long, value_name = "STEP", conflicts_with_all = ["stated", "apply", "approve", "watch"], value_parser = parse_step)]
     pub step: Option<NamedStep>,
+    /// Plan from what you found in the provider's portal: a table with the columns payment and charge,
+    /// where charge is the charge's id, or "none" if the provider confirms that there is none
+    #[arg(long, value_name = "FILE")]
+    pub stated: Option<PathBuf>,
     /// Carry out a plan that you made on this machine
     #[arg(long, value_name = "PLAN", requires_all = ["reason", "ticket"])]
     pub apply: Option<PlanId>,
@@ -71,10 +78,10 @@ pub struct ResumeArgs {
     #[arg(long, value_name = "PLAN")]
     pub approve: Option<ApprovalSelector>,
     /// Your reason for the change, such as what you observed; this is stored in the audit log
-    #[arg(long, value_name = "TEXT", conflicts_with_all = ["scope", "all"])]
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["scope", "all", "stated"])]
     pub reason: Option<String>,
     /// The incident or ticket, such as INC-2291. An approval is logged under the ticket of its request
-    #[arg(long, value_name = "TICKET", conflicts_with_all = ["scope", "all"])]
+    #[arg(long, value_name = "TICKET", conflicts_with_all = ["scope", "all", "stated"])]
     pub ticket: Option<String>,
     /// Wait up to this long, such as 5m, until your application has recorded the payments
     #[arg(long, value_name = "TIME", conflicts_with = "approve", value_parser = declared::parse_duration)]

@@ -23,6 +23,7 @@ use guard::saved_plan::{
 };
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
+use payments::evidence::Statement;
 use payments::ids::RecordId;
 use payments::resume::NamedStep;
 
@@ -76,6 +77,7 @@ impl GroupTasks {
             BulkPaymentTask::Plan(_)
             | BulkPaymentTask::PlanAll(_)
             | BulkPaymentTask::PlanUncharged(_)
+            | BulkPaymentTask::PlanStated(_)
             | BulkPaymentTask::PlanOne(_) => TaskKind::Planning,
             BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_) => TaskKind::Run,
             BulkPaymentTask::Review(_) | BulkPaymentTask::Stop => return stop,
@@ -139,6 +141,9 @@ impl BulkPaymentTaskRunner {
             BulkPaymentTask::PlanAll(snapshot) => self.plan_all(&session, &snapshot).await,
             BulkPaymentTask::PlanUncharged(attempt) => self.plan_uncharged(&session, attempt).await,
             BulkPaymentTask::PlanOne(id) => Ok(self.plan_one_resume(&session, id).await),
+            BulkPaymentTask::PlanStated(statements) => {
+                Ok(self.plan_stated(&session, &statements).await)
+            }
             BulkPaymentTask::Review(subject) => load_approval_requests(&session, &subject).await,
             BulkPaymentTask::Apply(plan) => self.apply_plan(&session, &plan).await,
             BulkPaymentTask::Decide(ruling) => {
@@ -181,6 +186,22 @@ impl BulkPaymentTaskRunner {
             return BulkTaskResponse::Ended;
         }
         planned(session, planning.into_proposals(None).await)
+    }
+
+    async fn plan_stated(
+        &self,
+        session: &OperatorSession,
+        statements: &BTreeMap<RecordId, Statement>,
+    ) -> BulkTaskResponse {
+        let mut planning = PlanningJob::stated(session, statements, PLAN_STORAGE);
+        if self
+            .look_up_all(&mut planning, statements.len())
+            .await
+            .is_break()
+        {
+            return BulkTaskResponse::Ended;
+        }
+        planned(session, planning.into_stated_proposals())
     }
 
     async fn plan_all(

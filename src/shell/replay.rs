@@ -174,7 +174,9 @@ impl RecordingPlayer {
                 | Command::Row(_)
                 | Command::Ticket(_)
                 | Command::Guard(_)
-                | Command::Ask(_),
+                | Command::Ask(_)
+                | Command::StateCharge
+                | Command::StateNoCharge,
             )
             | None => {}
         }

@@ -296,6 +296,10 @@ pub(crate) fn incident_report_markdown(report: &IncidentReport) -> String {
         &mask_customer_details(&acknowledged.collect::<Vec<_>>(), &mut masks),
     );
     page.add_list(
+        "Stated by a person",
+        &mask_customer_details(&report.statements, &mut masks),
+    );
+    page.add_list(
         "Open outside the given period",
         &mask_customer_details(&report.outside, &mut masks),
     );
@@ -393,6 +397,7 @@ pub(crate) fn incident_report_json(report: &IncidentReport) -> Value {
         "customers": report.customer_count(),
         "earlier_findings": mask_customer_details(&report.outside, &mut masks),
         "problems": mask_customer_details(&report.problems, &mut masks),
+        "statements": mask_customer_details(&report.statements, &mut masks),
         "not_covered": mask_customer_details(&report.limits, &mut masks),
     })
 }

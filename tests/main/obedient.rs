@@ -1,5 +1,8 @@
 //! An operator who does only what the console says ends an incident as the commands do. The deep tier has more incidents.
 
+use serde_json::json;
+
+use crate::support::acquirer::{AcquirerService, BY_ID};
 use crate::support::example_services::example;
 use crate::support::keyed_service::{FENCED, KeyedService, Mishap, RETRIED, SENT, UNSENT};
 use crate::support::obedient::{ObedientOperator, Outside, obey_commands, service_rows};
@@ -46,4 +49,22 @@ async fn the_console_ends_an_incident_of_an_example_service() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_console_ends_an_incident_of_a_simulated_shop() {
     obey_the_console(Shop::with_incidents(0).next().unwrap()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_ends_an_incident_at_an_acquirer_that_knows_only_its_own_ids() {
+    let service = AcquirerService::start(BY_ID).await;
+    for payment in 4..=6 {
+        service.strand(payment, payment * 1000).await;
+    }
+    service.charge(4, 4000, &json!({}));
+    service.charge(6, 6000, &json!({}));
+    let portal = [("40.00", "tx_4"), ("50.00", "none"), ("60.00", "tx_6")];
+    let owner = service.connect_as_owner().await;
+    let mut operator = ObedientOperator::sit_down(&service.place, owner).with_portal(&portal);
+    operator.obey_until_closed(&service.approver).await;
+    assert_eq!(
+        service.rows().await,
+        ["4 paid tx_4", "5 failed", "6 paid tx_6"]
+    );
 }

@@ -12,6 +12,7 @@ pub mod installed;
 mod polling;
 mod report_evidence;
 mod search;
+mod statements;
 mod upgrading;
 
 // Fragments of the refusals that several of these tests expect.

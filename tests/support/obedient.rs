@@ -43,6 +43,8 @@ pub struct ObedientOperator {
     followed: HashSet<(String, Vec<String>)>,
     /// The same advice in order, for the message of a failure.
     story: Vec<String>,
+    /// What the provider's portal shows for each amount: a charge's id, or `none`.
+    portal: Vec<(&'static str, &'static str)>,
 }
 
 impl ObedientOperator {
@@ -50,13 +52,19 @@ impl ObedientOperator {
     pub fn sit_down(machine: &Place, owner: PgConnection) -> Self {
         let console = machine.in_terminal(&["--act", "--poll", "1"]);
         let mut pty = console.size(110, 50).start();
-        pty.wait_for("compared .* ago");
+        pty.wait_for("compared .* ago|state the charge|state what");
         Self {
             pty,
             owner,
             followed: HashSet::new(),
             story: Vec::new(),
+            portal: Vec::new(),
         }
+    }
+
+    pub fn with_portal(self, portal: &[(&'static str, &'static str)]) -> Self {
+        let portal = portal.to_vec();
+        Self { portal, ..self }
     }
 
     /// Obeys until the rows are those of the twin and nothing is left to press. `outside` is what other people do
@@ -162,6 +170,7 @@ impl ObedientOperator {
                 Page::Overview(_) => return,
                 Page::Busy => continue,
                 Page::Plan | Page::Approved => self.pty.press(Key::Enter),
+                Page::Statements(_) => self.state_charges(),
                 Page::Nothing => self.fail("the named key leads to nothing that can be done"),
                 Page::Reason { is_escalation } => self.give_reason(*is_escalation),
                 Page::Phrase(phrase) => self.type_phrase(phrase),
@@ -191,6 +200,27 @@ impl ObedientOperator {
                 (Page::read(&view.text()) != page).then_some(())
             });
         }
+    }
+
+    /// Types what the portal shows for each payment of the dialog.
+    fn state_charges(&mut self) {
+        for _ in 0..self.portal.len() {
+            let page = Page::read(&self.pty.screen());
+            let mut known = self.portal.iter();
+            let is_chosen =
+                |amount| matches!(&page, Page::Statements(line) if line.contains(amount));
+            let Some((_, charge)) = known.find(|(amount, _)| is_chosen(*amount)) else {
+                self.fail("the dialog asks about a payment that the portal does not show");
+            };
+            self.pty.press(Key::Ctrl('u'));
+            self.pty.type_text(charge);
+            self.pty.press(Key::Tab);
+            // The cursor stays on the last payment.
+            let _ = self.pty.wait_until(READING * 4, |view| {
+                (Page::read(&view.text()) != page).then_some(())
+            });
+        }
+        self.pty.press(Key::Enter);
     }
 
     fn give_reason(&self, is_escalation: bool) {

@@ -28,6 +28,7 @@ pub mod resume;
 pub mod review;
 mod setup_notes;
 pub mod simple_action;
+pub mod statement;
 pub mod steps;
 
 #[derive(Debug)]
@@ -43,6 +44,7 @@ pub enum Dialog {
     /// A read-only page, such as the help.
     Reader(reader::ReadOnlyPage),
     Refunds(Box<refunds::RefundDialog>),
+    Statement(statement::StatementDialog),
 }
 
 impl Dialog {
@@ -56,6 +58,7 @@ impl Dialog {
             Self::NoDelete(_) => KeyBindingScope::NoDelete,
             Self::Reader(reader) => reader.key_binding_scope(),
             Self::Refunds(_) => KeyBindingScope::Refunds,
+            Self::Statement(_) => KeyBindingScope::Statement,
         }
     }
 
@@ -64,6 +67,7 @@ impl Dialog {
         match self {
             Self::Plan(plan) => plan.steps.focused_field(),
             Self::Acknowledge(dialog) => dialog.focused_field(),
+            Self::Statement(dialog) => dialog.focused_field(),
             Self::Reader(reader) => reader.focused_search_field(),
             Self::Menu(_) | Self::NoDelete(_) | Self::Refunds(_) => None,
         }
@@ -76,12 +80,13 @@ impl Dialog {
         now: Now,
     ) -> UiRequests {
         match self {
-            Self::Menu(menu) => menu.on_command(data, command),
+            Self::Menu(menu) => menu.on_command(data, command, now),
             Self::Plan(plan) => plan.on_command(data, command, now),
             Self::Acknowledge(dialog) => dialog.on_command(data, command, now),
             Self::NoDelete(card) => card.on_command(data, command, now),
             Self::Reader(reader) => reader.handle_key_command(data, command),
             Self::Refunds(list) => list.on_command(data, command),
+            Self::Statement(dialog) => dialog.on_command(data, command, now),
         }
     }
 
@@ -93,6 +98,7 @@ impl Dialog {
             Self::NoDelete(card) => card.draw(data, canvas, area),
             Self::Reader(reader) => reader.draw(canvas, area),
             Self::Refunds(list) => list.draw(data, canvas, area),
+            Self::Statement(dialog) => dialog.draw(data, canvas, area, now),
         }
     }
 }

@@ -5,6 +5,7 @@
 //! guard's checks can create. All other effects read, look up, copy or quit, except the one that only a
 //! demo carries out.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,7 @@ use monitor::alarm::AlarmThresholds;
 use monitor::snapshot::Snapshot;
 use monitor::traffic::TrafficRequest;
 use payments::cause::DoubleChargeCause;
+use payments::evidence::Statement;
 use payments::ids::{ApprovalId, LogId, ProviderRef, RecordId};
 use payments::resume::UnchargedStep;
 use payments::time::Instant;
@@ -88,6 +90,8 @@ pub enum BulkPaymentTask {
     PlanUncharged(ProofAttempt),
     /// Look up one record and plan its resume, which may be a step that a plan for many leaves out.
     PlanOne(RecordId),
+    /// Make the plan of `unstuck resume --stated`.
+    PlanStated(BTreeMap<RecordId, Statement>),
     /// Read approval requests.
     Review(ReviewSubject),
     Apply(Box<ConfirmedPlan>),
@@ -219,6 +223,7 @@ impl Effect {
                 | BulkPaymentTask::PlanAll(_)
                 | BulkPaymentTask::PlanUncharged(_)
                 | BulkPaymentTask::PlanOne(_)
+                | BulkPaymentTask::PlanStated(_)
                 | BulkPaymentTask::Review(_)
                 | BulkPaymentTask::Stop,
             )

@@ -1,5 +1,7 @@
 //! The whole state of the console. `update` changes it and `view` draws it.
 
+use std::collections::BTreeMap;
+
 use crate::data::latest_poll::DataFreshness;
 use crate::data::team::ConsoleUserRole;
 use crate::data::{ConsoleData, ConsoleSettings};
@@ -18,6 +20,7 @@ use crate::update::panels::PanelSchedule;
 use crate::update::pending_tab::PendingTabSwitch;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
+use payments::evidence::Statement;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now};
 
@@ -73,6 +76,8 @@ pub struct Model {
     pub last_ticket: String,
     /// The reason of the last resume, which is prefilled for the next one.
     pub last_reason: String,
+    /// What the operator has stated about each payment, which is prefilled when she states it again.
+    pub last_statements: BTreeMap<RecordId, Statement>,
     /// The outcome of an action that arrived while quitting. It is printed after the terminal is restored.
     pub last_outcome: Option<(RecordId, RequestedAction, Outcome)>,
     /// The result of a bulk action that ended while quitting. It is printed after the terminal is restored.
@@ -107,6 +112,7 @@ impl Model {
             last_run: DialogRunNumber::default(),
             last_ticket: String::new(),
             last_reason: String::new(),
+            last_statements: BTreeMap::new(),
             last_outcome: None,
             last_summary: None,
             files_in_progress: 0,

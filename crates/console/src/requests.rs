@@ -1,12 +1,15 @@
 //! The requests that a screen or dialog returns. They are plain data, which `update/apply.rs`
 //! applies.
 
+use std::collections::BTreeMap;
+
 use crate::data::proof::ProofCountdown;
 use crate::effect::{Effect, ProofAttempt, RefundScope, ReviewSubject};
 use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
 use crate::notice::{Notice, NoticeTopic};
 use crate::texts::EXPORT_IN_PROGRESS_NOTICE;
 use guard::action::RequestedAction;
+use payments::evidence::Statement;
 use payments::ids::{ApprovalId, RecordId};
 use payments::time::Now;
 
@@ -51,6 +54,10 @@ pub enum DialogToOpen {
     All,
     /// The same dialog for a step that ends all records without a charge.
     Uncharged(ProofAttempt),
+    /// The form in which the operator states the charges of these payments.
+    Statement(Vec<RecordId>),
+    /// The plan for these statements.
+    Stated(BTreeMap<RecordId, Statement>),
     /// Closes the dialog, and counts down on the Overview.
     Countdown(ProofCountdown),
     /// The form that escalates these records.

@@ -63,6 +63,7 @@ pub fn add_effects(page: &mut Document, plan: &PlanSummary) {
         warnings.map(|warning| Text::toned(Tone::Caution, warning)),
     );
     page.add_note("Corrections", &plan.corrections);
+    page.add_note("Stated, not proven", &plan.effects.statements);
     if let Some(step) = &plan.application_step {
         page.add_remark(format!(
             "Each payment needs your application's step, as for {step}"
@@ -100,14 +101,18 @@ pub fn add_requested_effects(page: &mut Document, review: &ApprovalReview) {
     add_effects(page, &requested);
 }
 
-/// Returns the sentences with one step's writes and its warning.
+/// Returns the sentences with one step's statement, its writes and its warning.
 pub fn effect_sentences(step: &PlanAssumptions) -> impl Iterator<Item = String> {
     let writes = step
         .writes_text()
         .map(|writes| format!("Writes: {writes}."));
     let warning = step.warning.as_ref().map(|text| format!("Warning: {text}"));
     let values = unusual_values_sentence(&step.unusual_values);
-    [writes, warning, values].into_iter().flatten()
+    let statement = step
+        .statement
+        .as_ref()
+        .map(|text| format!("Stated: {text}"));
+    [statement, writes, warning, values].into_iter().flatten()
 }
 
 /// Returns everything that a page would warn of for this step, in one text.

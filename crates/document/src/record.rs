@@ -66,7 +66,7 @@ fn describe_lookup(lookup: &Evidence, now: Instant) -> Text {
         .disputed
         .iter()
         .map(|by| format!("; DISPUTED by {by}"));
-    Text::strong(tone, lookup.outcome.as_str())
+    Text::strong(tone, lookup.label())
         + format!(" by {}, {age} ago, {stored}", lookup.provider)
         + Text::toned(Tone::Unknown, disputed.collect::<String>())
 }

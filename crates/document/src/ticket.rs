@@ -76,7 +76,9 @@ fn add_summary(page: &mut Document, case: &SupportCase, triage: &SupportCaseVerd
             NextStep::Resume(_) | NextStep::Correct(_) => {
                 "Send the reply, and ask payments on-call to run unstuck resume."
             }
-            NextStep::Escalate => "Send the reply, and escalate it to payments on-call.",
+            NextStep::State | NextStep::Escalate => {
+                "Send the reply, and escalate it to payments on-call."
+            }
             NextStep::Wait => "Send the reply, and check again later.",
             NextStep::LookUp => "Ask the provider again, with --lookup.",
         },

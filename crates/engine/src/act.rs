@@ -4,4 +4,5 @@ pub mod executor;
 pub(crate) mod finish_command;
 pub mod resend;
 pub mod session;
+mod statement;
 pub mod worker;

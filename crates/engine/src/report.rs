@@ -126,6 +126,7 @@ pub async fn gather_incident_report(
     let missed = ended.values().filter(|finding| finding.missed_webhook);
     report.add_missed_webhooks(&missed.map(|finding| &finding.operation).collect());
     add_deploys_and_changes(session, snapshot, &mut report).await;
+    add_statements(session, snapshot, &mut report).await?;
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
         report.problems.push(warning.to_string());
     }
@@ -186,6 +187,22 @@ async fn add_work_of_operators(
             .and_then(|action| action.parse().ok());
     }
     report.work = group_operator_actions(actions);
+    Ok(())
+}
+
+/// Lists the statements on which payments of the report were finished, oldest first.
+async fn add_statements(
+    session: &OperatorSession,
+    snapshot: &Snapshot,
+    report: &mut IncidentReport,
+) -> Result<(), StoreError> {
+    let statements = session.store.applied_statements().await?;
+    let affected: BTreeSet<&RecordId> = report.payments.iter().map(|one| &one.record.id).collect();
+    let own = statements.iter().filter(|one| affected.contains(&one.id));
+    report.statements = own
+        .rev()
+        .map(|stated| snapshot.describe_statement(stated))
+        .collect();
     Ok(())
 }
 

@@ -4,6 +4,7 @@
 use payments::resume::{Correction, ResumeKind};
 use serde::{Deserialize, Serialize};
 
+use payments::evidence::Statement;
 use payments::ids::{EvidenceId, PaymentId, ProviderRef, ResumeId};
 use payments::money::Money;
 pub use payments::recovery::NoChargeProof;
@@ -128,6 +129,9 @@ pub enum GuardedChange {
         money: Money,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         correction: Option<Correction>,
+        /// The statement that ties the charge to the payment, where no id does.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        statement: Option<Statement>,
     },
     /// Mark the payment as failed, because the provider declined it.
     Fail {
@@ -153,6 +157,9 @@ pub enum GuardedChange {
         payment: Option<PaymentId>,
         money: Option<Money>,
         terms: ProviderKeyLimits,
+        /// The statement that takes the place of a proof. Both lookups of `proof` are then the one that carries it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        statement: Option<Statement>,
     },
     /// Let the service retry, which may charge with the same provider key.
     #[serde(rename = "hand_back")]
@@ -255,6 +262,7 @@ impl GuardedChange {
                 payment,
                 money,
                 terms,
+                ..
             }
             | Self::LetRetry {
                 proof,
@@ -294,12 +302,21 @@ impl GuardedChange {
         }
     }
 
+    pub fn statement(&self) -> Option<&Statement> {
+        if let Self::Adopt { statement, .. } | Self::NotCharged { statement, .. } = self {
+            statement.as_ref()
+        } else {
+            None
+        }
+    }
+
     /// Whether the change may be made without approval when no approver responds.
     pub(crate) fn allows_break_glass(&self) -> bool {
         matches!(
             self,
             Self::Adopt {
                 correction: None,
+                statement: None,
                 ..
             }
         )
@@ -307,6 +324,9 @@ impl GuardedChange {
 
     pub(crate) fn approval_rule(&self) -> ApprovalRule {
         match self {
+            _ if self.statement().is_some() => {
+                ApprovalRule::Always("This rests on a person's statement that unstuck cannot prove")
+            }
             _ if self.correction().is_some() => {
                 ApprovalRule::Always("This corrects a state on which your shop may have acted")
             }
@@ -343,6 +363,15 @@ impl GuardedChange {
     /// Returns the parts of the change that go into the plan's hash. The ids of provider lookups are left out, so that
     /// a repeated lookup with the same result gives the same plan. The format of the returned texts must never change.
     pub(crate) fn plan_hash_inputs(&self) -> Vec<String> {
+        let mut inputs = self.hash_inputs_of_step();
+        inputs.extend(
+            self.statement()
+                .map(|statement| format!("stated that {statement}")),
+        );
+        inputs
+    }
+
+    fn hash_inputs_of_step(&self) -> Vec<String> {
         let key = |terms: &ProviderKeyLimits| {
             format!(
                 "{} {} {}",
@@ -362,6 +391,7 @@ impl GuardedChange {
                 provider_ref,
                 money,
                 correction,
+                statement: _,
             }
             | Self::Reverse {
                 evidence: _,
@@ -387,6 +417,7 @@ impl GuardedChange {
                 payment,
                 money,
                 terms,
+                statement: _,
             }
             | Self::LetRetry {
                 proof: _,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::approval::request::ApprovalState;
 use payments::application::ResumeCommand;
+use payments::evidence::Statement;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, OrderId, ProviderRef, ResumeId, Version,
 };
@@ -30,6 +31,8 @@ pub enum PlanLine {
     },
     /// The result of a new provider lookup is stored in the database.
     EvidenceKept { newest: Option<EvidenceId> },
+    /// The plan rests on a person's statement.
+    Stated(Statement),
     /// The plan is a correction.
     Correction(CorrectionNotice),
     /// The idempotency record's lease is taken over, which increments its fencing token.
@@ -149,6 +152,14 @@ pub(crate) fn planned_correction(lines: &[PlanLine]) -> Option<&CorrectionNotice
     })
 }
 
+/// Returns the statement on which a plan rests.
+pub fn planned_statement(lines: &[PlanLine]) -> Option<&Statement> {
+    let [PlanLine::Stated(statement), ..] = lines else {
+        return None;
+    };
+    Some(statement)
+}
+
 /// Whether a plan runs `[finish] retry_command`.
 pub fn retries_by_command(lines: &[PlanLine]) -> bool {
     matches!(lines, [PlanLine::RetryByCommand { .. }, ..])
@@ -162,6 +173,7 @@ impl PlanLine {
                 format!("ask {provider} what happened: read only, no charge, no state change")
             }
             Self::EvidenceKept { .. } => "store the response as evidence".to_owned(),
+            Self::Stated(statement) => format!("STATED, not proven: {statement}"),
             Self::Correction(notice) => format!("CORRECTION: {}", notice.description()),
             Self::LeaseTaken { from } => {
                 format!(

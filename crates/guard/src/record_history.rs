@@ -2,13 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::approval::request::{ApprovalRequest, ResumeRequest};
+use super::approval::request::{ApprovalRequest, ApprovalState, ResumeRequest};
 use payments::answer::DatabaseQueryOutcome;
 use payments::balance::Balance;
-use payments::evidence::Evidence;
 use payments::evidence::reported::{ReportedChargeChange, apply_webhook_and_settlement_changes};
+use payments::evidence::{AbsenceCertainty, CheckedStatement, Evidence, LookupOutcome, Statement};
 use payments::ids::{EvidenceId, PaymentId};
 use payments::payment::PaymentStatus;
+use payments::policy::OperatorContext;
 use payments::record::{OrderRowState, OrderStatusCategory, RecordDetail};
 use payments::terms::OrderPaymentModel;
 use payments::time::Instant;
@@ -37,6 +38,21 @@ pub struct RecordWithHistory {
 pub(crate) const UNSTORED_LOOK_UP_ID: EvidenceId = EvidenceId(i64::MAX);
 
 impl RecordWithHistory {
+    /// Whether our database has the payment as failed, while the provider has shown neither a decline nor that there is
+    /// no charge.
+    pub fn is_failed_without_proof(&self) -> bool {
+        if self.detail.record.payment_status != Some(PaymentStatus::Failed) {
+            return false;
+        }
+        match self.newest_provider_look_up().map(|lookup| &lookup.outcome) {
+            Some(LookupOutcome::Found { .. }) => false,
+            Some(LookupOutcome::NotFound { absence, .. }) => {
+                *absence != AbsenceCertainty::Consistent
+            }
+            Some(LookupOutcome::Unreachable { .. }) | None => true,
+        }
+    }
+
     /// Returns the changes to the record's charges that events and settlement reports show.
     pub fn reported_charge_changes(&self) -> Vec<ReportedChargeChange> {
         self.timeline
@@ -49,6 +65,25 @@ impl RecordWithHistory {
     /// Returns the newest provider lookup, ordered by start time and then by row id.
     pub fn newest_provider_look_up(&self) -> Option<&Evidence> {
         Evidence::newest(&self.evidence)
+    }
+
+    /// Returns the statement that the newest lookup carries.
+    pub fn checked_statement(&self) -> Option<&CheckedStatement> {
+        self.newest_provider_look_up()?.statement()
+    }
+
+    /// Returns the statement for which this operator has asked for approval, while that request can still be used.
+    pub fn requested_statement(&self, context: &OperatorContext) -> Option<&Statement> {
+        self.approvals
+            .iter()
+            .filter(|request| request.is_from_current_operator(context))
+            .filter(|request| {
+                matches!(
+                    request.state,
+                    ApprovalState::Waiting | ApprovalState::Approved
+                )
+            })
+            .find_map(ApprovalRequest::statement)
     }
 
     /// Judges the record's purchase by the newest lookup, and by the events and reports since.

@@ -26,7 +26,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::approval::ApprovalRequest;
 use crate::plan::StepRefusal;
-use crate::plan_line::{PlanLine, planned_correction};
+use crate::plan_line::{PlanLine, planned_correction, planned_statement};
+use payments::evidence::Statement;
 use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
 use payments::policy::OperatorContext;
 use payments::time::{Instant, Now, format_time_of_day};
@@ -175,6 +176,7 @@ impl SavedPlanStep {
         at: Instant,
     ) -> Result<(), StepRefusal> {
         let why = match (self.kind(), waits.break_glass_from) {
+            _ if self.statement().is_some() => "A statement cannot skip approval.",
             (NextStep::Resume(ResumeKind::Adopt), Some(from)) if at >= from => return Ok(()),
             (NextStep::Resume(ResumeKind::Adopt), Some(from)) => {
                 return Err(StepRefusal::new(
@@ -197,6 +199,10 @@ impl SavedPlanStep {
         ))
     }
 
+    pub fn statement(&self) -> Option<&Statement> {
+        planned_statement(&self.promises)
+    }
+
     pub fn retries_by_command(&self) -> bool {
         crate::plan_line::retries_by_command(&self.promises)
     }
@@ -205,9 +211,10 @@ impl SavedPlanStep {
         crate::plan::planned_resend(&self.promises).is_some()
     }
 
-    /// Returns the charge with which this step marks its payment as paid, unless it is a correction or runs a command.
+    /// Returns the charge with which this step marks its payment as paid, unless it is a correction, is stated or runs a command.
     pub fn plainly_adopted_charge(&self) -> Option<&payments::ids::ProviderRef> {
         if self.kind() != NextStep::Resume(ResumeKind::Adopt)
+            || self.statement().is_some()
             || crate::plan::planned_external_command(&self.promises).is_some()
         {
             return None;

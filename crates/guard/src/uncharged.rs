@@ -59,7 +59,7 @@ impl RecordWithHistory {
     /// charge comes first.
     pub fn step_in_group(&self, context: &OperatorContext, at: Instant) -> Option<UnchargedStep> {
         let terms = &self.detail.mapping;
-        if self.detail.record.provider_ref.is_some() {
+        if self.detail.record.provider_ref.is_some() || self.checked_statement().is_some() {
             return None;
         }
         if terms.fail != ResumeExecutor::Service

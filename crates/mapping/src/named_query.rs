@@ -105,6 +105,8 @@ pub enum NamedQuery {
     Outcome,
     /// The query that reads from the audit log which steps of a saved plan earlier runs have carried out.
     Applied,
+    /// Lists the statements on which payments were finished.
+    Statements,
     /// Selects the logged changes whose result contradicted their plan.
     Contradictions,
     /// Lists the operator actions of a period or a ticket, for an incident report.
@@ -177,6 +179,7 @@ impl NamedQuery {
                 | Self::EarlierStates
                 | Self::AcceptedRights
                 | Self::OpenItems
+                | Self::Statements
                 | Self::Contradictions
         ) {
             SchemaInstallLevel::Decisions

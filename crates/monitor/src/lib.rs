@@ -23,6 +23,7 @@ pub mod report;
 pub mod responses;
 pub mod situation;
 pub mod snapshot;
+mod stated;
 pub mod store_error;
 pub mod traffic;
 pub mod trend;

@@ -103,7 +103,9 @@ impl AffectedPaymentOutcome {
         match balance.state {
             State::NotKnown => Self::Unconfirmed,
             State::Clear(_) | State::NotFinal | State::Stuck => {
-                if own().any(|entry| entry.charge.may_still_take_money()) {
+                if own().any(|entry| entry.charge.may_still_take_money())
+                    || balance.has_unconfirmed_amount()
+                {
                     Self::Unconfirmed
                 } else if own().any(|entry| entry.charge.holds_money()) {
                     Self::Paid
@@ -217,6 +219,8 @@ pub struct IncidentReport {
     pub acknowledged: Vec<ReconciliationFinding>,
     /// Descriptions of what the incident report could not cover.
     pub limits: Vec<String>,
+    /// A line for each payment that was finished on a person's statement.
+    pub statements: Vec<String>,
     /// The purchases that have an open finding, whatever their time.
     pub open_purchases: Incident,
     /// The alarms about the service's responses. They keep no incident open.
@@ -242,6 +246,7 @@ impl IncidentReport {
             outside: Vec::new(),
             acknowledged: Vec::new(),
             limits: Vec::new(),
+            statements: Vec::new(),
             open_purchases: Incident::default(),
             rate_alarms: Vec::new(),
         }

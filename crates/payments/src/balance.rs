@@ -188,6 +188,12 @@ impl Balance {
         self.entries.iter().filter(|entry| entry.is_counted())
     }
 
+    /// Whether the provider shows that one of the charges took money, but not how much.
+    pub fn has_unconfirmed_amount(&self) -> bool {
+        self.counted()
+            .any(|entry| entry.charge.details.lacks_amount && entry.charge.holds_money())
+    }
+
     pub fn with_role(&self, role: Role) -> impl Iterator<Item = &Entry> {
         self.entries.iter().filter(move |entry| entry.role == role)
     }

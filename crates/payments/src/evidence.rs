@@ -17,9 +17,11 @@ mod attribution;
 mod calibration;
 mod details;
 mod events;
+mod limits;
 mod proof;
 pub mod reported;
 mod serial_ids;
+mod statement;
 mod subject;
 mod unknown_id;
 
@@ -37,6 +39,7 @@ pub use proof::AbsenceProofSource;
 pub use proof::{AbsenceProof, OrderChargeSearchCoverage, OrderTimeSpan};
 pub use serial_ids::{FirstRow, REUSED_ID, SerialIds};
 pub use serial_ids::{NamedRow, SAME_MOMENT};
+pub use statement::{AppliedStatement, CheckedStatement, Statement};
 pub use subject::LookupSubject;
 pub use unknown_id::UnknownIdReason;
 
@@ -298,6 +301,9 @@ pub struct LookupTraceEntry {
     /// this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order_search: Option<OrderChargeSearchCoverage>,
+    /// A person's statement about the payment. It is set only on the one entry that exists to record this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub statement: Option<Box<CheckedStatement>>,
 }
 
 /// What a lookup made of an HTTP response.

@@ -26,6 +26,8 @@ pub enum NextStep {
     /// Refund the extra charges that the balance names.
     Refund,
     Correct(Correction),
+    /// A person has to find the payment at the provider, and state its charge or that there is none.
+    State,
     /// A person has to decide, or to act in the application.
     Escalate,
     LookUp,
@@ -106,6 +108,7 @@ impl NextStep {
             RecoveryStep::Correct { correction, .. } => Self::Correct(correction),
             RecoveryStep::Wait { .. } => Self::Wait,
             RecoveryStep::LookUpFirst { .. } => Self::LookUp,
+            RecoveryStep::Refuse(ref refusal) if refusal.asks_for_statement => Self::State,
             RecoveryStep::Refuse(_) => Self::after_refusal(&detail.record, decision, balance),
             RecoveryStep::NothingToDo => balance.map_or(Self::Nothing, |balance| {
                 Self::beside_finished_payment(balance.state)
@@ -159,7 +162,12 @@ impl NextStep {
         match self {
             Self::Resume(kind) => Some(kind),
             Self::Correct(correction) => Some(correction.resume_kind()),
-            Self::Refund | Self::Escalate | Self::LookUp | Self::Wait | Self::Nothing => None,
+            Self::Refund
+            | Self::State
+            | Self::Escalate
+            | Self::LookUp
+            | Self::Wait
+            | Self::Nothing => None,
         }
     }
 

@@ -46,3 +46,22 @@ pub struct TimeWindow {
     pub from: Instant,
     pub to: Instant,
 }
+
+/// The assumed maximum difference between the provider's clock and ours.
+const MAX_CLOCK_SKEW: Seconds = Seconds(300);
+
+impl TimeWindow {
+    /// Widens the period of a payment's attempts to that of their charges. `settle` is how long after its request a
+    /// charge may still appear at the provider.
+    #[must_use]
+    pub fn with_provider_margins(self, settle: Seconds) -> Self {
+        Self {
+            from: MAX_CLOCK_SKEW.before(self.from),
+            to: MAX_CLOCK_SKEW.after(settle.after(self.to.max(self.from))),
+        }
+    }
+
+    pub fn includes(self, at: Instant) -> bool {
+        (self.from..=self.to).contains(&at)
+    }
+}

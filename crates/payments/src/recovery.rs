@@ -4,6 +4,7 @@
 //! to begin reading. The other files hold the conditions that it names, each with the words of its result.
 
 mod absent;
+mod amountless;
 mod charge_match;
 mod client_retry;
 mod correcting;
@@ -20,6 +21,7 @@ mod paid_order;
 mod resending;
 mod row;
 mod served;
+mod stated;
 mod table;
 
 use serde::{Deserialize, Serialize};
@@ -67,7 +69,8 @@ pub struct Case<'a> {
 
 impl Case<'_> {
     pub fn decide(self) -> Decision {
-        let lookups = apply_webhook_and_settlement_changes(self.lookups, self.reported);
+        let lookups = self.lookups_with_stated_charge();
+        let lookups = apply_webhook_and_settlement_changes(&lookups, self.reported);
         table::decide(&Facts::new(self, &lookups, Proof::Required))
     }
 
@@ -87,7 +90,8 @@ impl Case<'_> {
     /// Returns the decision that follows if a second lookup confirms an empty one, so that nobody waits for a proof
     /// that leads nowhere. No change can rest on this, because a plan needs [`Self::proof_of_no_charge`].
     pub fn decide_once_proven(self) -> Decision {
-        table::decide(&Facts::new(self, self.lookups, Proof::Assumed))
+        let lookups = self.lookups_with_stated_charge();
+        table::decide(&Facts::new(self, &lookups, Proof::Assumed))
     }
 
     /// Returns `None` while nothing is proven, or if the lookups of the proof are not stored.

@@ -14,6 +14,9 @@ pub struct StepRefusal {
     /// Whether `way_out` itself says that nothing was sent or changed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub states_no_effect: bool,
+    /// Whether a person's statement can end the payment. It is not stored.
+    #[serde(skip)]
+    pub asks_for_statement: bool,
 }
 
 /// A reason for refusing a charge that a mistake in the configuration can also cause.
@@ -32,6 +35,7 @@ impl StepRefusal {
             way_out: way_out.into(),
             mismatch: None,
             states_no_effect: false,
+            asks_for_statement: false,
         }
     }
 
@@ -48,6 +52,13 @@ impl StepRefusal {
         Self {
             states_no_effect: true,
             ..Self::new(why, format!("Nothing was changed. {advice}"))
+        }
+    }
+
+    pub(crate) fn asking_for_statement(self) -> Self {
+        Self {
+            asks_for_statement: true,
+            ..self
         }
     }
 

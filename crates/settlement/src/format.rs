@@ -54,32 +54,36 @@ pub const SETTLEMENT_REPORT_FORMATS: &[SettlementReportFormat] = &[
     generic::FORMAT,
 ];
 
+/// The columns by which a file's header row is recognised, each with all of its names.
+#[derive(Clone, Copy)]
+pub(super) struct RequiredColumns(pub &'static [ColumnNames]);
+
 impl SettlementReportFormat {
-    /// Returns the first required column that is missing from these column headings.
-    pub(super) fn first_missing_column(&self, names: &[String]) -> Option<&'static str> {
+    pub(super) fn required(&self) -> RequiredColumns {
+        RequiredColumns(self.columns)
+    }
+}
+
+impl RequiredColumns {
+    /// Returns the first column that is missing from these headings.
+    pub(super) fn first_missing(self, names: &[String]) -> Option<&'static str> {
         let missing = self
-            .columns
+            .0
             .iter()
             .find(|column| !header_has_column(names, column))?;
         missing.first().copied()
     }
 
-    /// Counts how many of the required columns are among these column headings.
-    pub(super) fn count_required_columns_present(&self, names: &[String]) -> usize {
-        let keys: Vec<String> = names
+    pub(super) fn count_present(self, names: &[String]) -> usize {
+        let present = self
+            .0
             .iter()
-            .map(|name| normalize_column_or_type_name(name))
-            .collect();
-        let is_there = |column: &&ColumnNames| {
-            column
-                .iter()
-                .any(|name| keys.contains(&normalize_column_or_type_name(name)))
-        };
-        self.columns.iter().filter(is_there).count()
+            .filter(|column| header_has_column(names, column));
+        present.count()
     }
 
-    pub(super) fn is_header_row(&self, names: &[String]) -> bool {
-        self.first_missing_column(names).is_none()
+    pub(super) fn is_header_row(self, names: &[String]) -> bool {
+        self.first_missing(names).is_none()
     }
 }
 

@@ -5,6 +5,8 @@
 //! for its lines.
 //!
 //! A new kind of report is a file in `format` and a line in `format.rs`.
+//!
+//! `statements` reads another list of charges in the same ways: the one in which a person states whose they are.
 
 pub mod amount;
 pub mod batch;
@@ -15,6 +17,7 @@ pub mod line;
 pub mod options;
 pub mod report;
 mod source;
+pub mod statements;
 mod sums;
 mod table;
 pub mod time;

@@ -11,7 +11,7 @@ use flate2::read::MultiGzDecoder;
 use zip::ZipArchive;
 
 use super::error::BadReport;
-use super::format::SettlementReportFormat;
+use super::format::RequiredColumns;
 use super::options::Options;
 
 pub use workbook::{MAX_SHEET_COLUMNS, MAX_WORKBOOK_BYTES};
@@ -93,11 +93,11 @@ pub(super) fn open_report_file(file: &Path) -> Result<File, BadReport> {
     Ok(File::open(file)?)
 }
 
-/// Passes every row of a report file to `each`. The report format's columns decide which delimiter or which sheet is
+/// Passes every row of a report file to `each`. The required columns decide which delimiter or which sheet is
 /// used.
 pub(super) fn read_file_records(
     file: &Path,
-    format: &SettlementReportFormat,
+    columns: RequiredColumns,
     options: &Options,
     each: RecordCallback<'_>,
 ) -> Result<(), BadReport> {
@@ -114,18 +114,18 @@ pub(super) fn read_file_records(
     open_report_file(file)?.take(4).read_to_end(&mut start)?;
     if start.starts_with(GZIP_MAGIC_BYTES) {
         let unpacked = MultiGzDecoder::new(open_report_file(file)?);
-        return text::read_delimited_records(unpacked, format, options, each)
+        return text::read_delimited_records(unpacked, columns, options, each)
             .map_err(classify_archive_error);
     }
     if !start.starts_with(ZIP_MAGIC_BYTES) {
-        return text::read_delimited_records(open_report_file(file)?, format, options, each);
+        return text::read_delimited_records(open_report_file(file)?, columns, options, each);
     }
     let mut archive = ZipArchive::new(BufReader::new(open_report_file(file)?))
         .map_err(|why| BadReport::damaged("archive or workbook", &why))?;
     let has = |name: &str| archive.index_for_name(name).is_some();
     if has("xl/workbook.xml") {
         workbook::check_unpacked_size(&mut archive)?;
-        return workbook::read_workbook_records(open_report_file(file)?, format, each);
+        return workbook::read_workbook_records(open_report_file(file)?, columns, each);
     }
     if has("xl/workbook.bin") || has("content.xml") || has("Index/Document.iwa") {
         return Err(BadReport::OtherFile {
@@ -137,7 +137,7 @@ pub(super) fn read_file_records(
     let unpacked = archive
         .by_name(&name)
         .map_err(|why| BadReport::damaged("archive", &why))?;
-    text::read_delimited_records(unpacked, format, options, each).map_err(classify_archive_error)
+    text::read_delimited_records(unpacked, columns, options, each).map_err(classify_archive_error)
 }
 
 /// Returns the one file of an archive. Folders and the hidden files that macOS adds do not count.

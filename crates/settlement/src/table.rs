@@ -20,7 +20,7 @@ pub(super) fn read_data_rows(
     let mut above: Vec<RawReportRecord> = Vec::new();
     let mut head: Option<HeaderColumns> = None;
     let mut is_head_too_late = false;
-    source::read_file_records(file, format, options, &mut |mut record| {
+    source::read_file_records(file, format.required(), options, &mut |mut record| {
         if record.fields.iter().all(String::is_empty) {
             return Ok(());
         }
@@ -40,7 +40,7 @@ pub(super) fn read_data_rows(
         {
             return Err(BadReport::Stranger(what));
         }
-        if format.is_header_row(&record.fields) {
+        if format.required().is_header_row(&record.fields) {
             if is_head_too_late {
                 let why = format!(
                     "the column names come after more than {MAX_RECORDS_BEFORE_HEADER} title rows, which is the \
@@ -79,7 +79,7 @@ fn missing_header_error(records: &[RawReportRecord], format: &SettlementReportFo
     let is_in_one_cell = |record: &&RawReportRecord| {
         let cell = record.fields.first().map_or("", String::as_str);
         let names: Vec<String> = cell.split([',', ';', '\t']).map(str::to_owned).collect();
-        format.is_header_row(&names)
+        format.required().is_header_row(&names)
     };
     if let Some(record) = records.iter().find(is_in_one_cell) {
         return BadReport::at_line(
@@ -92,9 +92,9 @@ fn missing_header_error(records: &[RawReportRecord], format: &SettlementReportFo
     let best = records
         .iter()
         .rev()
-        .max_by_key(|record| format.count_required_columns_present(&record.fields));
+        .max_by_key(|record| format.required().count_present(&record.fields));
     let wanted = format.wanted;
-    match best.and_then(|record| format.first_missing_column(&record.fields)) {
+    match best.and_then(|record| format.required().first_missing(&record.fields)) {
         None => BadReport::NoHead { wanted },
         Some(missing) => {
             let names = format.columns.iter().filter_map(|names| names.first());

@@ -7,3 +7,4 @@ pub(crate) mod names;
 pub(crate) mod other_purchases;
 pub(crate) mod record_history;
 pub(crate) mod search;
+mod statements;

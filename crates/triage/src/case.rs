@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict};
 use crate::zone::ShopTimeZone;
 use payments::balance::UnpaidAttemptState;
-use payments::evidence::LookUpCalibrationResult;
+use payments::evidence::{AppliedStatement, LookUpCalibrationResult};
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::money::Money;
 use payments::next_step::NextStep;
@@ -92,6 +92,8 @@ pub struct SupportCase {
     pub lookup: Option<ProviderLookupSummary>,
     /// The time zone for the dates in the reply to the customer. If it is not set, UTC is used.
     pub zone: Option<ShopTimeZone>,
+    /// The statements on which payments of the case were finished.
+    pub statements: Vec<AppliedStatement>,
     /// The acknowledgements, and the charges that earlier answers said to keep.
     pub decisions: Decisions,
     /// They are added with the lookups, so a case that was just read has none.
@@ -439,6 +441,7 @@ impl SupportCase {
         merge_evidence_rows(&mut self.charges, other.charges);
         merge_evidence_rows(&mut self.webhooks, other.webhooks);
         merge_evidence_rows(&mut self.settlements, other.settlements);
+        self.statements.extend(other.statements);
         self.steps.extend(other.steps);
         self.not_asked.extend(other.not_asked);
         self.cut.extend(other.cut);

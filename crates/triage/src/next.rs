@@ -27,7 +27,7 @@ impl From<NextStep> for SupportNextStep {
         match step {
             NextStep::Resume(_) | NextStep::Correct(_) => Self::Resume,
             NextStep::Refund => Self::RefundOne,
-            NextStep::Escalate => Self::Escalate,
+            NextStep::State | NextStep::Escalate => Self::Escalate,
             NextStep::LookUp => Self::Lookup,
             NextStep::Wait => Self::Wait,
             NextStep::Nothing => Self::TellCustomer,

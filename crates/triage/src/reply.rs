@@ -90,8 +90,10 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
     if listed && let Some(kind) = reply_despite_loose_end(case, triage) {
         return kind;
     }
+    let mut statements = case.statements.iter();
     if !listed
         || is_unproven
+        || statements.any(|stated| case.rests_on_word_alone(stated))
         || triage.confidence == Confidence::Low
         || matches!(triage.next, NextStep::Escalate | NextStep::LookUp)
     {
@@ -322,7 +324,7 @@ pub fn message_to_on_call_engineer(triage: &SupportCaseVerdict) -> Option<String
     let request = match triage.next {
         NextStep::Refund => "Please refund the extra charge",
         NextStep::Resume(_) | NextStep::Correct(_) => "Please resume the payment",
-        NextStep::Escalate => "Please look into it",
+        NextStep::State | NextStep::Escalate => "Please look into it",
         NextStep::Nothing | NextStep::LookUp | NextStep::Wait => {
             return None;
         }

@@ -20,7 +20,8 @@ SELECT r.id, r.at, r.action, r.scope, r.key, r.order_id, r.amount, r.currency, l
   d.at AS decided_at,
   left(d.reason, 4000) AS decided_reason,
   CASE WHEN d.verdict = 'approved' THEN valid.until END AS act_until,
-  CASE WHEN r.action = 'adopt' AND r.plan -> 'expect' ->> 'correction' IS NULL THEN r.at + interval '1 second' * l.break_glass_after_s END AS break_glass_from,
+  CASE WHEN r.action = 'adopt' AND r.plan -> 'expect' ->> 'correction' IS NULL AND NOT r.plan -> 'expect' ? 'statement'
+    THEN r.at + interval '1 second' * l.break_glass_after_s END AS break_glass_from,
   CASE WHEN length(r.plan::text) > 1000000 THEN '{}'::jsonb ELSE r.plan END AS plan
 FROM unstuck.approval_request r
 JOIN unstuck.limits l ON l.one

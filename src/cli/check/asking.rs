@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -22,6 +22,7 @@ use monitor::readiness::ReadinessProblem;
 use monitor::readiness::comparison::Occasion;
 use monitor::remark::Remark;
 use monitor::snapshot::{DataWarning, Snapshot};
+use payments::evidence::AppliedStatement;
 use pgconnect::EnvVarReader;
 use safetext::safe_text;
 
@@ -39,6 +40,7 @@ struct DatabaseToCheck<'s> {
     settings: &'s Settings,
     console: Result<ConsoleSetupAndConnections, SettingsError>,
     readiness: Option<ReadinessCheck>,
+    statements: OnceLock<Vec<AppliedStatement>>,
 }
 
 /// Returns the check result of each database. Without `--wait`, no database times out before another has finished.
@@ -58,6 +60,7 @@ pub async fn check_all_databases(
                 connect::readiness_check(settings, console.observer.store(), variable)
             }),
             console,
+            statements: OnceLock::new(),
         })
         .collect();
     let depth = if args.audit {
@@ -135,6 +138,10 @@ impl DatabaseToCheck<'_> {
     async fn try_take_snapshot(&self, depth: SnapshotDetailLevel) -> Option<()> {
         let console = self.console.as_ref().ok()?;
         console.observer.take_snapshot(depth).await.ok()?;
+        // They raise no alarm, so a failed read changes no exit code.
+        if let Ok(statements) = console.observer.store().applied_statements().await {
+            self.statements.get_or_init(|| statements);
+        }
         let occasion = if depth == SnapshotDetailLevel::Audited {
             Occasion::Audit
         } else {
@@ -162,6 +169,13 @@ impl DatabaseToCheck<'_> {
         snapshot
     }
 
+    fn with_statements(&self, mut snapshot: Snapshot) -> Snapshot {
+        let statements = self.statements.get();
+        let remark = statements.and_then(|all| snapshot.remark_on_statements(all));
+        snapshot.remarks.extend(remark);
+        snapshot
+    }
+
     fn has_finished_reconciliation(&self) -> bool {
         let console = self.console.as_ref();
         console.is_ok_and(|console| {
@@ -177,7 +191,7 @@ impl DatabaseToCheck<'_> {
                 let snapshot = console
                     .observer
                     .partial_snapshot()?
-                    .map(|snapshot| Arc::new(self.with_readiness(snapshot)));
+                    .map(|snapshot| Arc::new(self.with_statements(self.with_readiness(snapshot))));
                 Some(DatabaseCheckResult::new(
                     self.environment_name(),
                     snapshot,

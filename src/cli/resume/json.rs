@@ -8,6 +8,7 @@ use guard::approval::ApprovalRequirement;
 use guard::saved_plan::{ChargedLeftOut, PlanSummary, ProposedRecoveryStep, Subtotal};
 use payments::application::FinishViaAppInstruction;
 use payments::evidence::ChargeEvents;
+use payments::next_step::NextStep;
 
 pub fn plan_json(
     proposals: &[ProposedRecoveryStep],
@@ -28,6 +29,8 @@ pub fn plan_json(
             "key": record.id.key,
             "step": proposal.step.in_plan().as_str(),
             "correction": proposal.step.correction(),
+            "needs_statement": proposal.step == NextStep::State,
+            "stated": proposal.statement().is_some(),
             "planned": id.is_some() && proposal.planned.is_some(),
             "needs_approval": proposal.approval != ApprovalRequirement::No,
             "payment": record.payment,

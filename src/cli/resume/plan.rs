@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::page::PlanPage;
 use super::plan_files::PlanFiles;
+use super::stated::{self, UnusableLine};
 use super::{ResumeArgs, comparison, json, progress, proof, results, rowless, watch};
 use crate::cli::order_number::{self, IfSeveral};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
@@ -28,6 +29,7 @@ use payments::resume::{NamedStep, ResumeKind};
 use payments::terms::Corrections;
 use payments::time::{Instant, Seconds, format_duration};
 use pgconnect::EnvVarReader;
+use settlement::statements::StatedLine;
 use triage::search_term::SearchTerm;
 
 /// The word that takes the place of the idempotency scope when the user names a payment by its id.
@@ -57,6 +59,7 @@ pub async fn run(
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
+    let lines = args.stated.as_deref().map(stated::read_lines).transpose()?;
     let session = super::open_session(settings, variable, out).await?;
     match args.step {
         Some(NamedStep::Uncharged(_)) => proof::check_can_store(settings, &session)?,
@@ -78,14 +81,16 @@ pub async fn run(
         left_out: LeftOut::default(),
         rowless: Vec::new(),
         notes: BacklogNotes::default(),
+        unusable: Vec::new(),
     };
-    let proposals = match named_payment(args, &session).await? {
-        Some(id) => vec![
+    let proposals = match (lines, named_payment(args, &session).await?) {
+        (Some(lines), _) => planner.plan_statements(lines, out).await?,
+        (None, Some(id)) => vec![
             planner
                 .plan_single_record(id, args.order.as_ref(), out)
                 .await?,
         ],
-        None => planner.plan_whole_backlog(settings, variable, out).await?,
+        (None, None) => planner.plan_whole_backlog(settings, variable, out).await?,
     };
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
         planner.gaps.push(warning.to_string());
@@ -164,6 +169,10 @@ pub async fn run(
                 "charges_without_row".to_owned(),
                 planner.rowless.iter().map(rowless::to_json).collect(),
             );
+            if args.stated.is_some() {
+                let lines = planner.unusable.iter().map(UnusableLine::to_json);
+                fields.insert("unusable_lines".to_owned(), lines.collect());
+            }
             fields.insert("caveat".to_owned(), planner.notes.caveat.clone().into());
             fields.insert("unmapped_key_stores".to_owned(), key_stores.clone().into());
         }
@@ -185,7 +194,10 @@ pub async fn run(
         rows.map_or_else(|| is_covered(proposal), |rows| rows.is_recorded_as_paid())
     };
     let has_plan = matches!(saved, PlanSaveOutcome::Plan { .. });
-    if (has_plan || planner.rowless.is_empty()) && proposals.iter().all(is_settled) {
+    if (has_plan || planner.rowless.is_empty())
+        && planner.unusable.is_empty()
+        && proposals.iter().all(is_settled)
+    {
         Ok(ExitCode::Ok)
     } else {
         Ok(ExitCode::Finding)
@@ -281,6 +293,7 @@ struct ResumePlanner<'a> {
     left_out: LeftOut,
     rowless: Vec<RowlessCharge>,
     notes: BacklogNotes,
+    unusable: Vec<UnusableLine>,
 }
 
 impl ResumePlanner<'_> {
@@ -288,7 +301,9 @@ impl ResumePlanner<'_> {
         let mut page = Document::default();
         let is_all_clear =
             self.step.is_none() && self.left_out.charged.is_empty() && self.notes.caveat.is_none();
-        if self.gaps.is_empty() && is_all_clear {
+        if !self.unusable.is_empty() {
+            page.add_title("No line of the file can be used, so there is no plan.");
+        } else if self.gaps.is_empty() && is_all_clear {
             page.add_title(Text::toned(Tone::Good, "There is nothing to resume."));
             if !self.session.providers.is_empty() {
                 let back = format_duration(self.session.context.policy.compare_back);
@@ -309,6 +324,9 @@ impl ResumePlanner<'_> {
 
     fn add_caveats(&self, page: &mut Document) {
         rowless::add_to(page, &self.rowless);
+        for line in &self.unusable {
+            page.add_paragraph(Text::toned(Tone::Caution, line.sentence()));
+        }
         if let Some(caveat) = &self.notes.caveat {
             page.add_paragraph(caveat);
         }
@@ -329,7 +347,7 @@ impl ResumePlanner<'_> {
         order: Option<&OrderId>,
         out: &mut Out<'_>,
     ) -> Result<ProposedRecoveryStep, Failure> {
-        let id = self.resolve_record_id(typed).await?;
+        let id = resolve_record_id(self.session, typed).await?;
         if let Some(order) = order {
             self.session.store.remember_order_id(&id, order.clone());
         }
@@ -370,26 +388,18 @@ impl ResumePlanner<'_> {
         watched
     }
 
-    /// Converts the command-line arguments `payment ID` to the id of that payment's idempotency record, if the payment
-    /// has one. Any other record id is returned unchanged.
-    async fn resolve_record_id(&self, typed: RecordId) -> Result<RecordId, Failure> {
-        if typed.scope.as_str() != KEYWORD_BEFORE_PAYMENT_ID {
-            return Ok(typed);
-        }
-        let store = &self.session.store;
-        let payment = Some(PaymentId::new(typed.key.as_str()));
-        let literal = store.load_record_with_history(&typed).await?;
-        if literal.is_some_and(|history| history.detail.record.payment != payment) {
-            // A tenant really is called "payment".
-            return Ok(typed);
-        }
-        let candidates = store
-            .search_payments(&SearchTerm::Id(typed.key.to_string()))
-            .await?;
-        let record = candidates
-            .into_iter()
-            .find(|candidate| candidate.payment == payment && candidate.id != typed);
-        Ok(record.map_or(typed, |candidate| candidate.id))
+    async fn plan_statements(
+        &mut self,
+        lines: Vec<StatedLine>,
+        out: &mut Out<'_>,
+    ) -> Result<Vec<ProposedRecoveryStep>, Failure> {
+        let file = stated::resolve(lines, self.session).await?;
+        self.unusable = file.unusable;
+        let mut planning = PlanningJob::stated(self.session, &file.statements, self.keeping);
+        look_up_all(self.session, &mut planning, file.statements.len(), out).await;
+        let bulk = planning.into_stated_proposals();
+        self.gaps.extend(bulk.gaps);
+        Ok(bulk.steps)
     }
 
     async fn plan_whole_backlog(
@@ -474,4 +484,29 @@ async fn named_payment(
                 .ok_or_else(|| order_number::not_found(number))
         }
     }
+}
+
+/// Converts the command-line arguments `payment ID` to the id of that payment's idempotency record, if the payment
+/// has one. Any other record id is returned unchanged.
+pub async fn resolve_record_id(
+    session: &OperatorSession,
+    typed: RecordId,
+) -> Result<RecordId, Failure> {
+    if typed.scope.as_str() != KEYWORD_BEFORE_PAYMENT_ID {
+        return Ok(typed);
+    }
+    let store = &session.store;
+    let payment = Some(PaymentId::new(typed.key.as_str()));
+    let literal = store.load_record_with_history(&typed).await?;
+    if literal.is_some_and(|history| history.detail.record.payment != payment) {
+        // A tenant really is called "payment".
+        return Ok(typed);
+    }
+    let candidates = store
+        .search_payments(&SearchTerm::Id(typed.key.to_string()))
+        .await?;
+    let record = candidates
+        .into_iter()
+        .find(|candidate| candidate.payment == payment && candidate.id != typed);
+    Ok(record.map_or(typed, |candidate| candidate.id))
 }

@@ -18,6 +18,8 @@ pub enum Page {
     Overview(Advice),
     /// The console is working, and will go on by itself.
     Busy,
+    /// The dialog for statements, with the line of the payment that has the cursor.
+    Statements(String),
     Plan,
     /// A plan without a step, or a refusal.
     Nothing,
@@ -56,6 +58,8 @@ static STEP: LazyLock<Regex> =
 static NEXT: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)\bNext {2,}([^│\n]*)"));
 static PHRASE: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"type this line:.*\n.*\n.*?│ +([^│]*)│"));
+static STATED_PAYMENT: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"(?s)State the charges on.*?│ *▌ *([^│]*)│"));
 static PLAN_ID: LazyLock<Regex> = LazyLock::new(|| pattern(r"--approve[\s│]+(\w+)"));
 static NAMED_KEYS: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"[Pp]ress (\w+)(?:, then (\w))?|\b(E) opens"));
@@ -67,6 +71,9 @@ impl Page {
         }
         if let Some(step) = STEP.captures(screen) {
             return Self::of_dialog(&step[1], screen);
+        }
+        if let Some(chosen) = STATED_PAYMENT.captures(screen) {
+            return Self::Statements(chosen[1].trim().to_owned());
         }
         let next = NEXT.captures(screen);
         let next = next.as_ref().map_or("", |found| found[1].trim());

@@ -38,6 +38,7 @@ impl NextSteps for ConsoleData {
                 NextStep::LookUp
             }
             Some(_) if self.is_leased_to_another(record) => NextStep::Wait,
+            Some(NextStep::State) => NextStep::State,
             Some(_) if self.needs_manual_attention(record) => NextStep::Escalate,
             Some(_) => NextStep::Wait,
         };

@@ -3,6 +3,8 @@
 //! Unavailable actions stay visible, with the reason. A key opens a plan and never runs an action
 //! directly.
 
+use std::collections::BTreeMap;
+
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
@@ -19,10 +21,32 @@ use crate::ui::{Canvas, Line, StyleRole};
 use guard::action::{RequestedAction, recovery_step_title};
 use guard::approval::ApprovalRequirement;
 use guard::plan::plan_requested_action;
+use payments::evidence::Statement;
 use payments::ids::RecordId;
+use payments::next_step::NextStep;
 use payments::recovery::RecoveryStep;
 use payments::terms::OperatorHoldKind;
 use payments::time::Now;
+
+/// An entry that follows the actions, for a payment that needs a statement.
+struct StatementEntry {
+    command: Command,
+    title: &'static str,
+    does: &'static str,
+}
+
+const STATEMENT_ENTRIES: [StatementEntry; 2] = [
+    StatementEntry {
+        command: Command::StateCharge,
+        title: "State its charge",
+        does: "the one in the provider's portal; needs approval",
+    },
+    StatementEntry {
+        command: Command::StateNoCharge,
+        title: "State that there is none",
+        does: "as the provider confirms; needs approval",
+    },
+];
 
 #[derive(Debug, Clone)]
 pub struct ActionMenu {
@@ -53,16 +77,37 @@ impl ActionMenu {
             .collect()
     }
 
-    pub(crate) fn on_command(&mut self, data: &ConsoleData, command: Command) -> UiRequests {
-        let requests = self.listed_actions(data);
+    fn listed_statements(&self, data: &ConsoleData, now: Now) -> &'static [StatementEntry] {
+        let advice = self.id.as_ref().and_then(|id| data.advice(id, now));
+        if advice.is_some_and(|advice| advice.step == NextStep::State) {
+            return &STATEMENT_ENTRIES;
+        }
+        &[]
+    }
+
+    pub(crate) fn on_command(
+        &mut self,
+        data: &ConsoleData,
+        command: Command,
+        now: Now,
+    ) -> UiRequests {
+        let actions = self.listed_actions(data).into_iter().map(Command::Ask);
+        let statements = self.listed_statements(data, now).iter();
+        let entries: Vec<Command> = actions
+            .chain(statements.map(|entry| entry.command))
+            .collect();
         match (command, self.id.clone()) {
             (Command::Row(RowCommand::Move(motion)), _) => {
                 self.at =
-                    position_after_motion(self.at, motion, 5, requests.len().saturating_sub(1));
+                    position_after_motion(self.at, motion, 5, entries.len().saturating_sub(1));
                 UiRequests::none()
             }
-            (Command::Row(RowCommand::Enter), _) if let Some(request) = requests.get(self.at) => {
-                self.on_command(data, Command::Ask(*request))
+            (Command::Row(RowCommand::Enter), _) if let Some(entry) = entries.get(self.at) => {
+                self.on_command(data, *entry, now)
+            }
+            (Command::StateCharge, Some(id)) => DialogToOpen::Statement(vec![id]).into(),
+            (Command::StateNoCharge, Some(id)) => {
+                DialogToOpen::Stated(BTreeMap::from([(id, Statement::NoCharge)])).into()
             }
             (Command::Ask(request), Some(id)) => DialogToOpen::Plan(request, id).into(),
             (Command::Ask(RequestedAction::LookUp), None) => {
@@ -196,6 +241,16 @@ impl ActionMenu {
                     message = Some(why);
                 }
             }
+        }
+        let places = self.listed_actions(data).len()..;
+        for (place, entry) in places.zip(self.listed_statements(data, now)) {
+            let key = key_label(KeyBindingScope::Menu, entry.command);
+            lines.push(
+                selection_marker(place == self.at)
+                    .append_styled(StyleRole::Key, format!("{key}  "))
+                    .append_styled(StyleRole::Heading, entry.title)
+                    .append_plain(format!("  {}", entry.does)),
+            );
         }
         lines.extend(off_because.map(|why| {
             Line::new(

@@ -35,6 +35,12 @@ pub(super) fn step_lines(
     lines.push(Line::empty());
     lines.extend(
         wording
+            .statement
+            .as_ref()
+            .map(|text| labelled_row("STATED", text)),
+    );
+    lines.extend(
+        wording
             .writes_text()
             .map(|writes| labelled_row("WRITES", writes)),
     );

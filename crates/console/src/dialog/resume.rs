@@ -2,7 +2,7 @@
 //!
 //! The engine does the work. This dialog shows the plan, takes the confirmation and collects the results.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::batches::Batches;
 use super::form::{FieldName, REASON_FIELD, TICKET_FIELD};
@@ -22,6 +22,7 @@ use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::plan::{ConfirmationPhrase, PLAN_EXPIRED_MESSAGE, StepRefusal, plan_requested_action};
 use guard::plan_line::PlanLine;
 use guard::saved_plan::{DraftPlan, PlanStepReport, PlanStepStatus, SavedPlanStep};
+use payments::evidence::Statement;
 use payments::ids::{RecordId, ResumeId};
 use payments::time::Now;
 
@@ -46,6 +47,8 @@ pub enum Selection {
     All,
     /// All records without a charge that allow the step which she has chosen.
     Uncharged(ProofAttempt),
+    /// The payments about which she has made a statement.
+    Stated(BTreeMap<RecordId, Statement>),
 }
 
 /// What confirming the plan does.
@@ -117,6 +120,10 @@ impl ResumeDialog {
                 return UiRequests::none();
             }
             (Selection::Uncharged(attempt), _) => (BulkPaymentTask::PlanUncharged(*attempt), 0),
+            (Selection::Stated(statements), _) => (
+                BulkPaymentTask::PlanStated(statements.clone()),
+                statements.len(),
+            ),
         };
         *self = Self {
             unattended_redraws: self.unattended_redraws,
@@ -163,7 +170,10 @@ impl ResumeDialog {
     pub(super) fn named(&self) -> Option<&RecordId> {
         match &self.selection {
             Selection::One(id) => Some(id),
-            Selection::Many(_) | Selection::All | Selection::Uncharged(_) => None,
+            Selection::Many(_)
+            | Selection::All
+            | Selection::Uncharged(_)
+            | Selection::Stated(_) => None,
         }
     }
 
@@ -245,7 +255,9 @@ impl ResumeDialog {
             (Command::App(AppCommand::Quit), DialogPhase::Awaiting) => {
                 let again = match self.selection {
                     Selection::One(_) => "resume the payment again",
-                    Selection::Many(_) | Selection::All => "press F on tab 1",
+                    Selection::Many(_) | Selection::All | Selection::Stated(_) => {
+                        "press F on tab 1"
+                    }
                     Selection::Uncharged(..) => "open its line on tab 1",
                 };
                 let notice = format!(

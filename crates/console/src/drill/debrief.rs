@@ -114,9 +114,11 @@ fn checklist_line((key, all): (&LineKey, &Purchases)) -> String {
         NextStep::Refund => "refund the extra charge",
         NextStep::Escalate => "open and decide",
         NextStep::LookUp => "ask the provider",
-        NextStep::Resume(_) | NextStep::Correct(_) | NextStep::Wait | NextStep::Nothing => {
-            key.step.label()
-        }
+        NextStep::Resume(_)
+        | NextStep::Correct(_)
+        | NextStep::State
+        | NextStep::Wait
+        | NextStep::Nothing => key.step.label(),
     };
     let money = if all.money.is_empty() {
         String::new()

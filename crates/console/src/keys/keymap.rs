@@ -60,6 +60,8 @@ pub enum KeyBindingScope {
     PlanResult,
     /// The operator is acknowledging a finding.
     Acknowledge,
+    /// The operator is typing the charges of payments.
+    Statement,
     /// The key bindings that apply in the dialog that explains why nothing can be deleted.
     NoDelete,
     /// The key bindings that apply on a read-only page, such as the help or a screen's SQL queries.
@@ -82,7 +84,12 @@ impl KeyBindingScope {
     pub(crate) fn accepts_text_input(self) -> bool {
         matches!(
             self,
-            Self::Line | Self::Reason | Self::Answer | Self::Phrase | Self::Acknowledge
+            Self::Line
+                | Self::Reason
+                | Self::Answer
+                | Self::Phrase
+                | Self::Acknowledge
+                | Self::Statement
         )
     }
 
@@ -110,6 +117,7 @@ impl KeyBindingScope {
             Self::PlanResult => "Resume: result",
             Self::Result => "Other actions: result",
             Self::Acknowledge => "Acknowledging a finding",
+            Self::Statement => "Stating charges",
             Self::NoDelete => "After trying to delete",
             Self::Reader => "Help and SQL pages",
             Self::Line => "Filter and command line",

@@ -143,6 +143,9 @@ enum InputTarget {
 }
 
 fn current_input_target(model: &Model) -> InputTarget {
+    if matches!(model.dialog, Some(Dialog::Statement(_))) {
+        return InputTarget::Free;
+    }
     let focus = if let Some(Dialog::Acknowledge(dialog)) = &model.dialog {
         dialog.form.focused_field_name()
     } else {

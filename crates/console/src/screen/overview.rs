@@ -253,6 +253,7 @@ fn open_line(data: &ConsoleData, key: LineKey, now: Now) -> UiRequests {
             cause: None,
         })
         .into(),
+        [_, ..] if key.step == NextStep::State => DialogToOpen::Statement(all.ids).into(),
         _ if let Some(step) = key.step.uncharged() => {
             DialogToOpen::Uncharged(ProofAttempt::first(step)).into()
         }

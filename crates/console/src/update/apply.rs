@@ -13,6 +13,7 @@ use crate::dialog::refunds::RefundDialog;
 use crate::dialog::resume::{ResumeDialog, Selection};
 use crate::dialog::review::ReviewDialog;
 use crate::dialog::simple_action::SingleRecordDialog;
+use crate::dialog::statement::StatementDialog;
 use crate::dialog::steps::DialogWizardState;
 use crate::effect::{Effect, ProofAttempt, ReviewSubject, SupportScreenRequest};
 use crate::keys::field::TextInputField;
@@ -250,6 +251,19 @@ impl Model {
             DialogToOpen::Countdown(countdown) => {
                 (self.dialog, self.data.proof) = (None, Some(countdown));
                 self.refresh_visible_screen(KeepRowsInPlace::Yes);
+            }
+            DialogToOpen::Statement(ids) => {
+                let data = &self.data;
+                let records = ids
+                    .iter()
+                    .filter_map(|id| data.newest_known_record(id).or_else(|| data.row_of(id)));
+                let dialog =
+                    StatementDialog::new(records.cloned().collect(), &self.last_statements);
+                self.dialog = Some(Dialog::Statement(dialog));
+            }
+            DialogToOpen::Stated(statements) => {
+                self.last_statements.extend(statements.clone());
+                return self.open_resume(Selection::Stated(statements), now);
             }
             DialogToOpen::All => return self.open_resume(Selection::All, now),
             DialogToOpen::Group(ids) => return self.open_resume(Selection::Many(ids), now),

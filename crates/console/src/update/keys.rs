@@ -77,7 +77,14 @@ pub fn handle_key_press(model: &mut Model, chord: Chord, now: Now) -> UiRequests
         (Command::Row(asked), None) => dispatch_command_to_screen(model, asked, now)
             .unwrap_or_else(|| handle_row_command_ignored_by_screen(model, asked, now)),
         (Command::App(asked), None) => handle_app_command(model, asked, now),
-        (Command::Guard(_) | Command::Replay(_) | Command::Ask(_), None) => UiRequests::none(),
+        (
+            Command::Guard(_)
+            | Command::Replay(_)
+            | Command::Ask(_)
+            | Command::StateCharge
+            | Command::StateNoCharge,
+            None,
+        ) => UiRequests::none(),
     }
 }
 

@@ -100,7 +100,7 @@ pub fn on_look_up_progress(model: &mut Model, msg: BulkTaskResponse, now: Now) -
 
 fn summarise_provider_response(report: PaymentLookUpResult) -> Result<String, String> {
     let (record, evidence) = report.result?;
-    let word = evidence.outcome.as_str();
+    let word = evidence.label();
     match &evidence.outcome {
         LookupOutcome::Unreachable { why, .. } => Err(format!("{word}: {why}")),
         LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {

@@ -9,6 +9,7 @@ use std::mem::discriminant;
 
 use super::finish_command::{CommandEnvironment, run_command_with_timeout};
 use super::session::OperatorSession;
+use super::statement::Answer;
 use crate::lookup::ask_provider::EvidenceFreshness;
 use crate::lookup::{LookupError, LookupRequest, has_adapter, look_up_payments};
 use futures_util::future::join_all;
@@ -164,9 +165,12 @@ impl OperatorSession {
                 LookupRequest::for_idempotency_record(&self.store, history, &self.context.operator)
             })
             .collect();
-        let mut responses = look_up_payments(&self.store, &self.providers, requests, freshness)
-            .await
-            .into_iter();
+        let mut responses =
+            look_up_payments(&self.store, &self.providers, requests, freshness).await;
+        let answers = records.iter().flatten().zip(&mut responses);
+        let answers = answers.map(|(record, evidence)| Answer { record, evidence });
+        Box::pin(self.add_statements(answers.collect())).await;
+        let mut responses = responses.into_iter();
         let mut results = Vec::with_capacity(ids.len());
         for record in records {
             let response = if record.is_some() {
@@ -288,14 +292,17 @@ impl OperatorSession {
             .load_record_with_history(&armed.record_id())
             .await?;
         let mut record = record.ok_or(LookupError::NoRecord)?;
-        let request =
-            LookupRequest::for_idempotency_record(&self.store, &mut record, &self.context.operator);
-        let asks_provider = has_adapter(&self.providers, request.provider.as_ref());
+        let asks_provider = has_adapter(&self.providers, record.detail.record.provider.as_ref());
         let asking = async {
+            let operator = &self.context.operator;
+            let request = LookupRequest::for_idempotency_record(&self.store, &mut record, operator);
             let freshness = storage.required_freshness();
             let mut results =
                 look_up_payments(&self.store, &self.providers, vec![request], freshness).await;
-            results.pop().unwrap_or(Err(LookupError::NoRecord))
+            let mut result = results.pop().unwrap_or(Err(LookupError::NoRecord));
+            let (record, evidence) = (&record, &mut result);
+            Box::pin(self.add_statements(vec![Answer { record, evidence }])).await;
+            result
         };
         let logging = async {
             self.store
@@ -306,7 +313,7 @@ impl OperatorSession {
         let (intent, evidence) = match storage {
             LookupStorage::Memory => {
                 let evidence = asking.await?;
-                let detail = Some(evidence.outcome.as_str().to_owned());
+                let detail = Some(evidence.label().to_owned());
                 let outcome = Outcome::Done { log: None, detail };
                 return Ok(ExecutionResult::with_evidence(outcome, evidence));
             }

@@ -1,7 +1,9 @@
 //! Reads records, looks them up and stores the results, on behalf of one operator.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
 
+use super::statement::Answer;
 use crate::act::executor::{LookupStorage, find_stored_lookup};
 use crate::batches::{Batches, Remedy};
 use crate::clock;
@@ -17,7 +19,7 @@ use guard::saved_plan::{PlanOrigin, PlanStepResult, PlanStepStatus};
 use guard::server::DatabaseServerInfo;
 use monitor::store_error::StoreError;
 use payments::balance::is_offline_payment_method;
-use payments::evidence::{Evidence, LookupOutcome};
+use payments::evidence::{Evidence, Statement};
 use payments::ids::RecordId;
 use payments::policy::OperatorContext;
 use payments::record::Record;
@@ -36,6 +38,8 @@ pub struct OperatorSession {
     /// Whether the operator has asked to stop the work in progress.
     interrupted: watch::Sender<bool>,
     pub providers: Vec<Arc<ProviderAccountContext>>,
+    /// The statements of the plan that is being made, approved or carried out.
+    pub(super) statements: Mutex<BTreeMap<RecordId, Statement>>,
 }
 
 /// An error that stopped the work on one idempotency record before anything was changed.
@@ -72,7 +76,7 @@ pub type RecordLookupResult = Result<(RecordWithHistory, Evidence), RecordProces
 pub fn is_provider_unreachable(answer: &RecordLookupResult) -> bool {
     answer
         .as_ref()
-        .is_ok_and(|(_, evidence)| matches!(evidence.outcome, LookupOutcome::Unreachable { .. }))
+        .is_ok_and(|(_, evidence)| evidence.is_unanswered())
 }
 
 impl OperatorSession {
@@ -93,6 +97,7 @@ impl OperatorSession {
             server,
             interrupted: watch::Sender::new(false),
             providers,
+            statements: Mutex::default(),
         })
     }
 
@@ -253,7 +258,7 @@ impl OperatorSession {
         if let [only] = records.as_slice() {
             return vec![Box::pin(self.look_up_single_record(only, storage)).await];
         }
-        let looked_up = look_up_idempotency_records(
+        let mut looked_up = look_up_idempotency_records(
             &self.store,
             &self.providers,
             &self.context.operator,
@@ -261,6 +266,10 @@ impl OperatorSession {
             freshness,
         )
         .await;
+        let answers = looked_up
+            .iter_mut()
+            .map(|RecordWithLookup { record, evidence }| Answer { record, evidence });
+        Box::pin(self.add_statements(answers.collect())).await;
         let answered = |RecordWithLookup { record, evidence }| {
             Ok((
                 record,

@@ -134,6 +134,11 @@ impl<'a> ApplyPlanJob<'a> {
         session: &'a OperatorSession,
         plan: &'a ConfirmedPlan,
     ) -> Result<Self, StoreError> {
+        for step in plan.steps() {
+            if let Some(statement) = step.statement() {
+                session.set_statement(&step.id, statement);
+            }
+        }
         let applied = session.store.applied_plan_step_hashes(plan.steps()).await?;
         let earlier = session.store.recent_changes_contradicting_plan().await?;
         let mut objection = Box::pin(blocking_reason_from_earlier_runs(

@@ -92,6 +92,9 @@ impl<'a> BulkApprovalJob<'a> {
             if let Some(order) = &request.order {
                 session.store.remember_order_id(&request.id, order.clone());
             }
+            if let Some(statement) = request.statement() {
+                session.set_statement(&request.id, statement);
+            }
         }
         let read = self.read_records_awaiting_approval(&slots).await;
         let (mut slots, mut records) = record_errors_and_keep_successes(slots, read);

@@ -2,13 +2,13 @@
 //!
 //! For a step that rests on finding no charge, the job also makes the further lookups of the proof.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{KnownFinding, LeftOut, ProposedRecoveryStep, select_bulk_steps};
 use guard::uncharged::{Chosen, ProofWait};
-use payments::evidence::{Evidence, LookupOutcome};
+use payments::evidence::{Evidence, Statement};
 use payments::ids::{ProviderName, RecordId};
 use payments::resume::{NamedStep, ResumeKind, UnchargedStep};
 use payments::time::Seconds;
@@ -84,6 +84,22 @@ impl<'a> PlanningJob<'a> {
             proposals: Vec::new(),
             gaps: Vec::new(),
         }
+    }
+
+    /// Plans the payments about which the operator has made these statements.
+    pub fn stated(
+        session: &'a OperatorSession,
+        statements: &BTreeMap<RecordId, Statement>,
+        storage: LookupStorage,
+    ) -> Self {
+        for (id, statement) in statements {
+            session.set_statement(id, statement);
+        }
+        Self::new(
+            session,
+            &Vec::from_iter(statements.keys().cloned()),
+            storage,
+        )
     }
 
     /// Sets how many payments are looked up in one batch. With smaller batches a progress bar moves sooner, but the
@@ -249,7 +265,7 @@ impl<'a> PlanningJob<'a> {
             results.push((id.clone(), answer.clone()));
             let proposal = match answer {
                 Ok((record, evidence)) => {
-                    if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }) {
+                    if evidence.is_unanswered() {
                         self.note_unanswered(id, &evidence.provider);
                     }
                     let mut proposal = self.propose(record, evidence.clone());
@@ -350,6 +366,16 @@ impl<'a> PlanningJob<'a> {
             proposal.map(ProposedRecoveryStep::showing_withheld_correction),
             self.gaps,
         )
+    }
+
+    /// Returns the steps of stated payments. The rest of the incident is no part of their plan, and is not counted.
+    pub fn into_stated_proposals(self) -> BulkProposals {
+        BulkProposals {
+            steps: select_bulk_steps(self.proposals, None).steps,
+            left_out: LeftOut::default(),
+            rowless: Vec::new(),
+            gaps: self.gaps,
+        }
     }
 
     /// Returns the proposed steps. A retry is planned only if it was asked for. `compared` has the findings

@@ -297,6 +297,9 @@ fn awaits_refund_or_outcome(result: &PaymentLookupSummary) -> bool {
 }
 
 fn has_failed(lookup: &Evidence) -> bool {
+    if lookup.had_nothing_to_ask() {
+        return false;
+    }
     matches!(
         lookup.outcome,
         LookupOutcome::Unreachable { .. }

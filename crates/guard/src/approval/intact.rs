@@ -10,7 +10,7 @@ use crate::plan::{
     order_id_hash_input, plan_hash_inputs_for_mapping_and_order,
     plan_hash_part_for_external_command, planned_writes,
 };
-use crate::plan_line::{CorrectionNotice, PlanLine};
+use crate::plan_line::{CorrectionNotice, PlanLine, planned_statement};
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
@@ -41,6 +41,8 @@ impl StoredPlan {
         is_hashed
             && self.is_for(request)
             && self.expect.correction == self.change.correction()
+            && self.expect.statement.as_ref() == self.change.statement()
+            && planned_statement(&self.promises) == self.change.statement()
             && self.binds_table_mapping_and_order()
             && self.is_shown_command_the_hashed_one()
             && self.description_matches_planned_change(detail)
@@ -105,7 +107,11 @@ impl StoredPlan {
             PlanLine::Decided { newest, .. } => *newest,
             _ => None,
         });
-        let promises = match (&self.change, self.promises.as_slice()) {
+        let promises = match self.promises.as_slice() {
+            [PlanLine::Stated(_), rest @ ..] => rest,
+            all => all,
+        };
+        let promises = match (&self.change, promises) {
             (GuardedChange::Adopt { .. }, [before @ .., PlanLine::RunCommand { .. }]) => before,
             (_, all) => all,
         };
@@ -140,7 +146,7 @@ impl StoredPlan {
             | GuardedChange::Reverse { provider_ref, .. } => {
                 ends(PaymentStatus::Failed, provider_ref)
             }
-            GuardedChange::NotCharged { .. } => self.promises == finishing.lines_without_charge(),
+            GuardedChange::NotCharged { .. } => promises == finishing.lines_without_charge(),
             GuardedChange::LetRetry { .. } => {
                 matches!(
                     self.promises.as_slice(),

@@ -10,6 +10,7 @@ use strum::{EnumString, IntoStaticStr};
 use crate::action::GuardedChange;
 use crate::plan::expect::{ExpectedPaymentValues, PlanAssumptions};
 use crate::plan_line::PlanLine;
+use payments::evidence::Statement;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Operator, OrderId, PlanHash, ProviderRef, RecordId, ResumeId,
     Version,
@@ -106,6 +107,12 @@ pub struct ApprovalRequest {
     pub break_glass_from: Option<Instant>,
     /// The complete plan. If it cannot be read, it is absent and cannot be approved.
     pub plan: Option<StoredPlan>,
+}
+
+impl ApprovalRequest {
+    pub fn statement(&self) -> Option<&Statement> {
+        self.plan.as_ref()?.change.statement()
+    }
 }
 
 /// The state of a stored resume request, which is either a request to retry a payment or a decision on its outcome.

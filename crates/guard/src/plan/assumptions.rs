@@ -28,7 +28,7 @@ pub(super) fn describe_assumptions(
             None => "a lookup that is not stored".to_owned(),
         };
         let age = time::format_duration(time::age(lookup.started_at, history.at));
-        relies_on.push(format!("{name} ({}, {age} old)", lookup.outcome.as_str()));
+        relies_on.push(format!("{name} ({}, {age} old)", lookup.label()));
     }
     let reported = if matches!(change, GuardedChange::Withdraw { .. })
         && history.resume_request_awaiting_service().is_some()
@@ -51,7 +51,34 @@ pub(super) fn describe_assumptions(
         retried: retries_by_command(promises).then(|| retried_purchase(history)),
         unusual_values: unusual_values(change, promises, history),
         warning: warning(change, promises, history),
+        statement: change.statement().and_then(|_| describe_statement(history)),
     }
+}
+
+fn describe_statement(history: &RecordWithHistory) -> Option<String> {
+    let (record, checked) = (&history.detail.record, history.checked_statement()?);
+    let money = record
+        .money
+        .as_ref()
+        .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
+    let began = time::format_time_dated_unless_today(record.created_at, history.at);
+    let payment = format!("{} ({money}, {began})", record.id);
+    let Some(charge) = &checked.charge else {
+        return Some(format!("{payment} was not charged."));
+    };
+    let made = charge.created_at.or(charge.details.paid_at)?;
+    let made = time::format_time_dated_unless_today(made, history.at);
+    let tie = format!(
+        "{payment} was charged with {} ({made}).",
+        charge.provider_ref
+    );
+    if checked.also_fits.is_empty() {
+        return Some(tie);
+    }
+    Some(format!(
+        "{tie} That charge also fits {}.",
+        checked.also_fits.join(", ")
+    ))
 }
 
 fn warning(

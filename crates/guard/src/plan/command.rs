@@ -191,6 +191,7 @@ impl Plan {
                 .filter(|_| claim.payment.is_none()),
             order_version: expected_order_version(&self.promises).cloned(),
             correction: self.change.correction(),
+            statement: self.change.statement().cloned(),
             provider_ref: self.change.charge_id().cloned(),
             amount: money.map(|money| money.minor),
             currency: money.map(|money| money.currency.code().to_owned()),

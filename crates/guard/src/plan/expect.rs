@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::PlannedWrite;
+use payments::evidence::Statement;
 use payments::ids::{OrderId, PaymentId, ProviderRef, Version};
 use payments::resume::Correction;
 use payments::time::Seconds;
@@ -27,6 +28,9 @@ pub struct PlanAssumptions {
     pub unusual_values: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retried: Option<RetriedPurchase>,
+    /// The statement on which the step rests, with what helps an approver to judge it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub statement: Option<String>,
 }
 
 /// What helps to judge whether a customer still expects the charge of a retry.
@@ -63,4 +67,7 @@ pub struct ExpectedPaymentValues {
     /// The correction that the change is. The database then makes its checks too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub correction: Option<Correction>,
+    /// The statement on which the change rests. The database then makes its checks too, and demands an approver.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub statement: Option<Statement>,
 }

@@ -69,6 +69,16 @@ fn other_purchase_hash_input(record: &RecordWithHistory) -> Result<Option<String
 
 /// Leaves out the details that vary between equal results.
 pub(super) fn lookup_hash_input(lookup: &Evidence) -> String {
+    let mut parts = vec![outcome_hash_input(lookup)];
+    if let Some(checked) = lookup.statement() {
+        parts.push(format!("stated that {}", checked.statement));
+        parts.extend(checked.charge.as_ref().map(charge_hash_input));
+        parts.extend(checked.failure.iter().chain(&checked.objection).cloned());
+    }
+    parts.join("; ")
+}
+
+fn outcome_hash_input(lookup: &Evidence) -> String {
     match &lookup.outcome {
         LookupOutcome::Found { .. } => {
             let mut charges: Vec<String> = lookup

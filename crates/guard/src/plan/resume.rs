@@ -10,7 +10,7 @@ use crate::underway::{
     check_no_open_retry, check_no_open_retry_or_operator_hold, check_no_unclaimed_resume_request,
 };
 use payments::application::{FinishViaAppInstruction, ResumeCommand};
-use payments::evidence::ObservedCharge;
+use payments::evidence::{ObservedCharge, Statement};
 use payments::ids::EvidenceId;
 use payments::next_step::check_resumable;
 use payments::payment::PaymentStatus;
@@ -89,6 +89,8 @@ impl Resume<'_> {
             PaymentStatus::Succeeded,
             correction,
         );
+        let statement = self.statement();
+        lines.splice(..0, statement.clone().map(PlanLine::Stated));
         let instruction =
             FinishViaAppInstruction::for_recording_charge(detail, &charge, self.request.step);
         if let Some(command) = instruction.and_then(|instruction| instruction.command) {
@@ -106,6 +108,7 @@ impl Resume<'_> {
             provider_ref: charge.provider_ref,
             money,
             correction,
+            statement,
         };
         Ok(Draft { change, lines })
     }
@@ -162,14 +165,30 @@ impl Resume<'_> {
     fn mark_not_charged(&self) -> Result<Draft, StepRefusal> {
         check_no_open_retry(self.history)?;
         let record = &self.history.detail.record;
+        let statement = self.statement();
+        let proof = if statement.is_some() {
+            let latest = self.own_lookup()?.id;
+            NoChargeProof {
+                first: latest,
+                latest,
+            }
+        } else {
+            self.proof_of_no_charge()?
+        };
+        let mut lines = Vec::from_iter(statement.clone().map(PlanLine::Stated));
+        lines.extend(self.finishing().lines_without_charge());
         let change = GuardedChange::NotCharged {
-            proof: self.proof_of_no_charge()?,
+            proof,
             payment: record.payment.clone(),
             money: record.money.clone(),
             terms: self.key_limits(),
+            statement,
         };
-        let lines = self.finishing().lines_without_charge();
         Ok(Draft { change, lines })
+    }
+
+    fn statement(&self) -> Option<Statement> {
+        Some(self.history.checked_statement()?.statement.clone())
     }
 
     /// `found` says what the lookup showed, and stands before the charge's id.
@@ -278,6 +297,11 @@ fn advice_for_finished_record(history: &RecordWithHistory) -> String {
     match open.and_then(|row| row.payment.as_ref()) {
         Some(payment) if detail.record.payment.is_none() => {
             format!("Check payment {payment} of its order, which is still open.")
+        }
+        Some(_) | None if history.is_failed_without_proof() => {
+            "It is marked as failed, but no complete lookup shows that nothing was charged, so that is NOT KNOWN. If the \
+             provider's portal shows a charge, state it with unstuck resume --stated FILE."
+                .to_owned()
         }
         Some(_) | None => "There is nothing to do.".to_owned(),
     }

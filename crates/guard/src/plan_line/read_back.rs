@@ -54,6 +54,7 @@ impl PlanLine {
                     }
                 }
             }
+            Self::Stated(_) => PlanEffectVerification::Yes("logged as a statement".to_owned()),
             Self::Correction(notice) => notice.verify(after),
             Self::LeaseTaken { from } => match record.attempt {
                 Some(now) if now > *from => {

@@ -21,9 +21,10 @@ pub fn select_bulk_steps(
     proposals: Vec<ProposedRecoveryStep>,
     requested: Option<UnchargedStep>,
 ) -> BulkSelection {
-    let (mut corrections, mut others): (Vec<_>, Vec<_>) = proposals
-        .into_iter()
-        .partition(|proposal| proposal.step.correction().is_some());
+    let (mut corrections, mut others): (Vec<_>, Vec<_>) =
+        proposals.into_iter().partition(|proposal| {
+            proposal.step.correction().is_some() && proposal.statement().is_none()
+        });
     if requested == Some(UnchargedStep::LetRetry) {
         // The provider has stored no error for their keys, so they show best whether the command works.
         others.sort_by_key(|proposal| !proposal.record.seems_unsent());
@@ -79,6 +80,7 @@ pub fn exclude_unbatchable_steps(
             proposal.exclude_as_conflict(&format!("Another record also uses charge {charge}."));
         } else if let Some(step) = proposal.step.uncharged()
             && Some(step) != requested
+            && proposal.statement().is_none()
         {
             proposal.planned = None;
             proposal.why = format!(

@@ -233,7 +233,7 @@ fn reason_of_proposal(
     }
     match proposal.step {
         NextStep::Nothing => None,
-        NextStep::Escalate | NextStep::Refund => Some(LeftOutReason::Refused),
+        NextStep::State | NextStep::Escalate | NextStep::Refund => Some(LeftOutReason::Refused),
         NextStep::Wait | NextStep::LookUp | NextStep::Resume(_) | NextStep::Correct(_) => {
             Some(LeftOutReason::Waiting)
         }

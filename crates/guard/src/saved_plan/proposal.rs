@@ -10,7 +10,7 @@ use crate::plan_line::PlanLine;
 use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use crate::uncharged::Obstacle;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
-use payments::evidence::{Evidence, LookupOutcome};
+use payments::evidence::{Evidence, LookupOutcome, Statement};
 use payments::ids::{ProviderRef, Tenant};
 use payments::money::Money;
 use payments::next_step::NextStep;
@@ -250,6 +250,11 @@ impl ProposedRecoveryStep {
         by_order.unwrap_or_else(|| self.record.id.to_string())
     }
 
+    /// Returns the statement on which the step rests, if it is planned.
+    pub fn statement(&self) -> Option<&Statement> {
+        self.planned.as_ref()?.statement()
+    }
+
     /// Whether the step is planned, and is one that a correction in the same plan could hold up.
     pub fn goes_before_corrections(&self) -> bool {
         self.planned.is_some() && self.step.goes_before_corrections()
@@ -284,11 +289,13 @@ fn explain_unplanned(
 ) -> (NextStep, String) {
     let lookup = record.newest_provider_look_up();
     match next {
+        RecoveryStep::NothingToDo if record.is_failed_without_proof() => (NextStep::State, refused),
         RecoveryStep::NothingToDo if record.detail.mapping.application.is_some() => {
             let agreement = RecordedPaidState::from_record_detail(&record.detail);
             (NextStep::Nothing, agreement.describe().to_owned())
         }
         RecoveryStep::NothingToDo => (NextStep::Nothing, refused),
+        RecoveryStep::Refuse(_) if chosen == NextStep::State => (chosen, refused),
         RecoveryStep::Refuse(_) if chosen == NextStep::Nothing => (
             chosen,
             "The charge was refunded, so no row has to record it.".to_owned(),
@@ -314,5 +321,6 @@ fn explain_unplanned(
 
 fn is_unstored_absence(lookup: &Evidence) -> bool {
     lookup.id == Some(UNSTORED_LOOK_UP_ID)
+        && lookup.statement().is_none()
         && matches!(lookup.outcome, LookupOutcome::NotFound { .. })
 }

@@ -80,6 +80,9 @@ pub struct PlanEffects {
     /// A sentence with the ages of the oldest and the newest purchase that is retried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ages: Option<String>,
+    /// Every statement on which a step rests. An approver has to check each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub statements: Vec<String>,
 }
 
 impl PlanEffects {
@@ -88,7 +91,9 @@ impl PlanEffects {
         let mut warnings: BTreeMap<Vec<&str>, (usize, &str)> = BTreeMap::new();
         let mut unusual_values = Vec::new();
         let mut retried = Vec::new();
+        let mut statements = Vec::new();
         for step in steps {
+            statements.extend(step.statement.clone());
             retried.extend(&step.retried);
             unusual_values.extend(step.unusual_values.iter().cloned());
             for write in &step.writes {
@@ -104,6 +109,7 @@ impl PlanEffects {
         }
         Self {
             unusual_values,
+            statements,
             unknown_payers: describe_unknown_payers(&retried),
             ages: describe_ages(&retried),
             writes: counts

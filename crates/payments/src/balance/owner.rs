@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use super::{ChargeOwner, Purchase, Row};
-use crate::evidence::ObservedCharge;
+use crate::evidence::{ChargeMatchBasis, ObservedCharge};
 use crate::ids::{OrderId, PaymentId};
 use crate::spelling::{OrderIdSimilarity, compare_order_ids};
 
@@ -34,6 +34,8 @@ pub enum Owner {
 /// The id that ties a charge to a row, the weakest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Tie {
+    /// No id does, but a person has stated that the charge is the first row's.
+    Statement,
     ProviderKey,
     /// The charge carries the payment's id.
     Reference,
@@ -100,6 +102,7 @@ impl Purchase {
 impl Tie {
     fn id_on(self, row: &Row) -> Option<&str> {
         match self {
+            Self::Statement => None,
             Self::ProviderKey => Some(row.provider_key.as_ref()?.as_str()),
             Self::Reference => Some(row.payment.as_ref()?.as_str()),
             Self::Stored => Some(row.provider_ref.as_ref()?.as_str()),
@@ -109,6 +112,7 @@ impl Tie {
     fn describe(self, row: &Row) -> String {
         let id = self.id_on(row).unwrap_or_default();
         match self {
+            Self::Statement => "statement".to_owned(),
             Self::ProviderKey => format!("key {id}"),
             Self::Reference => format!("payment {id}"),
             Self::Stored => format!("stored provider id {id}"),
@@ -219,6 +223,12 @@ impl<'a> Owners<'a> {
         }
         if let Some(reference) = &charge.reference {
             ties.extend(self.rows_with(Tie::Reference, reference.as_str()));
+        }
+        if charge.details.found_by == ChargeMatchBasis::Statement
+            && let Some(row) = self.purchase.rows.first()
+        {
+            let (index, tie) = (0, Tie::Statement);
+            ties.push(TiedRow { index, row, tie });
         }
         ties
     }

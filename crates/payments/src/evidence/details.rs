@@ -45,6 +45,9 @@ pub struct ChargeDetails {
     pub stored_by: Vec<RowStoringChargeId>,
     #[serde(skip_serializing_if = "ChargeMatchBasis::is_matched_by_id")]
     pub found_by: ChargeMatchBasis,
+    /// Whether the provider shows only a status, so that the charge's amount is taken from our row.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_amount: bool,
     /// Whether the charge named the purchase only by serial ids of rows that are younger than it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_reused_id: bool,
@@ -160,6 +163,8 @@ pub enum ChargeMatchBasis {
     Id,
     /// The charge has the payment's amount and was made at about the same time, but no id ties it to the payment.
     AmountAndTime,
+    /// A person has stated that it is the payment's. Only the recovery table sees such a charge, and none is stored.
+    Statement,
 }
 
 impl ChargeMatchBasis {

@@ -10,6 +10,9 @@ const VERIFIED_EVENT: &str = "verified event";
 const SAVED_EVIDENCE: &str = "saved evidence";
 const ID_OF_OTHER_KIND: &str = "stored id of another kind";
 const ID_NOT_SHOWN: &str = "stored id not shown";
+// `unstuck.as_stated` reads this one.
+const NOTHING_TO_ASK: &str = "nothing to ask";
+const NEVER_COMPLETE: &str = "limit of the lookups";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
@@ -24,6 +27,10 @@ pub enum LookupSubject {
     IdOfOtherKind,
     /// See [`super::UnknownIdReason::HiddenIfUnpaid`].
     IdNotShown,
+    /// See [`super::Evidence::had_nothing_to_ask`].
+    NothingToAsk,
+    /// See [`super::Evidence::why_never_complete`].
+    NeverComplete,
     /// A text that is only shown, usually the method and path of a request, without secrets.
     Described(String),
 }
@@ -52,6 +59,8 @@ impl From<String> for LookupSubject {
             SAVED_EVIDENCE => Self::SavedEvidence,
             ID_OF_OTHER_KIND => Self::IdOfOtherKind,
             ID_NOT_SHOWN => Self::IdNotShown,
+            NOTHING_TO_ASK => Self::NothingToAsk,
+            NEVER_COMPLETE => Self::NeverComplete,
             _ => Self::Described(stored),
         }
     }
@@ -71,6 +80,8 @@ impl fmt::Display for LookupSubject {
             Self::SavedEvidence => f.write_str(SAVED_EVIDENCE),
             Self::IdOfOtherKind => f.write_str(ID_OF_OTHER_KIND),
             Self::IdNotShown => f.write_str(ID_NOT_SHOWN),
+            Self::NothingToAsk => f.write_str(NOTHING_TO_ASK),
+            Self::NeverComplete => f.write_str(NEVER_COMPLETE),
             Self::Described(text) => f.write_str(text),
         }
     }
@@ -94,6 +105,8 @@ mod tests {
             ("saved evidence", Subject::SavedEvidence),
             ("stored id of another kind", Subject::IdOfOtherKind),
             ("stored id not shown", Subject::IdNotShown),
+            ("nothing to ask", Subject::NothingToAsk),
+            ("limit of the lookups", Subject::NeverComplete),
             (
                 "GET /saved evidence",
                 Subject::described("GET /saved evidence"),

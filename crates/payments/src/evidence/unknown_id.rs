@@ -47,6 +47,8 @@ impl Evidence {
             LookupSubject::SettlementReport(_)
             | LookupSubject::VerifiedEvent(_)
             | LookupSubject::SavedEvidence
+            | LookupSubject::NothingToAsk
+            | LookupSubject::NeverComplete
             | LookupSubject::Described(_) => None,
         })
     }

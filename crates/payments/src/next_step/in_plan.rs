@@ -46,7 +46,7 @@ impl NextStep {
         match self {
             Self::Resume(kind) => StepInPlan::Resume(kind),
             Self::Correct(correction) => StepInPlan::Resume(correction.resume_kind()),
-            Self::Refund | Self::Escalate => StepInPlan::Refuse,
+            Self::Refund | Self::State | Self::Escalate => StepInPlan::Refuse,
             Self::LookUp | Self::Wait => StepInPlan::Wait,
             Self::Nothing => StepInPlan::Nothing,
         }

@@ -16,7 +16,7 @@ impl NextStep {
             Self::Resume(ResumeKind::NotCharged) => "not charged",
             Self::Resume(ResumeKind::LetRetry) => "retry",
             Self::Correct(_) => "correct",
-            Self::Refund | Self::Escalate => "escalate",
+            Self::Refund | Self::State | Self::Escalate => "escalate",
             Self::LookUp => "lookup",
             Self::Wait => "wait",
             Self::Nothing => "-",
@@ -29,6 +29,7 @@ impl NextStep {
             Self::Correct(Correction::WaitingOrder) => "pay the order",
             Self::Correct(correction) => correction.resume_kind().label(),
             Self::Refund => "refund",
+            Self::State => "state the charge",
             Self::Escalate => "escalate",
             Self::LookUp => "look up",
             Self::Wait => "wait",
@@ -49,6 +50,9 @@ impl NextStep {
             _ if matches!(balance.state, State::Clear(_)) => return None,
             Self::Resume(_) => "resume it",
             Self::Refund => "refund the extra charge",
+            Self::State => {
+                "find it in the provider's portal, and state the result with unstuck resume --stated FILE"
+            }
             Self::Escalate => return Some(task_of_person(balance)),
             Self::LookUp => "check it with unstuck triage",
             Self::Wait => "wait",
@@ -61,6 +65,7 @@ impl NextStep {
     fn recorded_name(self) -> &'static str {
         match self {
             Self::Refund => "refund",
+            Self::State => "state",
             Self::Correct(correction) => correction.as_str(),
             Self::Resume(_) | Self::Escalate | Self::LookUp | Self::Wait | Self::Nothing => {
                 self.list_name()
@@ -75,6 +80,7 @@ impl NextStep {
         resumes.chain(corrections).chain([
             Self::Escalate,
             Self::Refund,
+            Self::State,
             Self::Wait,
             Self::LookUp,
             Self::Nothing,

@@ -1,11 +1,12 @@
 //! The query by which a record's charges are looked up.
 
-use super::RecordDetail;
+use super::{Record, RecordDetail};
 use crate::ids::Operator;
 use crate::money::Money;
 use crate::payment::PaymentStatus;
-use crate::policy::Policy;
+use crate::policy::{Policy, ProviderGuarantees};
 use crate::query::{DEFAULT_CHARGE_REQUEST_WINDOW, ProviderLookUpQuery, TimeWindow};
+use crate::time::Instant;
 
 impl ProviderLookUpQuery {
     pub fn for_idempotency_record(detail: &RecordDetail, operator: Operator) -> Self {
@@ -49,7 +50,40 @@ impl ProviderLookUpQuery {
     }
 }
 
+impl Record {
+    /// Returns the period in which the provider may have dated a charge of this payment, as far as a list's row shows.
+    pub fn charge_period(&self, policy: &Policy, guarantees: &ProviderGuarantees) -> TimeWindow {
+        self.charge_period_until(self.lease.until, policy, guarantees)
+    }
+
+    fn charge_period_until(
+        &self,
+        last_attempt: Option<Instant>,
+        policy: &Policy,
+        guarantees: &ProviderGuarantees,
+    ) -> TimeWindow {
+        let mut last =
+            last_attempt.unwrap_or_else(|| DEFAULT_CHARGE_REQUEST_WINDOW.after(self.changed_at));
+        if let (None, Some(period)) = (self.lease.until, policy.last_send_after) {
+            last = last.max(period.after(self.created_at));
+        }
+        let from = self.first_key_use.unwrap_or(self.created_at);
+        TimeWindow { from, to: last }.with_provider_margins(guarantees.settle)
+    }
+}
+
 impl RecordDetail {
+    /// Returns the period in which the provider may have dated a charge of this payment.
+    pub fn charge_period(&self, policy: &Policy, guarantees: &ProviderGuarantees) -> TimeWindow {
+        let known = self.last_attempt_at.max(self.record.lease.until);
+        let last_attempt = known.map(|known| {
+            let possible = self.latest_possible_charge_request_time(policy);
+            possible.map_or(known, |possible| possible.max(known))
+        });
+        self.record
+            .charge_period_until(last_attempt, policy, guarantees)
+    }
+
     /// Returns what the shop asked for. A charge without a row has that only from its order.
     fn price(&self) -> Option<Money> {
         let mut money = self.record.money.clone()?;

@@ -12,20 +12,38 @@ use crate::resume::{NamedStep, UnchargedStep};
 use crate::terms::{OrderPaymentModel, SendFence};
 use crate::time::{self, Instant};
 
-pub(super) fn last_attempt_not_known() -> StepRefusal {
-    StepRefusal::new(
-        "NOT FOUND, but our database does not show the latest time at which the payment may have been sent.",
-        "Escalate the record, or set last_send_after in [policy] and look up again.",
-    )
-}
-
-pub(super) fn retention_not_known() -> StepRefusal {
-    escalate(
-        "There is no charge, but it is not known how long the provider remembers the idempotency key.",
-    )
-}
-
 impl Facts<'_> {
+    /// Names all that the proof lacks where no lease ends a payment's attempts.
+    pub(super) fn last_attempt_not_known(&self, lookup: &Evidence) -> StepRefusal {
+        let why = "NOT FOUND, but our database does not show the latest time at which the payment may have been sent.";
+        if let Some(limit) = lookup.why_never_complete() {
+            return self.ask_for_statement(format!(
+                "NOT FOUND, but {} cannot prove that there is no charge, because {limit}.",
+                lookup.provider
+            ));
+        }
+        match (self.policy.last_send_after, &self.detail.provider_key) {
+            (None, Some(_)) => StepRefusal::new(
+                why,
+                "Escalate the record, or set last_send_after in [policy] and look up again.",
+            ),
+            (None, None) => StepRefusal::new(
+                why,
+                "Set last_send_after in [policy], and map `provider_key`. If your service sends the provider no \
+                 idempotency key, set only the former, and state that there is no charge.",
+            ),
+            (Some(_), _) => self.ask_for_statement(
+                "NOT FOUND, but without `provider_key` in the mapping, nothing shows that a late request would be harmless.",
+            ),
+        }
+    }
+
+    pub(super) fn retention_not_known(&self) -> StepRefusal {
+        self.ask_for_statement(
+            "There is no charge, but it is not known how long the provider remembers the idempotency key.",
+        )
+    }
+
     /// Refuses if anything but the latest lookup suggests that there is a charge.
     pub(super) fn sign_of_a_charge(&self, latest: &Evidence) -> Option<StepRefusal> {
         let record = &self.detail.record;

@@ -23,13 +23,25 @@ impl Facts<'_> {
             ChargeOwner::Contested { ours, theirs } => Some(compare_by_hand(format!(
                 "{name} carries our {ours}, but belongs to {theirs}."
             ))),
-            ChargeOwner::Unnamed => Some(escalate(format!(
-                "{name} ({}, {}) has no id that links it to any payment, so it may belong to this one.",
-                charge.class,
-                charge.money()
-            ))),
+            ChargeOwner::Unnamed => Some(self.unnamed(charge)),
             ChargeOwner::ThisOrder | ChargeOwner::Another { .. } => None,
         }
+    }
+
+    fn unnamed(&self, charge: &ObservedCharge) -> StepRefusal {
+        let why = format!(
+            "{} ({}, {}) has no id that links it to any payment, so it may belong to this one.",
+            charge.provider_ref,
+            charge.class,
+            charge.money()
+        );
+        if charge.class != ChargeStatusClass::Succeeded || self.detail.record.provider_ref.is_some()
+        {
+            return escalate(why);
+        }
+        let way_out = "If the provider's portal shows that it does, state that with unstuck resume --stated FILE. \
+            Otherwise escalate the record.";
+        StepRefusal::new(why, way_out).asking_for_statement()
     }
 
     /// Gives a charge that names only the order the checks that the payment's own charges have passed.

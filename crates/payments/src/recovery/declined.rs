@@ -74,6 +74,21 @@ impl Found<'_> {
         )
     }
 
+    pub(super) fn will_always_miss_another(
+        &self,
+        declined: &ObservedCharge,
+    ) -> Option<StepRefusal> {
+        let limit = self.lookup.why_never_complete()?;
+        Some(StepRefusal::new(
+            format!(
+                "{} was declined, but no lookup can rule out another charge, because {limit}.",
+                declined.provider_ref
+            ),
+            "Add that to the adapter if the provider offers it. Otherwise check the payment in the provider's \
+             dashboard, and escalate the record.",
+        ))
+    }
+
     pub(super) fn may_have_missed_another(&self, declined: &ObservedCharge) -> Option<Wait> {
         let LookupOutcome::Found {
             others: AbsenceCertainty::MayHaveMissed,

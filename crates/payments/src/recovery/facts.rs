@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 
 use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 use super::other_attempts::{self, OrderCover};
+use super::stated::Stated;
 use super::{Case, Wait, escalate};
 use crate::balance::ChargeOwner;
 use crate::evidence::{
@@ -14,7 +15,7 @@ use crate::ids::Holder;
 use crate::policy::{Policy, ProviderGuarantees};
 use crate::record::{RecordDetail, RecordStatus};
 use crate::refusal::StepRefusal;
-use crate::resume::NamedStep;
+use crate::resume::{NamedStep, UnchargedStep};
 use crate::time::{self, Instant, Seconds};
 
 /// The pause before an unreachable provider is asked again, unless it names its own.
@@ -25,6 +26,7 @@ pub(super) struct Facts<'a> {
     /// The lookups, without the charges that the requested step sets aside.
     pub lookups: Cow<'a, [Evidence]>,
     pub requested: Option<NamedStep>,
+    pub stated: Option<Stated<'a>>,
     pub cover: OrderCover,
     pub proof: Proof,
     caller: &'a Holder,
@@ -47,15 +49,20 @@ pub(super) struct Sighting<'a> {
 
 impl<'a> Facts<'a> {
     pub fn new(case: Case<'a>, lookups: &'a [Evidence], proof: Proof) -> Self {
+        let stated = Stated::of(case);
+        let uncharged = match (stated, case.requested) {
+            (Some(stated), _) if stated.denies_charge() => Some(UnchargedStep::NotCharged),
+            (None, Some(NamedStep::Uncharged(step))) => Some(step),
+            (Some(_), _) | (None, Some(NamedStep::Resend) | None) => None,
+        };
         Self {
             detail: case.detail,
-            lookups: match case.requested {
-                Some(NamedStep::Uncharged(step)) => {
-                    other_attempts::set_aside(case.detail, lookups, step)
-                }
-                Some(NamedStep::Resend) | None => Cow::Borrowed(lookups),
+            lookups: match uncharged {
+                Some(step) => other_attempts::set_aside(case.detail, lookups, step),
+                None => Cow::Borrowed(lookups),
             },
             requested: case.requested,
+            stated,
             cover: OrderCover::of(case.detail, lookups),
             proof,
             caller: case.caller,
@@ -196,6 +203,9 @@ pub(super) fn unreachable_provider(lookup: &Evidence) -> Option<Wait> {
     let LookupOutcome::Unreachable { why, retry_after_s } = &lookup.outcome else {
         return None;
     };
+    if lookup.had_nothing_to_ask() {
+        return None;
+    }
     let pause = retry_after_s.map_or(PROVIDER_RETRY_DELAY, |seconds| Seconds(seconds.max(1)));
     Some(Wait {
         why: format!(

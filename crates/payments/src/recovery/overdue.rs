@@ -1,4 +1,4 @@
-//! Limits how long a payment may wait, for a provider whose terms have `escalate_after`.
+//! Ends a wait that cannot help, and limits the others for a provider whose terms have `escalate_after`.
 
 use super::facts::Facts;
 use super::{Decision, RecoveryStep, TableRow, Wait};
@@ -37,7 +37,10 @@ pub fn explain_unprovable_charge_absence(
 ) -> Option<String> {
     let why = inconclusive_lookup_details(latest)?;
     let settled = policy.skew.after(terms.settle.after(last_attempt));
-    (terms.escalate_after.is_some() && latest.started_at > settled).then(|| {
+    let limit = latest.why_never_complete();
+    let is_lasting = limit.is_some() || terms.escalate_after.is_some();
+    let why = limit.map_or_else(|| why.to_owned(), |limit| format!("{why}; {limit}"));
+    (is_lasting && latest.started_at > settled).then(|| {
         format!(
             "NOT FOUND, but {} cannot prove that there is no charge, and waiting will not \
              change that ({why}).",
@@ -71,8 +74,7 @@ impl Facts<'_> {
         let (row, RecoveryStep::Wait { why, look_again }) = (decision.row, &decision.step) else {
             return decision;
         };
-        let (Some(limit), Ok(latest)) = (self.guarantees.escalate_after, self.usable_lookup())
-        else {
+        let Ok(latest) = self.usable_lookup() else {
             return decision;
         };
         if row.needs_no_lookup() {
@@ -90,8 +92,11 @@ impl Facts<'_> {
         if let Some(why) =
             explain_unprovable_charge_absence(latest, since, self.policy, &self.guarantees)
         {
-            return row.refuse(check_dashboard(why));
+            return row.refuse(self.ask_for_statement(why));
         }
+        let Some(limit) = self.guarantees.escalate_after else {
+            return decision;
+        };
         if inconclusive_lookup_details(latest).is_some() {
             let date = format_date_and_time(settled);
             return wait_and_say(&format!("If nothing is found by {date}, escalate it."));

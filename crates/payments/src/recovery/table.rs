@@ -7,14 +7,18 @@ use super::facts::{Facts, failed_calibration, unreachable_provider};
 use super::found::Found;
 use super::own_purchase::OwnPurchase;
 use super::paid_order::SecondPayment;
-use super::{Decision, RecoveryStep, TableRow as Row, absent, declined};
-use crate::evidence::ObservedCharge;
+use super::stated::{self, Stated};
+use super::{Decision, RecoveryStep, TableRow as Row, declined};
+use crate::evidence::{Evidence, ObservedCharge};
 use crate::resume::Correction;
 
 /// Finds the row of a case, and then applies the limits that hold for every row. A limit never grants a step.
 pub(super) fn decide(facts: &Facts<'_>) -> Decision {
     let done = DoneRecord::new(facts);
-    let mut decision = facts.end_overdue_wait(first_matching_row(facts, done.as_ref()));
+    let mut decision = first_matching_row(facts, done.as_ref());
+    if facts.stated.is_none() {
+        decision = facts.end_overdue_wait(decision);
+    }
     if let Some(done) = &done {
         decision = done.allow_only_correction(decision);
     }
@@ -55,6 +59,25 @@ fn first_matching_row(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decis
     if let Some(refusal) = facts.unrecognised_status() {
         return Row::Leased.refuse(refusal);
     }
+    // A person's word adds to what our rows and the provider show, and never overrules them.
+    if let Some(stated) = facts.stated {
+        if let Some(wait) = stated.unchecked() {
+            return Row::ProviderUnreachable.wait(wait);
+        }
+        if let Some(refusal) = stated.objection() {
+            return Row::OtherCharge.refuse(refusal);
+        }
+        if let Some(refusal) = facts.rows_against(stated) {
+            return Row::KnownChargeMissing.refuse(refusal);
+        }
+        if let Some(refusal) = facts.unfit_stated_charge(stated) {
+            return Row::ChargeDiffers.refuse(refusal);
+        }
+    }
+    facts.limit_to_statement(facts.limit_to_status(row_by_evidence(facts, done)))
+}
+
+fn row_by_evidence(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decision {
     // Only a correction changes a finished record. It needs all that marking an open payment as paid needs, so it goes
     // on through the rules below.
     if let Some(done) = done
@@ -85,6 +108,13 @@ fn first_matching_row(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decis
     // No response is not the same as no charge.
     if let Some(wait) = unreachable_provider(lookup) {
         return Row::ProviderUnreachable.wait(wait);
+    }
+    if facts.stated.is_some_and(Stated::denies_charge) {
+        return stated_without_charge(facts, lookup);
+    }
+    // No later lookup will have more to ask.
+    if let Some(refusal) = facts.nothing_to_ask(lookup) {
+        return Row::AbsenceUnproven.refuse(refusal);
     }
 
     // ---- The provider has charges ----
@@ -223,6 +253,9 @@ fn first_matching_row(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decis
         if let Some(refusal) = found.uncalibrated_decline(declined) {
             return Row::Declined.refuse(refusal);
         }
+        if let Some(refusal) = found.will_always_miss_another(declined) {
+            return Row::Declined.refuse(refusal);
+        }
         if let Some(wait) = found.may_have_missed_another(declined) {
             return Row::Declined.wait(wait);
         }
@@ -249,7 +282,7 @@ fn first_matching_row(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decis
     }
     // A request that is still on its way would make a charge after the lookup.
     let Some(last_attempt) = facts.last_possible_attempt() else {
-        return Row::KeyRemembered.refuse(absent::last_attempt_not_known());
+        return Row::KeyRemembered.refuse(facts.last_attempt_not_known(lookup));
     };
     if let Some(wait) = facts.missing_proof(lookup, last_attempt) {
         return Row::AbsenceUnproven.wait(wait);
@@ -260,7 +293,7 @@ fn first_matching_row(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decis
     }
     // Both of the remaining steps depend on how long the provider remembers the key.
     let Some(forgotten_at) = facts.key_forgotten_at() else {
-        return Row::NoKeyGuarantee.refuse(absent::retention_not_known());
+        return Row::NoKeyGuarantee.refuse(facts.retention_not_known());
     };
     // While the provider remembers the key, it turns a retry into the first request, and so charges at most once.
     let Some(obstacle) = facts.obstacle_to_retry(forgotten_at) else {
@@ -276,6 +309,34 @@ fn first_matching_row(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decis
     // Until the key is forgotten, a late request with it may still become a charge.
     if let Some(wait) = facts.wait_until_key_is_forgotten(forgotten_at, &obstacle) {
         return Row::NotCharged.wait(wait);
+    }
+    Row::NotCharged.take(RecoveryStep::FinishAsNotCharged)
+}
+
+/// Decides about a payment for which a person has stated that the provider made no charge. It is never retried.
+fn stated_without_charge(facts: &Facts<'_>, lookup: &Evidence) -> Decision {
+    if let Some(refusal) = stated::charge_against_none(lookup) {
+        return Row::OtherCharge.refuse(refusal);
+    }
+    if let Some(refusal) = facts.sign_of_a_charge(lookup) {
+        return Row::KnownChargeMissing.refuse(refusal);
+    }
+    // With the right key or account, the provider might show the charge.
+    if !lookup.had_nothing_to_ask()
+        && let Some(refusal) = failed_calibration(lookup, "The provider shows no charge")
+    {
+        return Row::AbsenceUnproven.refuse(refusal);
+    }
+    // A statement is no way around the waits of a proof.
+    if let Some(refusal) = facts.provable_absence(lookup) {
+        return Row::AbsenceUnproven.refuse(refusal);
+    }
+    // The provider cannot speak for a request that is still on its way.
+    let Some(last_attempt) = facts.last_attempt_before_statement() else {
+        return Row::AbsenceUnproven.refuse(stated::last_attempt_not_known());
+    };
+    if let Some(wait) = facts.too_early_for_statement(lookup, last_attempt) {
+        return Row::AbsenceUnproven.wait(wait);
     }
     Row::NotCharged.take(RecoveryStep::FinishAsNotCharged)
 }

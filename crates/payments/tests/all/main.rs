@@ -24,6 +24,8 @@ mod recovery_on_shops;
 #[cfg(test)]
 mod recovery_overdue;
 #[cfg(test)]
+mod recovery_stated;
+#[cfg(test)]
 mod recovery_uncharged;
 #[cfg(test)]
 mod spelling;

@@ -24,6 +24,7 @@ use super::amount::{AmountNotation, ProviderAmountFormat};
 use super::auth::ProviderAuthScheme;
 use super::condition::JsonFieldCondition;
 use super::object::ProviderObjectKind;
+use super::template::LookupIdKind;
 use super::{Adapter, CustomerFeeHandling, KeyEncoding, UncapturedAmountPolicy, address};
 use crate::declared;
 use crate::declared::{TomlFileError, TomlReader, TomlSection};
@@ -359,6 +360,22 @@ pub fn parse_timeout(section: &mut TomlSection<'_>) -> Option<Seconds> {
 }
 
 /// Reports the mistakes that involve several sections of an adapter file.
+/// Whether every charge that the provider shows is that of the payment that was asked about.
+fn is_asked_only_about_one_payment(adapter: &Adapter) -> bool {
+    let has_list = adapter.reconciliation_list.is_some()
+        || !adapter.changes.is_empty()
+        || adapter.failure_list.is_some();
+    let mut lookups = adapter.look_ups.iter();
+    !has_list
+        && lookups.all(|lookup| {
+            lookup.is_by_provider_id()
+                || matches!(
+                    lookup.matched,
+                    Some(LookupIdKind::ProviderKey | LookupIdKind::Payment)
+                )
+        })
+}
+
 fn report_cross_section_mistakes(adapter: &Adapter, top: &TomlSection<'_>) {
     let wrong = |what| top.report_error(&top.source_span(), what);
     let mut lists = adapter
@@ -386,6 +403,12 @@ fn report_cross_section_mistakes(adapter: &Adapter, top: &TomlSection<'_>) {
     };
     if adapter.currency.is_none() && objects.any(lacks_currency) {
         wrong("set `fields.currency`, or a top-level `currency` if the responses name none");
+    }
+    if adapter.main.fields.amount.is_none() && !is_asked_only_about_one_payment(adapter) {
+        wrong(
+            "set `fields.amount`. It can be left out only if every lookup matches one payment's reference, key or \
+             stored id, and nothing is listed",
+        );
     }
     let main = &adapter.main;
     let has_requests = main.follow_up.is_some()

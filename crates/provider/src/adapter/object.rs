@@ -263,6 +263,11 @@ impl ObjectFieldPointers {
 }
 
 impl ProviderObjectKind {
+    /// Whether the provider shows a charge's status without its amount.
+    pub(crate) fn shows_no_amount(&self) -> bool {
+        self.role == ProviderObjectRole::Charge && self.fields.amount.is_none()
+    }
+
     /// Pairs each field that holds one of our ids in this kind of provider object with the field that holds the same id
     /// in the charge object, `main`.
     pub(crate) fn map_id_fields_to_main_object(&mut self, main: &ObjectFieldPointers) {

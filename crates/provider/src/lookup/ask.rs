@@ -160,6 +160,9 @@ impl<'a> LookupRunner<'a> {
             trace.unconfirmed = reply::found_only_by_search(&responses);
         }
         let mut outcome = conclude::outcome(query, &responses, self.attempt_period);
+        trace
+            .steps
+            .extend(conclude::lasting_limit(&responses, self.attempt_period));
         checkout::deduplicate_checkouts_and_payments(adapter, query, &mut outcome, now);
         caveats::apply(adapter, query, &responses, &mut outcome, now);
         stored_id::explain_unknown_stored_id(adapter, query, &mut outcome, &mut trace.steps);

@@ -9,6 +9,9 @@ use payments::time::{Instant, Seconds};
 use super::ask::{Completeness, LookupResponse};
 use crate::adapter::Adapter;
 
+const AMOUNT_NOT_CONFIRMED: &str =
+    "The amount is not confirmed. The provider shows only a status, so it is that of our row.";
+
 /// The `[limits]` section of an adapter: what the provider does not show, and the warnings about that.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProviderLimitationWarnings {
@@ -35,6 +38,7 @@ pub fn apply(
     {
         *why = format!("{why}. {}", caveat.trim_end_matches('.'));
     }
+    assume_own_amount(query, outcome);
     let LookupOutcome::Found {
         observed, others, ..
     } = outcome
@@ -55,6 +59,30 @@ pub fn apply(
     });
     if are_all_read && are_all_declines_final(observed, query, adapter.terms.settle, now) {
         *others = AbsenceCertainty::Consistent;
+    }
+}
+
+/// Gives the charges that the provider shows without an amount that of our row, and says so.
+fn assume_own_amount(query: &ProviderLookUpQuery, outcome: &mut LookupOutcome) {
+    let LookupOutcome::Found { observed, .. } = outcome else {
+        return;
+    };
+    for charge in observed.iter_mut() {
+        if !charge.details.lacks_amount {
+            continue;
+        }
+        let Some(money) = &query.money else {
+            *outcome = LookupOutcome::Unreachable {
+                why: "the provider shows no amount, and none is known for this payment".to_owned(),
+                retry_after_s: None,
+            };
+            return;
+        };
+        charge.money.amount = money.minor;
+        money.currency.code().clone_into(&mut charge.money.currency);
+        if charge.class.has_ever_moved_money() {
+            charge.details.caveats.push(AMOUNT_NOT_CONFIRMED.to_owned());
+        }
     }
 }
 

@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 
 use payments::evidence::{
-    AbsenceCertainty, ChargeMatchBasis, ChargeStatusClass, LookupOutcome, ObservedCharge,
+    AbsenceCertainty, ChargeMatchBasis, ChargeStatusClass, LookupOutcome, LookupTraceEntry,
+    ObservedCharge,
 };
 use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
@@ -82,6 +83,48 @@ pub fn outcome(
         absence: absence(responses),
         why: why.join("; "),
     }
+}
+
+/// Returns a note if the responses have a limit that every later lookup of this payment will have too.
+pub fn lasting_limit(
+    responses: &[LookupResponse<'_>],
+    period: AttemptPeriodListing,
+) -> Option<LookupTraceEntry> {
+    if period == AttemptPeriodListing::Skip || has_all_charges(responses) {
+        return None;
+    }
+    if responses
+        .iter()
+        .all(|response| response.completeness.is_inapplicable())
+    {
+        return Some(LookupTraceEntry::nothing_to_ask(
+            "no lookup of the adapter takes an id that our rows have",
+        ));
+    }
+    let mut limit =
+        "the adapter has no strongly consistent lookup by time, or by an id that our rows have"
+            .to_owned();
+    for response in responses {
+        let name = &response.lookup.name;
+        if !response.lookup.returns_all_payment_charges() {
+            continue;
+        }
+        limit = match response.completeness {
+            Completeness::NoResponse { .. } => return None,
+            Completeness::NotAsked(_) | Completeness::Unsupported(_) => continue,
+            Completeness::Unpaged => format!("the adapter's lookup \"{name}\" has no `paging`"),
+            Completeness::Complete if response.lookup.may_falsely_report_not_found() => {
+                format!(
+                    "the provider may answer \"{name}\" with \"not found\" for a payment that exists"
+                )
+            }
+            // Another period or another kind of object is missing, which the next lookup may have.
+            Completeness::Complete | Completeness::TooLong(_) | Completeness::FilterIgnored => {
+                return None;
+            }
+        };
+    }
+    Some(LookupTraceEntry::never_complete(limit))
 }
 
 fn unreachable_outcome(why: &str) -> LookupOutcome {

@@ -4,9 +4,6 @@
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Seconds;
 
-/// The assumed maximum difference between the provider's clock and ours.
-const MAX_CLOCK_SKEW: Seconds = Seconds(300);
-
 /// A period whose charges are listed, and the number of payments that it covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ChargeListPeriod {
@@ -24,7 +21,7 @@ impl MergedListPeriods {
     pub fn for_queries(queries: &[ProviderLookUpQuery], settle: Seconds) -> Self {
         let mut windows: Vec<TimeWindow> = queries
             .iter()
-            .filter_map(|query| padded_query_window(query, settle))
+            .filter_map(|query| Some(query.window?.with_provider_margins(settle)))
             .collect();
         windows.sort_by_key(|window| window.from);
         let mut periods: Vec<ChargeListPeriod> = Vec::new();
@@ -51,12 +48,4 @@ impl MergedListPeriods {
             .find(|period| period.window.from <= from && from <= period.window.to)
             .copied()
     }
-}
-
-fn padded_query_window(query: &ProviderLookUpQuery, settle: Seconds) -> Option<TimeWindow> {
-    let TimeWindow { from, to } = query.window?;
-    Some(TimeWindow {
-        from: MAX_CLOCK_SKEW.before(from),
-        to: MAX_CLOCK_SKEW.after(settle.after(to.max(from))),
-    })
 }

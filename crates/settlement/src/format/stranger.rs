@@ -45,7 +45,7 @@ pub(crate) fn describe_wrong_report(
     names: &[String],
     asked: &SettlementReportFormat,
 ) -> Option<String> {
-    let missing = asked.first_missing_column(names);
+    let missing = asked.required().first_missing(names);
     let is = |stranger: &&NonSettlementReport| {
         // A valid report may share column names with another provider's report.
         (stranger.of == asked.name || missing.is_some())
@@ -75,8 +75,8 @@ pub(crate) fn describe_wrong_report(
         .first()
         .is_some_and(|first| ["RH", "SH"].contains(&first.as_str()));
     let fits = |format: &&SettlementReportFormat| match format.name {
-        "paypal" => begins || format.first_missing_column(names).is_none(),
-        _ => format.first_missing_column(names).is_none(),
+        "paypal" => begins || format.required().first_missing(names).is_none(),
+        _ => format.required().first_missing(names).is_none(),
     };
     let other = SETTLEMENT_REPORT_FORMATS
         .iter()

@@ -13,7 +13,7 @@ use super::{
     RecordTerminator, clean_field_text, reject_unsupported_file_type,
 };
 use crate::error::BadReport;
-use crate::format::SettlementReportFormat;
+use crate::format::RequiredColumns;
 use crate::options::Options;
 use crate::table::MAX_RECORDS_BEFORE_HEADER;
 
@@ -25,7 +25,7 @@ const DELIMITERS: [u8; 4] = [b'|', b'\t', b';', b','];
 
 pub(super) fn read_delimited_records(
     mut from: impl Read,
-    format: &SettlementReportFormat,
+    columns: RequiredColumns,
     options: &Options,
     each: RecordCallback<'_>,
 ) -> Result<(), BadReport> {
@@ -40,7 +40,7 @@ pub(super) fn read_delimited_records(
         .build(raw.as_slice().chain(from));
     let start = read_detection_sample(&mut decoded)?;
     let whole = BufReader::new(start.as_slice().chain(decoded));
-    let mut records = DelimitedRecordReader::new(whole, detect_delimiter(&start, format));
+    let mut records = DelimitedRecordReader::new(whole, detect_delimiter(&start, columns));
     while let Some(record) = records.next_record()? {
         each(record)?;
     }
@@ -64,17 +64,12 @@ fn detect_utf_16_without_bom(start: &[u8]) -> Option<&'static Encoding> {
 
 /// Detects the field delimiter of a report, by choosing the one that yields a row with the most required columns, and
 /// then with the most fields. A first line such as `sep=;` gets no special treatment.
-fn detect_delimiter(start: &[u8], format: &SettlementReportFormat) -> u8 {
+fn detect_delimiter(start: &[u8], columns: RequiredColumns) -> u8 {
     let score = |delimiter: &u8| {
         let mut records = DelimitedRecordReader::new(start, *delimiter);
         std::iter::from_fn(|| records.next_record().ok().flatten())
             .take(MAX_RECORDS_BEFORE_HEADER + 1)
-            .map(|record| {
-                (
-                    format.count_required_columns_present(&record.fields),
-                    record.fields.len(),
-                )
-            })
+            .map(|record| (columns.count_present(&record.fields), record.fields.len()))
             .max()
     };
     DELIMITERS.into_iter().max_by_key(score).unwrap_or(b',')

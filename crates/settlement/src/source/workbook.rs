@@ -11,7 +11,7 @@ use super::{
     EncodingCertainty, RawReportRecord, RecordCallback, RecordTerminator, clean_field_text,
 };
 use crate::error::BadReport;
-use crate::format::SettlementReportFormat;
+use crate::format::RequiredColumns;
 use crate::table::MAX_RECORDS_BEFORE_HEADER;
 
 /// The maximum size of an Excel workbook after unpacking, in bytes. It is limited because the workbook's shared string
@@ -48,11 +48,11 @@ pub(super) fn check_unpacked_size(
     Ok(())
 }
 
-/// Reads the one visible sheet that has the format's columns. If none has them, the first sheet is
+/// Reads the one visible sheet that has the required columns. If none has them, the first sheet is
 /// read, so that the error can say what it is instead.
 pub(super) fn read_workbook_records(
     file: File,
-    format: &SettlementReportFormat,
+    columns: RequiredColumns,
     each: RecordCallback<'_>,
 ) -> Result<(), BadReport> {
     let mut workbook =
@@ -68,7 +68,7 @@ pub(super) fn read_workbook_records(
         let mut rows = 0;
         read_sheet(&mut workbook, sheet, &mut |record| {
             rows += 1;
-            let is_head = format.is_header_row(&record.fields);
+            let is_head = columns.is_header_row(&record.fields);
             reports.extend(is_head.then_some(sheet.as_str()));
             Ok(if is_head || rows > MAX_RECORDS_BEFORE_HEADER {
                 ControlFlow::Break(())

@@ -94,6 +94,7 @@ impl PgStore {
             .flatten()
             .filter_map(Payment::purchase_id);
         case.decisions.merge(self.own_choices(purchases));
+        case.statements = self.statements_about(case.idempotency_keys()).await?;
         // What the service really does goes before what it promises.
         case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);
         let known = case.payments.as_ref().is_some_and(|rows| !rows.is_empty())

@@ -125,6 +125,7 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "corrections",
             "holds",
             "uncharged",
+            "statements",
             "together",
             "decisions",
             "command",

@@ -67,6 +67,9 @@ pub struct ChargeRow {
     /// that no id ties to a payment or order.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub other_payer: bool,
+    /// Whether the provider shows only a status, so that the amount is that of our row.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_amount: bool,
     /// Sentences that say what the provider cannot report about this charge.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<String>,
@@ -147,6 +150,7 @@ impl From<ChargeRow> for Charge {
                 declined_because: row.declined_because,
                 refunds: row.refunds,
                 dispute: row.dispute,
+                lacks_amount: row.lacks_amount,
                 caveats: row.caveats,
                 refund_visibility: row.refund_visibility,
                 refund_by: row.refund_by,
@@ -197,6 +201,7 @@ impl From<Charge> for ChargeRow {
             refunds: details.refunds,
             dispute: details.dispute,
             other_payer: charge.other_payer,
+            lacks_amount: details.lacks_amount,
             caveats: details.caveats,
             refund_visibility: details.refund_visibility,
             refund_by: details.refund_by,

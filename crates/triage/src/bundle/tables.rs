@@ -65,6 +65,8 @@ pub struct Bundle {
     pub lookup: Option<ProviderLookupSummary>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<ShopTimeZone>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub statements: Vec<payments::evidence::AppliedStatement>,
     #[serde(skip_serializing_if = "Decisions::is_empty")]
     pub decisions: Decisions,
 }
@@ -96,6 +98,7 @@ impl From<Bundle> for SupportCase {
             nearby: convert_rows(bundle.nearby),
             payer: bundle.payer.map(Into::into),
             lookup: bundle.lookup,
+            statements: bundle.statements,
             zone: bundle.zone,
             decisions: bundle.decisions,
             operations: Operations::default(),
@@ -129,6 +132,7 @@ impl From<SupportCase> for Bundle {
             nearby: convert_rows(case.nearby),
             payer: case.payer.map(Into::into),
             lookup: case.lookup,
+            statements: case.statements,
             zone: case.zone,
             decisions: case.decisions,
         }

@@ -5,7 +5,9 @@ use std::borrow::Cow;
 use super::{Charge, ChargeWarning, Operations, Payment, SupportCase};
 use payments::evidence::{ChargeExtras, LookUpCalibrationResult, ObservedCharge};
 use payments::finding::FindingAcknowledgementKey;
-use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope, Tenant};
+use payments::ids::{
+    Key, Operator, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope, Tenant,
+};
 use payments::record::StoredRow;
 use safetext::mask::SensitiveDataMasker;
 
@@ -113,6 +115,11 @@ impl SupportCase {
         }
         for id in &mut self.decisions.keep {
             *id = ProviderRef::new(masks.mask_personal_data_in_id(id.as_str()));
+        }
+        for stated in &mut self.statements {
+            mask_record_id(&mut stated.id, masks);
+            stated.by = Operator::new(masks.mask_personal_data_in_id(stated.by.as_str()));
+            stated.reason = masks.mask_text(&stated.reason).into_owned();
         }
         for message in &mut self.cut {
             *message = masks.mask_text(message).into_owned();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{IdempotencyKeyRecord, Payment, SupportCase};
 use payments::balance::ReadRow;
-use payments::evidence::ObservedCharge;
+use payments::evidence::{AppliedStatement, ObservedCharge};
 use payments::ids::{OrderId, RecordId};
 use payments::record::{
     ProviderIdempotencyKeyOwner, RecordDetail, RecordStatus, StoredPurchases, StoredRow,
@@ -42,6 +42,14 @@ impl SupportCase {
         self.decisions = purchases.decisions;
         self.other_scope_payments.get_or_insert_default();
         self.add_other_scope_rows(&purchases.rows);
+    }
+
+    /// Whether a stated "none" is backed neither by a report nor by a proof from the provider.
+    pub(crate) fn rests_on_word_alone(&self, stated: &AppliedStatement) -> bool {
+        let mut steps = self.steps.iter();
+        stated.is_unconfirmed()
+            && !steps
+                .any(|step| step.belongs_to_record(&stated.id) && step.not_charged == Some(true))
     }
 
     /// Adds the operation that a charge without a row stands for, so that it is looked up and judged like any other.

@@ -122,6 +122,7 @@ impl<'a> IdempotencyKeyEvidence<'a> {
 fn failure(lookup: &Evidence) -> Option<String> {
     match &lookup.outcome {
         LookupOutcome::Found { unanswered, .. } => unanswered.clone(),
+        LookupOutcome::Unreachable { .. } if lookup.had_nothing_to_ask() => None,
         LookupOutcome::Unreachable { why, .. } => Some(why.clone()),
         LookupOutcome::NotFound { .. } => None,
     }

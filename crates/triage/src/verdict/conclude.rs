@@ -6,7 +6,7 @@ use super::cause::{self, DoubleChargedPurchase};
 use super::forming::by_purchase::{EvidenceByPurchase, Purchase};
 use super::remarks::remark::{Place, Remark, sentence};
 use super::remarks::{
-    caveats, exits, findings, labels, note, order, other_method, proof, unattributed,
+    caveats, exits, findings, labels, note, order, other_method, proof, stated, unattributed,
 };
 use super::{ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd};
 use crate::case::SupportCase;
@@ -121,6 +121,7 @@ pub(super) fn judge_purchase(
         other_method::remarks(ticket),
         unattributed::remarks(ticket),
         caveats::remarks(ticket),
+        stated::remarks(ticket),
     ];
     let note = if ticket.verdict == DoubleChargeVerdict::ChargedOnce {
         note::find_bank_statement_note(evidence, purchase)
@@ -238,6 +239,10 @@ fn verdict_within_coverage(found: DoubleChargeVerdict, balance: &Balance) -> Dou
     let has_graver_doubt = balance.doubts.iter().any(|doubt| doubt.kind < tolerated);
     // An id that the provider does not know may name a charge in another account or mode.
     if has_graver_doubt || balance.has(FindingKind::UnknownId) {
+        return DoubleChargeVerdict::NotKnown;
+    }
+    // A provider that shows one status for a payment and no amount may have taken the money twice.
+    if tolerated == DoubtKind::UnsafeToRefund && balance.has_unconfirmed_amount() {
         return DoubleChargeVerdict::NotKnown;
     }
     found

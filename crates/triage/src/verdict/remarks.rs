@@ -13,4 +13,5 @@ pub(super) mod other_method;
 pub(super) mod payer;
 pub(super) mod proof;
 pub(super) mod remark;
+pub(super) mod stated;
 pub(super) mod unattributed;

@@ -24,6 +24,7 @@ impl ResumeDialog {
         let title = match &self.selection {
             Selection::One(id) => format!("Resume · {}", data.payment_display_label(id)),
             Selection::Many(_) | Selection::All => "Resume payments".to_owned(),
+            Selection::Stated(_) => "Resume stated payments".to_owned(),
             Selection::Uncharged(attempt) => format!("Resume · {}", attempt.step.kind().label()),
         };
         let waits = self
@@ -132,6 +133,10 @@ impl ResumeDialog {
             [] if matches!(self.selection, Selection::Uncharged(..)) => lines.push(Line::new(
                 StyleRole::Caution,
                 " ! None of these records allows this step now.",
+            )),
+            [] if matches!(self.selection, Selection::Stated(_)) => lines.push(Line::new(
+                StyleRole::Caution,
+                " ! None of these statements can be used now.",
             )),
             [] => lines.push(Line::new(
                 StyleRole::Caution,

@@ -161,4 +161,8 @@ pub enum Command {
     /// Opens the dialog with the plan of an action. This command has a key only in the action menus and in the dialog
     /// that explains why nothing can be deleted.
     Ask(RequestedAction),
+    /// Opens the dialog in which the operator states a payment's charge.
+    StateCharge,
+    /// Opens the plan for the statement that a payment has no charge.
+    StateNoCharge,
 }

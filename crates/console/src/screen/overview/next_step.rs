@@ -101,11 +101,12 @@ fn follow_plans(
         | OpenPlan::Running(_) => None,
     });
     // A plan whose payments are done, or need something else by now, holds nobody up.
-    let is_pending =
-        list.count(|step| matches!(step, NextStep::Resume(_) | NextStep::Correct(_))) > 0;
+    let is_pending = list.count(|step| step.is_resume() || step == NextStep::State) > 0;
     let follow = |plan: &OpenPlan<'_>| match plan {
         OpenPlan::Starting(request) | OpenPlan::Approved(request)
-            if is_own(request) && group_plan_id(request).is_none() =>
+            if is_own(request)
+                && group_plan_id(request).is_none()
+                && request.statement().is_none() =>
         {
             let what = format!(
                 "run your approved plan: {}",
@@ -117,14 +118,17 @@ fn follow_plans(
             ))
         }
         _ if !is_pending => None,
-        OpenPlan::Waiting(request) => group_plan_id(request)
-            .map(|_| SuggestedAction::elsewhere("wait for the approver of your plan".to_owned())),
+        OpenPlan::Waiting(request) => (group_plan_id(request).is_some()
+            || request.statement().is_some())
+        .then(|| SuggestedAction::elsewhere("wait for the approver of your plan".to_owned())),
         OpenPlan::Starting(request) | OpenPlan::Approved(request) if is_own(request) => {
             let what = format!(
                 "run your approved plan: {}",
                 describe_requested_action(request)
             );
-            let Some(step) = request.action.parse().ok().and_then(ResumeKind::uncharged) else {
+            let step = request.action.parse().ok().and_then(ResumeKind::uncharged);
+            // A plan for all payments takes up the statements of open requests.
+            let (Some(step), None) = (step, request.statement()) else {
                 return Some(SuggestedAction::press("F", what, ""));
             };
             let (key, _) = list
@@ -222,6 +226,7 @@ fn first_own_step(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction
     )
     .or_else(list_refunds)
     .or_else(|| end_uncharged(data, list))
+    .or_else(|| state(data, list))
     .or_else(|| decide(data, list))
     .or_else(make_refunds)
     .or_else(|| resume(data, list, |step| matches!(step, NextStep::Correct(_))))
@@ -275,6 +280,16 @@ fn plan_note(data: &ConsoleData) -> &'static str {
         WriteMode::On => " (shows the plan first)",
         WriteMode::Off => " (restart with --act first)",
     }
+}
+
+fn state(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
+    let (key, all) = list.with_step(|step| step == NextStep::State).next()?;
+    let provider = provider_of_open_payments(data);
+    let what = match all.count {
+        1 => format!("state what {provider}'s portal shows about 1 payment"),
+        count => format!("state what {provider}'s portal shows about {count} payments"),
+    };
+    Some(SuggestedAction::open(OverviewLinkTarget::Line(*key), what))
 }
 
 fn decide(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {

@@ -39,7 +39,9 @@ pub(super) fn next_step_lines(
         Reason::Purchase => vec![line(for_on_call(advice.step))],
         // The page's own lookup is not stored, and a proof that there is no charge needs stored ones.
         Reason::EarlierLookup(_) | Reason::Table(RecoveryStep::LookUpFirst { .. })
-            if page.look_up.result().is_some() && !advice.step.fits_bulk_plan() =>
+            if page.look_up.result().is_some()
+                && !advice.step.fits_bulk_plan()
+                && advice.step != NextStep::State =>
         {
             vec![line(&[
                 "ask the provider again (press ",
@@ -79,6 +81,13 @@ fn for_on_call(next: NextStep) -> &'static [&'static str] {
             &["resume the order's open payment (press ", "F", ")."]
         }
         NextStep::Wait => &["wait, and then ask the provider again (press ", "l", ")."],
+        NextStep::State => &[
+            "find it in the provider's portal, and state its charge (press ",
+            "a",
+            ", then ",
+            "s",
+            ").",
+        ],
         NextStep::Refund | NextStep::Escalate => {
             &["escalate it (press ", "a", ", then ", "h", ")."]
         }
@@ -104,7 +113,7 @@ fn for_support(next: NextStep) -> &'static [&'static str] {
             "Y",
             " copies the message), and send the reply.",
         ],
-        NextStep::Escalate => &[
+        NextStep::State | NextStep::Escalate => &[
             "escalate it to payments on-call (",
             "Y",
             " copies the message), and send the reply.",

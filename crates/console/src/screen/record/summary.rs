@@ -349,6 +349,13 @@ pub(crate) fn advice_lines(
                 step.label()
             ))]
         }
+        Reason::EarlierLookup(_) if step == NextStep::State => vec![next_line(STATE_IT)],
+        Reason::Table(RecoveryStep::Refuse(refusal)) if step == NextStep::State => {
+            vec![
+                next_line(STATE_IT),
+                Line::plain(format!("         {}", refusal.why)),
+            ]
+        }
         // Any other step of one payment begins with a stored lookup.
         Reason::EarlierLookup(why) => table_step_lines(RecoveryStep::LookUpFirst { why }, step, at),
         Reason::Table(RecoveryStep::NothingToDo) if has_warning => {
@@ -367,6 +374,9 @@ pub(crate) fn advice_lines(
     lines.extend(own_approval_request_line(data, id, now));
     lines
 }
+
+const STATE_IT: &str =
+    "find it in the provider's portal. Press a, then s to state its charge, or S if there is none.";
 
 fn next_line(text: impl Into<String>) -> Line {
     Line::new(StyleRole::Heading, "   Next  ").append_plain(text.into())

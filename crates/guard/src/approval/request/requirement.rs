@@ -71,6 +71,17 @@ fn reason_of_rule(why: &str, change: &GuardedChange, record: &RecordWithHistory)
 
 /// Finds a risk that needs an approver in every environment, and for every amount.
 fn risk_of_case(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
+    if adopted_charges(change, record).any(|charge| charge.details.lacks_amount) {
+        let rule = always("The provider shows only a status and the amount is not confirmed");
+        let repeated = repeated_order(change, record).into_iter();
+        return Some(
+            [rule]
+                .into_iter()
+                .chain(repeated)
+                .collect::<Vec<_>>()
+                .join(" "),
+        );
+    }
     if let Some(why) = repeated_order(change, record) {
         return Some(why);
     }

@@ -19,7 +19,7 @@ use crate::response::json::JsonPointer;
 use crate::response::refund_list::RefundListSettings;
 
 pub fn main(section: &mut TomlSection<'_>) -> ProviderObjectKind {
-    parse_common_object_keys(section, &["status", "amount"])
+    parse_common_object_keys(section, &["status"])
 }
 
 /// Parses the adapter settings that all kinds of provider object have in common.

@@ -139,6 +139,15 @@ pub fn read_observed_money(
     class: ChargeStatusClass,
 ) -> Result<ChargeAmounts, String> {
     let fields = &object.fields;
+    if object.shows_no_amount() {
+        // The lookup puts our row's amount in its place.
+        return Ok(ChargeAmounts {
+            amount: 0,
+            captured: None,
+            refunded: None,
+            currency: NO_CURRENCY_CODE.to_owned(),
+        });
+    }
     let money = ChargeAmountReader::from_response(adapter, fields, json)
         .and_then(|amounts| read_all_amounts(&amounts, class));
     match money {

@@ -23,7 +23,9 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         if seen.charge.holds_money() {
             all.extend(caveats);
             let is_hidden = claims_money && !details.refund_visibility.is_shown();
-            all.extend(is_hidden.then(|| Remark::silent().unsure()));
+            if is_hidden || details.lacks_amount {
+                all.push(Remark::silent().unsure());
+            }
         } else if was_reversed_by_provider {
             // The merchant may still have a part of such a charge.
             let to_check = |remark: Remark| remark.needs(NextStep::Escalate).unsure();

@@ -255,7 +255,7 @@ fn recovery_step(ticket: Ticket<'_, '_>, step: &RecommendedRecoveryStep) -> Opti
     let need = match step.next? {
         NextStep::Nothing => return None,
         // Only the balance names a refund, whatever a bundle says.
-        NextStep::Refund => NextStep::Escalate,
+        NextStep::Refund | NextStep::State => NextStep::Escalate,
         step @ (NextStep::Resume(_)
         | NextStep::Correct(_)
         | NextStep::Escalate

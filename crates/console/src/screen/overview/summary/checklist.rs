@@ -161,6 +161,8 @@ fn step_words(
         NextStep::Resume(_) | NextStep::Correct(_) => ("F", key.step.label()),
         NextStep::Refund if data.is_on_written_sheet(&all.ids) => ("Enter", "on the refund sheet"),
         NextStep::Refund => ("Enter", "refund list"),
+        NextStep::State if is_plan_under_way(data) => ("", "a plan is under way"),
+        NextStep::State => ("Enter", "state the charges"),
         NextStep::Escalate => ("Enter", "open and decide"),
         NextStep::LookUp if data.asks_in_background() => ("", "asking"),
         NextStep::LookUp if data.setup.context.terms.is_empty() => ("", "no provider is set up"),

@@ -1,0 +1,168 @@
+//! The recovery table with right and wrong statements.
+
+use payments::evidence::{
+    AbsenceCertainty, ChargeStatusClass, CheckedStatement, Evidence, LookupOutcome,
+    LookupTraceEntry, ObservedCharge, Statement,
+};
+use payments::ids::{Holder, PaymentId, ProviderRef};
+use payments::policy::Policy;
+use payments::record::RecordDetail;
+use payments::recovery::{Case, RecoveryStep};
+use payments::resume::{NamedStep, UnchargedStep};
+use payments::samples::{
+    charge_of_sample_payment, empty_lookup, sample_lookup_with_charges, sample_lookup_with_outcome,
+    sample_now, sample_provider_guarantees, seconds_before_sample_now, stuck_record_detail,
+};
+use proptest::prelude::*;
+use proptest::sample::select;
+
+const STATED_ID: &str = "ch_stated";
+
+/// What the provider says by itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Answer {
+    CannotBeAsked,
+    MayHaveMissed,
+    Fails,
+    NoCharge,
+    OwnCharge,
+}
+
+impl Answer {
+    const ALL: [Self; 5] = [
+        Self::CannotBeAsked,
+        Self::MayHaveMissed,
+        Self::Fails,
+        Self::NoCharge,
+        Self::OwnCharge,
+    ];
+
+    fn lookup(self) -> Evidence {
+        let why = "as it is".to_owned();
+        let outcome = match self {
+            Self::NoCharge => return empty_lookup(1),
+            Self::OwnCharge => {
+                let own = charge_of_sample_payment("ch_own", ChargeStatusClass::Succeeded);
+                return sample_lookup_with_charges(1, vec![own]);
+            }
+            Self::MayHaveMissed => LookupOutcome::NotFound {
+                absence: AbsenceCertainty::MayHaveMissed,
+                why,
+            },
+            Self::CannotBeAsked | Self::Fails => LookupOutcome::Unreachable {
+                why,
+                retry_after_s: None,
+            },
+        };
+        let mut lookup = sample_lookup_with_outcome(1, outcome);
+        if self == Self::CannotBeAsked {
+            lookup.steps.push(LookupTraceEntry::nothing_to_ask("no id"));
+        }
+        lookup
+    }
+
+    fn leaves_it_open(self) -> bool {
+        matches!(self, Self::CannotBeAsked | Self::MayHaveMissed)
+    }
+}
+
+/// The name of something that speaks against a stated charge, and the change that brings it about.
+type Flaw = (&'static str, fn(&mut ObservedCharge, &mut RecordDetail));
+
+const FLAWS: [Flaw; 8] = [
+    ("another amount", |charge, _| {
+        charge.money.amount = 1;
+        charge.money.captured = Some(1);
+    }),
+    ("another currency", |charge, _| {
+        charge.money.currency = "USD".to_owned();
+    }),
+    ("declined", |charge, _| {
+        charge.class = ChargeStatusClass::Failed;
+    }),
+    ("refunded", |charge, _| {
+        charge.class = ChargeStatusClass::Reversed;
+        charge.money.refunded = Some(charge.money.amount);
+    }),
+    ("another payment's", |charge, _| {
+        charge.reference = Some(PaymentId::new("pay_other"));
+    }),
+    ("too old", |charge, _| {
+        charge.created_at = Some(seconds_before_sample_now(90_000));
+    }),
+    ("undated", |charge, _| charge.created_at = None),
+    ("the row stores another", |_, detail| {
+        detail.record.provider_ref = Some(ProviderRef::new("ch_stored"));
+    }),
+];
+
+fn decide(detail: &RecordDetail, lookup: Evidence, requested: Option<NamedStep>) -> RecoveryStep {
+    let case = Case {
+        detail,
+        lookups: &[lookup],
+        reported: &[],
+        requested,
+        caller: &Holder::new("dana"),
+        policy: &Policy::default(),
+        guarantees: sample_provider_guarantees(),
+        now: sample_now(),
+    };
+    case.decide().step
+}
+
+fn any_request() -> impl Strategy<Value = Option<NamedStep>> {
+    let steps = [UnchargedStep::LetRetry, UnchargedStep::NotCharged];
+    proptest::option::of(select(steps.map(NamedStep::Uncharged).to_vec()))
+}
+
+proptest! {
+    #[test]
+    fn a_stated_charge_is_adopted_only_if_nothing_speaks_against_it(
+        answer in select(Answer::ALL.to_vec()),
+        flaws in proptest::sample::subsequence(FLAWS.to_vec(), 0..=2),
+    ) {
+        let mut detail = stuck_record_detail();
+        let mut charge = ObservedCharge {
+            reference: None,
+            order: None,
+            provider_key: None,
+            ..charge_of_sample_payment(STATED_ID, ChargeStatusClass::Succeeded)
+        };
+        for (_, bring_about) in &flaws {
+            bring_about(&mut charge, &mut detail);
+        }
+        let mut checked = CheckedStatement::new(Statement::Charge(ProviderRef::new(STATED_ID)));
+        checked.charge = Some(charge);
+        let mut lookup = answer.lookup();
+        lookup.add_statement(checked);
+
+        let step = decide(&detail, lookup, None);
+        if flaws.is_empty() && answer.leaves_it_open() {
+            prop_assert!(matches!(step, RecoveryStep::Adopt { .. }), "{step:?}");
+        } else {
+            prop_assert!(matches!(step, RecoveryStep::Refuse(_) | RecoveryStep::Wait { .. }), "{step:?}");
+        }
+    }
+
+    #[test]
+    fn a_stated_none_ends_only_what_nothing_else_can_and_never_retries(
+        answer in select(Answer::ALL.to_vec()),
+        stores_charge: bool,
+        requested in any_request(),
+    ) {
+        let mut detail = stuck_record_detail();
+        detail.rows.plan_facts = Some(Box::default());
+        detail.record.provider_ref = stores_charge.then(|| ProviderRef::new("ch_stored"));
+        let mut lookup = answer.lookup();
+        lookup.add_statement(CheckedStatement::new(Statement::NoCharge));
+
+        let step = decide(&detail, lookup, requested);
+        let may_end = answer.leaves_it_open() && !stores_charge;
+        let is_stopped = matches!(step, RecoveryStep::Refuse(_) | RecoveryStep::Wait { .. });
+        if may_end && requested.is_none() {
+            prop_assert_eq!(step, RecoveryStep::FinishAsNotCharged);
+        } else {
+            prop_assert!(is_stopped || (may_end && step == RecoveryStep::FinishAsNotCharged), "{step:?}");
+        }
+    }
+}
