@@ -1,5 +1,6 @@
 //! `unstuck init` on databases that nobody described: what it finds, what it is sure of, and what it writes.
 
+mod acquirer;
 mod again;
 mod by_values;
 mod dashboard;

@@ -5,6 +5,7 @@
 
 mod crash;
 mod events;
+mod look_up;
 
 pub(crate) use crash::SimulatedCrash;
 
@@ -13,29 +14,22 @@ use std::slice;
 
 use monitor::store_error::StoreError;
 use payments::calibration::ProviderCalibrationReport;
-use payments::evidence::{Evidence, LookUpCalibrationResult, ObservedCharge};
+use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderName, RecordId};
-use rehearsal::crash::{CrashModel, KeptOrLostInCrash};
 use rehearsal::footprint::{Footprint, FootprintSearch};
 use rehearsal::history::{PaymentHistorySample, RehearsedRecoveryStep, SampledPaymentOperation};
-use rehearsal::look_up::{
-    RehearsalLookUpProblem, RehearsalVerdict, RehearsedLookUpResult, judge_rehearsed_look_up,
-};
+use rehearsal::look_up::{RehearsalVerdict, RehearsedLookUpResult};
 use rehearsal::report::{RehearsalDifference, RehearsalReport, RehearsalReportBuilder};
 use rehearsal::writes::RecoveryStepRehearsal;
 
 use crate::act::session::OperatorSession;
 use crate::clock;
-use crate::lookup::ask_provider::EvidenceFreshness;
 use crate::lookup::calibration::calibrate_provider;
-use crate::lookup::look_up_idempotency_records;
+use look_up::look_up_after_crash;
 
 /// The number of payments that are looked up together. They share the provider's lists of charges and, where an index
 /// is missing, the scans of the payments.
 const LOOK_UP_BATCH_SIZE: usize = 50;
-
-/// The maximum number of missing charges that are read again by their stored id, to explain why they were not found.
-const MAX_MISSING_CHARGES_EXPLAINED: usize = 3;
 
 /// The provider lookups of a rehearsal, which is a dry run of resumes on completed payments. The lookups do not
 /// depend on the `[finish]` configuration, so they can be reused to compare several versions of it.
@@ -101,18 +95,14 @@ impl Rehearsal {
         let Some(operations) = rest.chunks(LOOK_UP_BATCH_SIZE).next() else {
             return Ok(());
         };
-        let found = look_up_after_simulated_crash(session, operations, self.history.crash).await?;
-        for (nth, (result, evidence)) in (first..).zip(found) {
-            if let Some(LookUpCalibrationResult::Failed { why }) =
-                evidence.and_then(|one| one.provider_calibration_result())
-                && !result.has_no_provider_response()
-            {
+        let found = look_up_after_crash(session, operations, self.history.crash).await?;
+        for (nth, lookup) in (first..).zip(found) {
+            if let Some(why) = lookup.failed_calibration {
                 self.uncalibrated.entry(why).or_default().push(nth);
             }
-            self.results.push(result);
+            self.results.push(lookup.result);
         }
         if self.results.len() == self.history.operations.len() {
-            self.explain_missing_charges(session).await?;
             self.link_payments_by_charge(session).await?;
         }
         Ok(())
@@ -141,35 +131,10 @@ impl Rehearsal {
                 && matches!(result.verdict, RehearsalVerdict::Differs(_))
             {
                 let alone = slice::from_ref(operation);
-                let again = look_up_after_simulated_crash(session, alone, self.history.crash);
-                if let Some((relinked, _)) = again.await?.pop() {
-                    *result = relinked;
+                let again = look_up_after_crash(session, alone, self.history.crash);
+                if let Some(relinked) = again.await?.pop() {
+                    *result = relinked.result;
                 }
-            }
-        }
-        Ok(())
-    }
-
-    async fn explain_missing_charges(
-        &mut self,
-        session: &OperatorSession,
-    ) -> Result<(), StoreError> {
-        let crash = self.history.crash;
-        let all = self.history.operations.iter().zip(&mut self.results);
-        let missing = all.filter(|(operation, result)| {
-            result.verdict == RehearsalVerdict::Differs(RehearsalLookUpProblem::NotFound)
-                && operation.detail.record.provider_ref.is_some()
-                && crash.provider_id == KeptOrLostInCrash::Lost
-        });
-        for (operation, result) in missing.take(MAX_MISSING_CHARGES_EXPLAINED) {
-            let again = look_up_after_simulated_crash(
-                session,
-                slice::from_ref(operation),
-                crash.with_charge_id_stored_before_crash(),
-            )
-            .await?;
-            for (with_id, _) in again {
-                result.explain_missing_charge(with_id);
             }
         }
         Ok(())
@@ -241,9 +206,8 @@ impl Rehearsal {
         let table = table.map(|table| table.name.clone()).unwrap_or_default();
         let footprint = self.footprint.as_ref().filter(|_| settings.has_writes);
         let footprint = footprint.map(|all| all.without(&settings.ignored_tables));
-        let charges = self.charges();
         for step in RehearsedRecoveryStep::ALL {
-            let scene = RecoveryStepRehearsal::new(&self.history, step, &charges);
+            let scene = RecoveryStepRehearsal::new(&self.history, step, &self.results);
             match session
                 .store
                 .preview_recovery_step_writes(step, &scene.resume_sql_function_inputs())
@@ -282,50 +246,4 @@ impl Rehearsal {
         }
         Ok(tally.finish())
     }
-}
-
-/// Makes the provider lookups that a resume would make after this simulated crash, and judges their results.
-async fn look_up_after_simulated_crash(
-    session: &OperatorSession,
-    operations: &[SampledPaymentOperation],
-    crash: CrashModel,
-) -> Result<Vec<(RehearsedLookUpResult, Option<Evidence>)>, StoreError> {
-    let context = &session.context;
-    let store = &session.store.after(SimulatedCrash::new(operations, crash));
-    let ids: Vec<RecordId> = operations
-        .iter()
-        .map(|one| one.detail.record.id.clone())
-        .collect();
-    let crashed = store
-        .load_records_with_history(&ids)
-        .await?
-        .into_iter()
-        .flatten()
-        .collect();
-    let found = Box::pin(look_up_idempotency_records(
-        store,
-        &session.providers,
-        &context.operator,
-        crashed,
-        EvidenceFreshness::Rehearsed,
-    ))
-    .await;
-    let judge_one = |operation: &SampledPaymentOperation| {
-        let mut all = found.iter();
-        let Some(own) = all.find(|one| one.record.detail.record.id == operation.detail.record.id)
-        else {
-            return (
-                RehearsedLookUpResult::look_up_failed("its rows no longer exist".to_owned()),
-                None,
-            );
-        };
-        match &own.evidence {
-            Ok(evidence) => (
-                judge_rehearsed_look_up(operation, &own.record.detail, evidence, context),
-                Some(evidence.clone()),
-            ),
-            Err(why) => (RehearsedLookUpResult::look_up_failed(why.to_string()), None),
-        }
-    };
-    Ok(operations.iter().map(judge_one).collect())
 }

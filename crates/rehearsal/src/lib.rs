@@ -1,5 +1,8 @@
 //! Rehearses a resume on payments that the service has finished itself, whose right outcome is known.
 //!
+//! It answers two questions apart: whether `[finish]` writes the rows that the service wrote, and whether a payment is
+//! found without its charge's id. Many providers can be asked only by that id, and their payments can still be resumed.
+//!
 //! The crate is pure. The store reads a [`history::PaymentHistorySample`] and evaluates `[finish]`, the engine
 //! makes the lookups, and this crate compares both with what the service did:
 //!

@@ -26,6 +26,19 @@ pub struct RehearsedLookUpResult {
     pub verdict: RehearsalVerdict,
     /// The charge that belongs to the rehearsed payment, if the provider lookup found it.
     pub charge: Option<ObservedCharge>,
+    pub without_id: SearchWithoutId,
+}
+
+/// Whether a payment's charge is found when its rows do not have the charge's id.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SearchWithoutId {
+    /// A crash keeps the id, or something else decided the verdict.
+    NotJudged,
+    Found,
+    /// The missing id is the only reason for the verdict's difference, which therefore says nothing about `[finish]`.
+    Missed,
+    /// The provider has no lookup by any other id of the payment. No setting changes that, so it is no difference.
+    Impossible,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,6 +79,8 @@ pub enum RehearsalLookUpProblem {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RehearsalInconclusiveReason {
     NotAsked,
+    /// Even the finished rows have no id by which the provider can be asked.
+    CannotBeAsked,
     NeverCharged,
     TooYoung,
     TooOld,
@@ -87,6 +102,7 @@ impl RehearsalInconclusiveReason {
     pub fn label(self) -> &'static str {
         match self {
             Self::NotAsked => "could not be looked up",
+            Self::CannotBeAsked => "had no id by which the provider can be asked",
             Self::NeverCharged => "failed without a charge",
             Self::TooYoung => "may not be in the provider's lists yet",
             Self::TooOld => "cannot be found any more by a key that the provider has forgotten",
@@ -110,6 +126,18 @@ impl RehearsedLookUpResult {
         Self {
             verdict: RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::NotAsked, why),
             charge: None,
+            without_id: SearchWithoutId::NotJudged,
+        }
+    }
+
+    pub fn cannot_be_asked() -> Self {
+        Self {
+            verdict: RehearsalVerdict::NotJudged(
+                RehearsalInconclusiveReason::CannotBeAsked,
+                String::new(),
+            ),
+            charge: None,
+            without_id: SearchWithoutId::Impossible,
         }
     }
 
@@ -120,21 +148,35 @@ impl RehearsedLookUpResult {
         )
     }
 
-    /// Explains why a charge was not found, using a second provider lookup that was given the charge's id.
-    pub fn explain_missing_charge(&mut self, with_id: Self) {
-        let Some(charge) = with_id.charge else {
+    /// Whether the result may be another one for a lookup that has the charge's id.
+    pub fn may_lack_id(&self) -> bool {
+        matches!(
+            self.verdict,
+            RehearsalVerdict::NotJudged(RehearsalInconclusiveReason::CannotBeAsked, _)
+                | RehearsalVerdict::Differs(
+                    RehearsalLookUpProblem::NotFound | RehearsalLookUpProblem::Refused { .. }
+                )
+        )
+    }
+
+    /// Adds a second lookup that had the charge's id. It shows whether the missing id was all that stood in the way.
+    pub fn add_look_up_by_id(&mut self, by_id: Self) {
+        if self.without_id == SearchWithoutId::Impossible {
+            (self.verdict, self.charge) = (by_id.verdict, by_id.charge);
             return;
-        };
-        self.verdict = match with_id.verdict {
-            differs @ RehearsalVerdict::Differs(_) => differs,
-            RehearsalVerdict::Agreed
-            | RehearsalVerdict::AgreedWithOrder
-            | RehearsalVerdict::Unserved(_)
-            | RehearsalVerdict::NotJudged(..) => {
-                RehearsalVerdict::Differs(RehearsalLookUpProblem::FoundOnlyByStoredId)
-            }
-        };
-        self.charge = Some(charge);
+        }
+        if by_id.charge.is_none() {
+            return;
+        }
+        self.charge = by_id.charge;
+        if matches!(by_id.verdict, RehearsalVerdict::Differs(_)) {
+            self.verdict = by_id.verdict;
+            return;
+        }
+        self.without_id = SearchWithoutId::Missed;
+        if self.verdict == RehearsalVerdict::Differs(RehearsalLookUpProblem::NotFound) {
+            self.verdict = RehearsalVerdict::Differs(RehearsalLookUpProblem::FoundOnlyByStoredId);
+        }
     }
 }
 
@@ -157,9 +199,23 @@ pub fn judge_rehearsed_look_up(
         Some(charge) => rehearsal_verdict_for_charge(operation, crashed, evidence, charge, context),
         None => judge_charge_not_found(operation, evidence, context),
     };
+    let is_stored = operation.detail.record.provider_ref.is_some();
+    let without_id = match verdict {
+        _ if crashed.record.provider_ref.is_some() => SearchWithoutId::NotJudged,
+        RehearsalVerdict::Agreed
+        | RehearsalVerdict::AgreedWithOrder
+        | RehearsalVerdict::Unserved(_) => SearchWithoutId::Found,
+        RehearsalVerdict::Differs(RehearsalLookUpProblem::NotFound) if !is_stored => {
+            SearchWithoutId::Missed
+        }
+        RehearsalVerdict::Differs(_) | RehearsalVerdict::NotJudged(..) => {
+            SearchWithoutId::NotJudged
+        }
+    };
     RehearsedLookUpResult {
         verdict,
         charge: charge.cloned(),
+        without_id,
     }
 }
 
@@ -348,8 +404,7 @@ fn settings_for_decline(
         .filter(|(is_missing, _)| *is_missing)
         .map(|(_, name)| *name)
         .collect();
-    (!missing.is_empty())
-        .then(|| format!("a decline needs {}; and [finish.fail]", missing.join("; ")))
+    (!missing.is_empty()).then(|| format!("a decline needs {}", missing.join("; ")))
 }
 
 fn decide_recovery_step(

@@ -6,7 +6,7 @@ use payments::policy::OperatorContext;
 use payments::refusal::{ChargeMismatch, StepRefusal};
 use payments::time::{Instant, age};
 use safetext::mask::SensitiveDataMasker;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::footprint::Footprint;
 use crate::footprint::table::names_table;
@@ -16,6 +16,7 @@ use crate::history::{
 };
 use crate::look_up::{
     RehearsalInconclusiveReason, RehearsalLookUpProblem, RehearsalVerdict, RehearsedLookUpResult,
+    SearchWithoutId,
 };
 
 /// The label that a rehearsal reports in place of a column name when the join from payments to idempotency records
@@ -51,12 +52,30 @@ pub struct RecoveryStepRehearsalCounts {
     pub rows_compared: usize,
 }
 
+/// How many payments were put to one of the rehearsal's questions, and how many of them passed.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Score {
+    pub tried: usize,
+    pub agreed: usize,
+}
+
+impl Score {
+    pub fn has_failures(self) -> bool {
+        self.agreed < self.tried
+    }
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct RehearsalReport {
     pub tried: usize,
     pub agreed: usize,
     pub differences: Vec<RehearsalDifference>,
     pub steps: BTreeMap<RehearsedRecoveryStep, RecoveryStepRehearsalCounts>,
+    /// Whether `[finish]` writes the rows that the service wrote, for each step whose rows were compared. A charge that
+    /// contradicts the rows counts against it, and one that is merely not found without its id does not.
+    pub writes: BTreeMap<RehearsedRecoveryStep, Score>,
+    /// Whether a payment is found without its charge's id. None is tried if a crash keeps that id.
+    pub without_id: Score,
     /// A sentence for each thing that the rehearsal does not prove.
     pub not_judged: Vec<String>,
     /// One sentence for each provider setting that the lookups had to correct, based on known paid payments.
@@ -70,12 +89,27 @@ pub struct RehearsalReport {
 }
 
 impl RehearsalReport {
-    /// Whether a recovery step was rehearsed including its row writes, and nothing differed from what the service did.
+    /// Whether a step's rows were compared, and are all that the service wrote.
     pub fn validates_recovery_step(&self, step: RehearsedRecoveryStep) -> bool {
-        let count = self.steps.get(&step);
-        self.not_compared.is_empty()
-            && count.is_some_and(|count| count.rows_compared > 0 && count.agreed == count.tried)
+        let score = self.writes.get(&step);
+        self.not_compared.is_empty() && score.is_some_and(|score| !score.has_failures())
     }
+
+    /// The writes of all steps together.
+    pub fn all_writes(&self) -> Score {
+        Score {
+            tried: self.writes.values().map(|score| score.tried).sum(),
+            agreed: self.writes.values().map(|score| score.agreed).sum(),
+        }
+    }
+}
+
+/// The payments whose lookups have the same kind of problem.
+struct ProblemGroup<'r> {
+    problem: &'r RehearsalLookUpProblem,
+    without_id: SearchWithoutId,
+    example: &'r SampledPaymentOperation,
+    operations: Vec<usize>,
 }
 
 /// Collects the rehearsal results of the sampled payment operations, which are identified by their positions in the
@@ -86,7 +120,13 @@ pub struct RehearsalReportBuilder<'h> {
     accepted: &'h [String],
     looked_up: BTreeSet<usize>,
     compared: BTreeSet<usize>,
+    /// Those that would not end as in the service even if their charge were known.
     differing: BTreeSet<usize>,
+    /// Those that the search without the charge's id fails for, although the provider offers one.
+    missed: BTreeSet<usize>,
+    searches: BTreeMap<usize, SearchWithoutId>,
+    /// Those of which only the rows can be rehearsed.
+    without_any_id: BTreeSet<usize>,
     unserved: BTreeMap<usize, StepRefusal>,
     report: RehearsalReport,
     masks: SensitiveDataMasker,
@@ -100,6 +140,9 @@ impl<'h> RehearsalReportBuilder<'h> {
             looked_up: BTreeSet::new(),
             compared: BTreeSet::new(),
             differing: BTreeSet::new(),
+            missed: BTreeSet::new(),
+            searches: BTreeMap::new(),
+            without_any_id: BTreeSet::new(),
             unserved: BTreeMap::new(),
             report: RehearsalReport::default(),
             masks: SensitiveDataMasker::default(),
@@ -129,16 +172,31 @@ impl<'h> RehearsalReportBuilder<'h> {
         difference: RehearsalDifference,
     ) {
         let operations: Vec<usize> = operations.collect();
-        let difference = RehearsalDifference {
-            payments: operations.len(),
-            detail: self.masks.mask_text(&difference.detail).into_owned(),
-            ..difference
-        };
+        let difference = self.counted_and_masked(difference, operations.len());
         if self.is_accepted(&difference) {
             self.report.accepted.push(difference);
         } else {
             self.report.differences.push(difference);
             self.differing.extend(operations);
+        }
+    }
+
+    /// Adds a difference of the search without the charge's id, which does not count against the writes.
+    fn add_failed_search(&mut self, operations: &[usize], difference: RehearsalDifference) {
+        let difference = self.counted_and_masked(difference, operations.len());
+        self.report.differences.push(difference);
+        self.missed.extend(operations);
+    }
+
+    fn counted_and_masked(
+        &mut self,
+        difference: RehearsalDifference,
+        payments: usize,
+    ) -> RehearsalDifference {
+        RehearsalDifference {
+            payments,
+            detail: self.masks.mask_text(&difference.detail).into_owned(),
+            ..difference
         }
     }
 
@@ -239,7 +297,7 @@ impl<'h> RehearsalReportBuilder<'h> {
             "The provider's settings fail their check, so no lookup could prove that a charge is absent.".to_owned(),
             why.to_owned(),
         );
-        self.add_difference(operations.iter().copied(), difference);
+        self.add_failed_search(operations, difference);
     }
 
     /// Adds the results of the provider lookups to the rehearsal report. `results` has one result for each sampled
@@ -251,17 +309,14 @@ impl<'h> RehearsalReportBuilder<'h> {
         now: Instant,
     ) {
         let history = self.history;
-        let mut problems: Vec<(
-            &RehearsalLookUpProblem,
-            &SampledPaymentOperation,
-            Vec<usize>,
-        )> = Vec::new();
+        let mut problems: Vec<ProblemGroup<'_>> = Vec::new();
         let mut obstacles: BTreeMap<
             RehearsalInconclusiveReason,
             (usize, &SampledPaymentOperation, &str),
         > = BTreeMap::new();
         let mut lack_order = 0;
         for (nth, (operation, result)) in history.operations.iter().zip(results).enumerate() {
+            self.searches.insert(nth, result.without_id);
             let (obstacle, why) = match &result.verdict {
                 agreed @ (RehearsalVerdict::Agreed | RehearsalVerdict::AgreedWithOrder) => {
                     self.looked_up.insert(nth);
@@ -279,23 +334,35 @@ impl<'h> RehearsalReportBuilder<'h> {
                     ) {
                         (obstacle, "")
                     } else {
-                        match problems
-                            .iter_mut()
-                            .find(|(known, ..)| is_same_problem_kind(known, problem))
-                        {
-                            Some((.., operations)) => operations.push(nth),
-                            None => problems.push((problem, operation, vec![nth])),
+                        match problems.iter_mut().find(|group| {
+                            is_same_problem_kind(group.problem, problem)
+                                && group.without_id == result.without_id
+                        }) {
+                            Some(group) => group.operations.push(nth),
+                            None => problems.push(ProblemGroup {
+                                problem,
+                                without_id: result.without_id,
+                                example: operation,
+                                operations: vec![nth],
+                            }),
                         }
                         continue;
                     }
                 }
             };
+            if obstacle == RehearsalInconclusiveReason::CannotBeAsked {
+                self.without_any_id.insert(nth);
+            }
             obstacles.entry(obstacle).or_insert((0, operation, why)).0 += 1;
         }
-        for (problem, operation, operations) in problems {
-            let (detail, fix) = describe_problem_and_fix(history, operation, problem);
+        for group in problems {
+            let (detail, fix) = describe_problem_and_fix(history, group.example, group.problem);
             let difference = self.build_provider_look_up_difference(detail, fix);
-            self.add_difference(operations.into_iter(), difference);
+            if group.without_id == SearchWithoutId::Missed {
+                self.add_failed_search(&group.operations, difference);
+            } else {
+                self.add_difference(group.operations.into_iter(), difference);
+            }
         }
         for (obstacle, (count, example, why)) in obstacles {
             let why = if why.is_empty() {
@@ -352,27 +419,60 @@ impl<'h> RehearsalReportBuilder<'h> {
         self.add_difference(unserved.keys().copied(), difference);
     }
 
-    /// Counts the rehearsed payment operations and returns the report. An operation counts as tried if its provider
-    /// lookup was evaluated, or if any difference was found for it.
+    /// Counts the rehearsed payment operations and returns the report.
     pub fn finish(mut self) -> RehearsalReport {
         self.add_unexplained_refusals();
-        for (nth, operation) in self.history.operations.iter().enumerate() {
-            let differs = self.differing.contains(&nth);
-            if !differs && !self.looked_up.contains(&nth) {
-                continue;
+        for step in RehearsedRecoveryStep::ALL {
+            let operations = self.history.operations.iter().enumerate();
+            let own: Vec<usize> = operations
+                .filter(|(_, operation)| operation.outcome.expected_recovery_step() == step)
+                .map(|(nth, _)| nth)
+                .collect();
+            self.count_writes(step, &own);
+            for nth in own {
+                self.count_payment(step, nth);
             }
-            let count = self
-                .report
-                .steps
-                .entry(operation.outcome.expected_recovery_step())
-                .or_default();
-            count.tried += 1;
-            count.agreed += usize::from(!differs);
-            count.rows_compared += usize::from(!differs && self.compared.contains(&nth));
-            self.report.tried += 1;
-            self.report.agreed += usize::from(!differs);
         }
         self.report
+    }
+
+    fn count_writes(&mut self, step: RehearsedRecoveryStep, operations: &[usize]) {
+        if !operations.iter().any(|nth| self.compared.contains(nth)) {
+            return;
+        }
+        let score = self.report.writes.entry(step).or_default();
+        for nth in operations {
+            let differs = self.differing.contains(nth);
+            if differs || self.compared.contains(nth) {
+                score.tried += 1;
+                score.agreed += usize::from(!differs);
+            }
+        }
+    }
+
+    /// A payment counts as tried if its lookup was judged or anything differs. Where no lookup is possible, it is
+    /// enough that its rows were compared.
+    fn count_payment(&mut self, step: RehearsedRecoveryStep, nth: usize) {
+        let (is_missed, is_compared) = (self.missed.contains(&nth), self.compared.contains(&nth));
+        let differs = is_missed || self.differing.contains(&nth);
+        let is_judged =
+            self.looked_up.contains(&nth) || (is_compared && self.without_any_id.contains(&nth));
+        if !differs && !is_judged {
+            return;
+        }
+        let count = self.report.steps.entry(step).or_default();
+        count.tried += 1;
+        count.agreed += usize::from(!differs);
+        count.rows_compared += usize::from(!differs && is_compared);
+        self.report.tried += 1;
+        self.report.agreed += usize::from(!differs);
+        let search = self.searches.get(&nth);
+        if is_missed || search == Some(&SearchWithoutId::Impossible) {
+            self.report.without_id.tried += 1;
+        } else if search == Some(&SearchWithoutId::Found) {
+            self.report.without_id.tried += 1;
+            self.report.without_id.agreed += 1;
+        }
     }
 }
 
@@ -390,15 +490,8 @@ pub fn format_payment_count(count: usize) -> String {
     format!("{count} payment{}", if count == 1 { "" } else { "s" })
 }
 
-/// Whether two lookup problems are of the same kind. If the problem `known` explains why a charge was not found, a
-/// later missing charge is assumed to have the same cause.
 fn is_same_problem_kind(known: &RehearsalLookUpProblem, other: &RehearsalLookUpProblem) -> bool {
-    let explains = matches!(
-        known,
-        RehearsalLookUpProblem::FoundOnlyByStoredId | RehearsalLookUpProblem::OtherKey { .. }
-    );
     std::mem::discriminant(known) == std::mem::discriminant(other)
-        || (explains && *other == RehearsalLookUpProblem::NotFound)
 }
 
 /// Checks whether the results of the other sampled payments show that this payment's lookup problem is no evidence of

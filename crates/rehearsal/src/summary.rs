@@ -3,7 +3,7 @@
 use payments::time::{Instant, age, format_duration_for_prose};
 use serde::{Deserialize, Serialize};
 
-use crate::report::{RehearsalReport, list_tables};
+use crate::report::{RehearsalReport, Score, list_tables};
 
 /// The format version of a saved rehearsal summary.
 const SUMMARY_FORMAT_VERSION: u32 = 1;
@@ -24,6 +24,11 @@ pub struct SavedRehearsalSummary {
     /// What the pass over the whole database found. Results that 0.3.0 saved do not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tables: Option<TableFindings>,
+    /// The two questions apart, as in [`RehearsalReport`]. Results up to 0.6.0 do not have them.
+    #[serde(default)]
+    writes: Score,
+    #[serde(default)]
+    without_id: Score,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,12 +59,14 @@ impl SavedRehearsalSummary {
             at,
             tried: report.tried,
             agreed: report.agreed,
-            has_writes: report.steps.values().any(|count| count.rows_compared > 0)
+            has_writes: !report.writes.is_empty()
                 || report.differences.iter().any(|one| one.step.is_some()),
             tables: Some(TableFindings {
                 left_out: report.left_out.clone(),
                 not_compared: report.not_compared.clone(),
             }),
+            writes: report.all_writes(),
+            without_id: report.without_id,
         }
     }
 
@@ -101,9 +108,27 @@ impl SavedRehearsalSummary {
 
     /// Returns the rehearsal's result as a sentence without its full stop.
     pub fn headline(&self) -> String {
-        let Self { tried, agreed, .. } = self;
+        let Self {
+            tried,
+            agreed,
+            writes,
+            without_id,
+            ..
+        } = self;
+        let search = if without_id.has_failures() {
+            format!(
+                "; without their charge's id, {} of {} would have been found",
+                without_id.agreed, without_id.tried
+            )
+        } else {
+            String::new()
+        };
         let result = match (tried, self.has_writes) {
             (0, _) => "Nothing was proven, because no finished payment could be tried".to_owned(),
+            (_, true) if without_id.has_failures() && writes.tried > 0 => format!(
+                "[finish] writes the rows of {} of {} of your own payments as your service wrote them",
+                writes.agreed, writes.tried
+            ),
             (_, true) => format!(
                 "{agreed} of {tried} of your own payments would have been finished as your service finished them"
             ),
@@ -112,7 +137,7 @@ impl SavedRehearsalSummary {
                  service judged them"
             ),
         };
-        result + &self.limits()
+        result + &search + &self.limits()
     }
 }
 

@@ -17,6 +17,7 @@ use crate::example::{StoredValueOrigin, describe_masked_value};
 use crate::history::{
     PaymentHistorySample, PaymentOperationRowKind, RehearsedRecoveryStep, SampledPaymentOperation,
 };
+use crate::look_up::RehearsedLookUpResult;
 use crate::paid_statuses::PaidStatuses;
 use crate::report::{RehearsalDifference, RehearsalReportBuilder};
 use crate::value::{StoredTime, ValueMismatch, WrittenValueComparer, decode_if_json_document};
@@ -49,31 +50,37 @@ struct RehearsedOperation<'h> {
 type ColumnMismatches<'s, 'h> = Vec<(&'s RehearsedOperation<'h>, ValueMismatch)>;
 
 impl<'h> RecoveryStepRehearsal<'h> {
-    /// Prepares the dry run of one recovery step, mark as paid or mark as failed, on the sampled payments. `charges`
-    /// holds the provider's charge, if one was found, for each payment in `history`.
+    /// Prepares the dry run of one recovery step, mark as paid or mark as failed, on the sampled payments. `results`
+    /// holds the lookup of each payment in `history`.
     pub fn new(
         history: &'h PaymentHistorySample,
         step: RehearsedRecoveryStep,
-        charges: &[Option<&'h ObservedCharge>],
+        results: &'h [RehearsedLookUpResult],
     ) -> Self {
         let changes = InferredColumnChanges::infer_from_past_payments(
             history,
             step.resulting_payment_outcome(),
         );
-        let all = history.operations.iter().zip(charges).enumerate();
-        let cases = all
-            .filter(|(_, (operation, charge))| {
-                let record = &operation.detail.record;
-                // A payment that failed before it reached the provider was not finished as a decline is.
-                let was_sent = charge.is_some() || record.provider_ref.is_some();
-                operation.outcome == step.resulting_payment_outcome()
-                    && was_sent
-                    && !operation.rows.is_empty()
-            })
-            .map(|(nth, (operation, charge))| RehearsedOperation {
+        let all = history.operations.iter().zip(results).enumerate();
+        let finished = all.filter(|(_, (operation, _))| {
+            operation.outcome == step.resulting_payment_outcome() && !operation.rows.is_empty()
+        });
+        let (mut examples, mut others): (Vec<_>, Vec<_>) =
+            finished.partition(|(_, (operation, result))| {
+                result.charge.is_some() || operation.detail.record.provider_ref.is_some()
+            });
+        // A payment that failed before it reached the provider was not finished as a decline is. So those without a
+        // known charge serve only where there are no others, and a provider that did not answer leaves that open.
+        if examples.is_empty() {
+            others.retain(|(_, (_, result))| !result.has_no_provider_response());
+            examples = others;
+        }
+        let cases = examples
+            .into_iter()
+            .map(|(nth, (operation, result))| RehearsedOperation {
                 nth,
                 operation,
-                charge: *charge,
+                charge: result.charge.as_ref(),
                 finished_at: changes.estimate_payment_completion_time(history, operation),
                 creation_times: [
                     PaymentOperationRowKind::Record,
@@ -82,11 +89,15 @@ impl<'h> RecoveryStepRehearsal<'h> {
                 .map(|part| creation_time(history, operation, part)),
             })
             .collect();
+        let charges: Vec<_> = results
+            .iter()
+            .map(|result| result.charge.as_ref())
+            .collect();
         Self {
             history,
             step,
             changes,
-            paid_statuses: PaidStatuses::new(history, charges),
+            paid_statuses: PaidStatuses::new(history, &charges),
             cases,
         }
     }

@@ -8,7 +8,7 @@ use engine::rehearse::Rehearsal;
 use payments::links::ChargeLinkColumn;
 use provider::Adapter;
 use rehearsal::history::SampledOperationOutcome;
-use rehearsal::look_up::RehearsalVerdict;
+use rehearsal::look_up::{RehearsalVerdict, SearchWithoutId};
 
 /// The number of paid payments that are looked up at the provider to test a guessed setting.
 const GUESSED_SETTING_SAMPLE_SIZE: usize = 5;
@@ -40,7 +40,10 @@ impl DraftConfigTestLookups {
     fn has_look_up_problems(&self) -> bool {
         let mut results = self.rehearsal.results.iter();
         self.rehearsal.has_failed_provider_settings_check()
-            || results.any(|result| matches!(result.verdict, RehearsalVerdict::Differs(_)))
+            || results.any(|result| {
+                matches!(result.verdict, RehearsalVerdict::Differs(_))
+                    || result.without_id == SearchWithoutId::Impossible
+            })
     }
 
     fn found_charges_without_differences(&self) -> bool {

@@ -12,7 +12,7 @@ use payments::terms::SendFence;
 use payments::time::{age, format_duration};
 use reconcile::rule::{RuleReport, RuleState};
 use rehearsal::history::RehearsedRecoveryStep;
-use rehearsal::report::RehearsalReport;
+use rehearsal::report::{RehearsalReport, Score};
 
 use super::resume::{Off, Outcome};
 use super::setup::InitCommandContext;
@@ -92,6 +92,7 @@ async fn save_and_summarise(
         Err(why) => vec![Feature::NotKnown(why.to_string()).row("signals")],
     };
     rows.push(resume_feature(&settings, mapping, outcome).row("resume"));
+    rows.extend(search_feature(outcome).map(|search| search.row("lost ids")));
     page.add_blank_line();
     page.add_table(&["", "what", "why"], rows);
     add_limits(&mut page, mapping);
@@ -123,13 +124,11 @@ async fn next_command(
     settings: &Settings,
     outcome: &Outcome,
 ) -> Option<Text> {
-    let report = outcome.report.as_ref();
-    let paid = report.and_then(|report| report.steps.get(&RehearsedRecoveryStep::Adopt));
     let install;
     let (command, when) = match &outcome.off {
         Some(off) => off.way_on()?,
         None if settings.providers.is_empty() => Off::NoProvider.way_on()?,
-        None if paid.is_some_and(|paid| paid.agreed < paid.tried) => {
+        None if outcome.report.as_ref().is_some_and(differs_when_paid) => {
             ("unstuck rehearse", "once the differences are corrected")
         }
         None => {
@@ -142,6 +141,17 @@ async fn next_command(
         }
     };
     Some(Text::command(command) + Text::faint(format!(" ({when})")))
+}
+
+fn differs_when_paid(report: &RehearsalReport) -> bool {
+    let step = RehearsedRecoveryStep::Adopt;
+    match report.writes.get(&step) {
+        Some(writes) => writes.has_failures(),
+        None => report
+            .steps
+            .get(&step)
+            .is_some_and(|paid| paid.agreed < paid.tried),
+    }
 }
 
 impl Feature {
@@ -246,23 +256,46 @@ fn resume_feature(settings: &Settings, mapping: &Mapping, outcome: &Outcome) -> 
     if settings.providers.is_empty() {
         return Feature::Off(Off::NoProvider.reason());
     }
-    let Some(report) = outcome.report.as_ref().filter(|report| report.tried > 0) else {
+    let report = outcome.report.as_ref();
+    let Some(report) = report.filter(|report| report.tried > 0) else {
         return Feature::NotKnown("no finished payment could be rehearsed".to_owned());
     };
-    let RehearsalReport { agreed, tried, .. } = report;
+    // What a failed search costs has a line of its own.
+    let is_about_writes = report.without_id.has_failures() && !report.writes.is_empty();
+    let (Score { agreed, tried }, differs) = if is_about_writes {
+        (report.all_writes(), report.all_writes().has_failures())
+    } else {
+        let score = Score {
+            tried: report.tried,
+            agreed: report.agreed,
+        };
+        (score, !report.differences.is_empty())
+    };
     let result = match mapping.resend_endpoint() {
         Some(endpoint) => format!("are found, for a resend to {endpoint}"),
+        None if is_about_writes => "get the rows that your service wrote".to_owned(),
         None if has_step(mapping, DirectWriteAction::Adopt) => "end as in your service".to_owned(),
         None => "are found, for your application to finish".to_owned(),
     };
     let text = format!("{agreed} of {tried} rehearsed payments {result}");
-    if !report.differences.is_empty() {
+    if differs {
         Feature::Broken(text)
     } else if report.not_compared.is_empty() {
         Feature::On(text)
     } else {
         Feature::NotKnown(Off::NotCompared(report.not_compared.clone()).reason())
     }
+}
+
+/// Says so if a payment that has lost its charge's id is not found.
+fn search_feature(outcome: &Outcome) -> Option<Feature> {
+    let search = outcome.report.as_ref()?.without_id;
+    search.has_failures().then(|| {
+        Feature::Off(format!(
+            "{} of {} payments are found without their charge's id",
+            search.agreed, search.tried
+        ))
+    })
 }
 
 fn has_step(mapping: &Mapping, step: DirectWriteAction) -> bool {

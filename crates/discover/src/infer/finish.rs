@@ -204,7 +204,7 @@ fn propose_step(
             writes.add(Target::Insert(name.to_owned()), table, event);
         }
     }
-    writes.guessed_roles = guessed_roles(found, &writes);
+    writes.guessed_roles = guessed_roles(found, &writes, charges);
     writes
 }
 
@@ -253,7 +253,11 @@ fn propose_payment_writes(
     writes
 }
 
-fn guessed_roles(found: &DiscoveredDatabase, step: &StepWrites) -> Vec<String> {
+fn guessed_roles(
+    found: &DiscoveredDatabase,
+    step: &StepWrites,
+    charges: &[Option<&ObservedCharge>],
+) -> Vec<String> {
     let payments = found.proposal.payments.as_ref();
     let records = found.proposal.idempotency_table_if_separate();
     let roles = [
@@ -269,7 +273,7 @@ fn guessed_roles(found: &DiscoveredDatabase, step: &StepWrites) -> Vec<String> {
     }
     if found.lacks_paid_mark()
         && !found.proposal.inserts_payment_on_completion()
-        && !is_paid_by_stored_charge(found)
+        && !(is_paid_by_stored_charge(found) && charges.iter().any(Option::is_some))
     {
         guessed.push("payments.succeeded".to_owned());
     }

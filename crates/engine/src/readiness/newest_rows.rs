@@ -64,7 +64,7 @@ pub(super) async fn compare(
     }
     let history = &rehearsal.history;
     for step in RehearsedRecoveryStep::ALL {
-        let inputs = RecoveryStepRehearsal::new(history, step, &vec![None; stored_ids.len()])
+        let inputs = RecoveryStepRehearsal::new(history, step, &rehearsal.results)
             .resume_sql_function_inputs();
         for constraint in store.rejecting_constraints(writes, step, &inputs).await? {
             findings.differences.insert(Difference {

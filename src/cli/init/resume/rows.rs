@@ -62,7 +62,7 @@ pub(super) async fn choose(
     *draft = answered;
     let is_requested = draft.setup.args.finish;
     if !is_requested && answers.is_none() {
-        return Err(Off::NotChosen(report.agreed));
+        return Err(Off::NotChosen(report.all_writes().agreed));
     }
     print_doubts(&report, out);
     let Some(answers) = answers else {
@@ -74,7 +74,7 @@ pub(super) async fn choose(
         return Ok(Chosen { finish, report });
     };
     if !is_requested && !ask::ask_to_turn_on(&finish, answers, out) {
-        return Err(Off::NotChosen(report.agreed));
+        return Err(Off::NotChosen(report.all_writes().agreed));
     }
     let terms = ask_for_terms(draft, &finish, answers, out)?;
     let finish = finish.with_terms(terms);
