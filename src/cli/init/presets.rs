@@ -85,6 +85,7 @@ impl InitCommandContext<'_> {
             suggestions: String::new(),
             report,
             off: None,
+            not_added: Vec::new(),
             approval_limit: None,
         }))
     }

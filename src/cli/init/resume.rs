@@ -1,5 +1,6 @@
 //! Sets up resuming: asks what no row shows, rehearses a `[finish]`, and turns it on if it passes.
 
+mod additions;
 mod off;
 pub mod resend;
 mod rows;
@@ -22,6 +23,7 @@ use super::setup::InitCommandContext;
 use super::show::print_wrapped;
 use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse;
+pub use additions::Addition;
 pub use off::Off;
 
 pub const SET_UP_NOW: &str =
@@ -41,6 +43,8 @@ pub struct Outcome {
     /// The rehearsal of this configuration, if it has a provider.
     pub report: Option<RehearsalReport>,
     pub off: Option<Off>,
+    /// What could be added to the `[finish]` of the file, and was not asked for.
+    pub not_added: Vec<Addition>,
     pub approval_limit: Option<Money>,
 }
 
@@ -89,9 +93,26 @@ pub async fn set_up(
     let (history, charges) = (&rehearsal.history, rehearsal.charges());
     let proposal = ProposedResumeWrites::infer(&draft.found, history, &charges, &footprint);
     let mut outcome = if draft.setup.has_finish {
-        Outcome::new(draft.merged_config_text()?, None)
+        let mut outcome = Outcome::new(draft.merged_config_text()?, None);
+        Box::pin(additions::offer(
+            draft,
+            &proposal,
+            rehearsal,
+            &mut outcome,
+            answers.as_deref_mut(),
+            out,
+        ))
+        .await?;
+        outcome
     } else {
-        let outcome = add_finish(draft, &proposal, rehearsal, timing, answers, out);
+        let outcome = add_finish(
+            draft,
+            &proposal,
+            rehearsal,
+            timing,
+            answers.as_deref_mut(),
+            out,
+        );
         Box::pin(outcome).await?
     };
     // A configuration that cannot be read back is never written.
@@ -127,6 +148,7 @@ impl Outcome {
             suggestions: merged.suggestions,
             report: None,
             off,
+            not_added: Vec::new(),
             approval_limit: None,
         }
     }

@@ -16,7 +16,7 @@ pub struct InitCommandContext<'a> {
     pub place: PathBuf,
     /// The text of the configuration file before this run, if the file exists.
     pub before: Option<String>,
-    /// Whether that file has a `[finish]`, which `init` never replaces.
+    /// Whether that file has a `[finish]`, to which `init` only adds.
     pub has_finish: bool,
 }
 

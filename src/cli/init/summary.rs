@@ -14,7 +14,7 @@ use reconcile::rule::{RuleReport, RuleState};
 use rehearsal::history::RehearsedRecoveryStep;
 use rehearsal::report::{RehearsalReport, Score};
 
-use super::resume::{Off, Outcome};
+use super::resume::{Addition, Off, Outcome};
 use super::setup::InitCommandContext;
 use super::show::format_mapped_field_source;
 use super::{install, responses};
@@ -95,7 +95,7 @@ async fn save_and_summarise(
     rows.extend(search_feature(outcome).map(|search| search.row("lost ids")));
     page.add_blank_line();
     page.add_table(&["", "what", "why"], rows);
-    add_limits(&mut page, mapping);
+    add_limits(&mut page, mapping, outcome);
     if let Ok(snapshot) = &polled {
         add_poll(&mut page, &settings, snapshot);
     }
@@ -304,15 +304,20 @@ fn has_step(mapping: &Mapping, step: DirectWriteAction) -> bool {
 }
 
 /// Adds the steps that are off although a resume writes rows, and the guesses.
-fn add_limits(page: &mut Document, mapping: &Mapping) {
+fn add_limits(page: &mut Document, mapping: &Mapping, outcome: &Outcome) {
     if let Some(finish) = &mapping.finish
         && has_step(mapping, DirectWriteAction::Adopt)
     {
         let has_records = mapping.tables.contains_key(&Relation::IdempotencyKeys);
         let can_fail = has_step(mapping, DirectWriteAction::Fail);
         let mut add = |step: &str| page.add_labelled_value("Off", step);
-        if !can_fail {
-            add("mark as failed, because no declined payment has passed the rehearsal");
+        if outcome.not_added.contains(&Addition::Fail) {
+            add("mark as failed, which unstuck init --finish adds");
+        } else if !can_fail {
+            add("mark as failed, because no failed payment has passed the rehearsal");
+        }
+        if outcome.not_added.contains(&Addition::Corrections) {
+            add("corrections, which unstuck init --finish allows");
         }
         if has_records && finish.uncharged.retry_command.is_none() {
             add("let the service retry, which needs retry_command");

@@ -5,7 +5,7 @@ use engine::clock;
 use serde_json::{Value, json};
 
 use super::dashboard::summary_line;
-use super::recovery::{assert_has_lines, configuration};
+use super::recovery::{assert_has_lines, configuration, init_with_answers};
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
 use crate::support::http::{MockServer, Request, Response};
@@ -183,5 +183,61 @@ async fn charges_that_contradict_the_rows_keep_resuming_off() {
         let service = Service::start(&format!("UPDATE payments SET {change}"), "").await;
         service.run(&["init", "--yes", "--finish"], 1);
         assert!(!configuration(&service.place).contains("\npayments = {"));
+    }
+}
+
+impl Service {
+    /// Leaves a `[finish]` that only marks as paid.
+    fn remove_fail_and_corrections(&self) {
+        let text = configuration(&self.place);
+        let heading = text
+            .lines()
+            .find(|line| line.ends_with(".finish.fail]"))
+            .unwrap();
+        self.edit(&format!("{heading}\n{FAIL}\n"), "");
+        self.edit("corrections = true\n", "");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fail_and_corrections_are_added_only_on_request() {
+    let service = Service::start("", "").await;
+    service.set_up();
+    service.remove_fail_and_corrections();
+    let before = configuration(&service.place);
+    let ran = service.run(&["init", "--yes"], 0);
+    assert_eq!(
+        ran.output.matches("which unstuck init --finish").count(),
+        2,
+        "{ran:?}"
+    );
+    assert_eq!(configuration(&service.place), before);
+
+    init_with_answers(&service.place, &["", "-", "yes", "no"]);
+    let text = configuration(&service.place);
+    assert!(
+        text.contains(FAIL) && !text.contains("corrections ="),
+        "{text}"
+    );
+
+    service.set_up();
+    assert_has_lines(&configuration(&service.place), "corrections = true");
+    assert_eq!(service.rehearse(0)["writes"]["fail"], score(2, 2));
+
+    service.edit("corrections = true", "corrections = false");
+    let before = configuration(&service.place);
+    service.set_up();
+    assert_eq!(configuration(&service.place), before);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fail_is_not_added_if_the_service_writes_more_when_a_payment_fails() {
+    let ledger = "CREATE TABLE released_funds (payment_id int NOT NULL REFERENCES payments, amount_cents int NOT NULL, created_at timestamptz NOT NULL);
+        INSERT INTO released_funds SELECT id, amount_cents, updated_at FROM payments WHERE status = 'failed'";
+    let service = Service::start(ledger, "").await;
+    for _ in ["a new [finish]", "that of the file"] {
+        service.set_up();
+        let text = configuration(&service.place);
+        assert!(text.contains(ADOPT) && !text.contains(FAIL), "{text}");
     }
 }

@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 use toml_edit::{Array, DocumentMut, InlineTable, Key, Value};
 
 use super::offered::Offered;
-use super::{append_section, extend_list, schema_section};
+use super::{append_section, extend_list, get_or_create_section, schema_section};
 use crate::ProposedResumeWrites;
 use crate::infer::finish::proposal::{FILL_IN_MARKER, RowWrite, StepWrites, Target};
 
@@ -35,6 +35,8 @@ pub struct Finish {
 #[derive(Debug, Clone)]
 enum Work {
     Rows(Vec<(RehearsedRecoveryStep, StepWrites)>),
+    /// Steps that are added to the `[finish]` of the file.
+    FurtherRows(Vec<(RehearsedRecoveryStep, StepWrites)>),
     Resend(Handler),
 }
 
@@ -88,6 +90,19 @@ impl ProposedResumeWrites {
         }))
     }
 
+    /// Returns the step that marks as failed, for a `[finish]` that already marks as paid.
+    pub fn trial_of_fail(&self, schema: &str) -> Option<Trial> {
+        let step = RehearsedRecoveryStep::Fail;
+        let writes = self
+            .steps
+            .get(&step)
+            .filter(|writes| writes.is_complete())?;
+        Some(Trial(Finish {
+            accepted: self.accepted.clone(),
+            ..Finish::new(schema, Work::FurtherRows(vec![(step, writes.clone())]))
+        }))
+    }
+
     /// Returns a configuration that marks as paid with only the known values. Its rehearsal shows the tables that no
     /// answer about a column could mend.
     pub fn rehearsal_of_known_values(&self, schema: &str, config: &str) -> Option<String> {
@@ -117,7 +132,7 @@ impl Trial {
     /// Returns the `[finish]` if the report of its rehearsal has nothing against it.
     pub fn pass(&self, report: &RehearsalReport) -> Option<Finish> {
         let has_passed = match &self.0.work {
-            Work::Rows(steps) => steps
+            Work::Rows(steps) | Work::FurtherRows(steps) => steps
                 .iter()
                 .all(|(step, _)| report.validates_recovery_step(*step)),
             Work::Resend(_) => report.differences.is_empty(),
@@ -163,7 +178,7 @@ impl Finish {
 
     fn steps(&self) -> &[(RehearsedRecoveryStep, StepWrites)] {
         match &self.work {
-            Work::Rows(steps) => steps,
+            Work::Rows(steps) | Work::FurtherRows(steps) => steps,
             Work::Resend(_) => &[],
         }
     }
@@ -194,6 +209,10 @@ impl Finish {
                 self.terms.lines(),
                 self.step_sections()
             ),
+            Work::FurtherRows(_) => {
+                append_section(&mut text, self.step_sections().trim_start());
+                return Ok(text);
+            }
             Work::Resend(handler) => format!("{heading}{}", handler.lines()),
         };
         match text.find(&format!("\n{heading}")) {
@@ -254,6 +273,24 @@ impl Handler {
             self.endpoint
         )
     }
+}
+
+/// Whether the `[finish]` of a configuration says nothing about corrections. A team that has turned them off has decided.
+pub fn leaves_corrections_open(config: &str, schema: &str) -> bool {
+    let document = config.parse::<DocumentMut>().unwrap_or_default();
+    let finish = document
+        .get("schemas")
+        .and_then(|all| all.get(schema)?.get("finish")?.as_table());
+    finish.is_some_and(|finish| !finish.contains_key("corrections"))
+}
+
+pub fn allow_corrections(config: &str, schema: &str) -> Result<String, String> {
+    let mut document = config
+        .parse::<DocumentMut>()
+        .map_err(|why| why.to_string())?;
+    let finish = get_or_create_section(schema_section(&mut document, schema)?, "finish")?;
+    finish.insert("corrections", toml_edit::value(true));
+    Ok(document.to_string())
 }
 
 /// Returns the heading of a schema's `[finish]` without the closing bracket.

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use discover::commented::{RESUME_VALUE_SYNTAX_HELP, order_status_question};
 use discover::write::finish::{ASSUMED_WORKER_LIFE, Deliveries, Finish, Handler, LateWorker};
-use discover::{Candidate, CatalogueColumn, ColumnAnswer, DiscoveredOrderTable, OpenColumn};
+use discover::{
+    Candidate, CatalogueColumn, ColumnAnswer, DiscoveredOrderTable, OpenColumn,
+    ProposedResumeWrites,
+};
 use mapping::finish::{ConfiguredValue as FinishValue, Expression};
 use payments::evidence::WebhookEndpoint;
 use payments::terms::{SecondDelivery, SendFence};
@@ -34,6 +37,12 @@ pub const IS_DECLINE_FINAL: &str = "Is a decline final? Stripe keeps a declined 
 
 const MAY_WRITE: &str = "Turn [finish] on, so that unstuck resume can write these values, also in corrections that an approver \
     allows? Answer yes only if these rows are all that your service changes when it finishes a payment. Check that in its code.";
+
+const MAY_FAIL: &str = "Add this to [finish], so that unstuck resume can mark a payment as failed or as not charged? Answer yes \
+    only if these rows are all that your service changes when a payment fails. Check that in its code.";
+
+pub const MAY_CORRECT: &str = "Allow corrections? With an approver, a resume may then change a finished row, such as a failed \
+    payment that was charged.";
 
 const HOW_LONG: &str = "How long can a worker go on with a payment after its lease or its last write? A resume waits that long. \
     Answer \"guarded\" if a worker's last write checks the status and rolls back.";
@@ -91,8 +100,23 @@ pub fn ask_to_ignore_tables(
     answers.agrees(&question, out)
 }
 
+/// Asks for each value that the rows do not prove, until one is left unanswered.
+pub fn ask_for_open_columns(
+    proposal: &mut ProposedResumeWrites,
+    mut order: Option<&mut DiscoveredOrderTable>,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) {
+    while let Some(column) = proposal.next_open_column() {
+        let Some(answer) = ask_for_column(&column, order.as_deref_mut(), answers, out) else {
+            break;
+        };
+        proposal.answer(&column, &answer);
+    }
+}
+
 /// Asks what a resume should write to a column. A status of the order that is typed here counts as paid from then on.
-pub fn ask_for_column(
+fn ask_for_column(
     column: &OpenColumn,
     order: Option<&mut DiscoveredOrderTable>,
     answers: &mut PromptInputReader<'_>,
@@ -180,6 +204,15 @@ pub fn ask_to_turn_on(
 ) -> bool {
     out.print_lines(&finish.step_sections());
     answers.agrees(MAY_WRITE, out)
+}
+
+pub fn ask_to_add_fail(
+    fail: &Finish,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) -> bool {
+    out.print_lines(&fail.step_sections());
+    answers.agrees(MAY_FAIL, out)
 }
 
 pub fn ask_about_late_workers(

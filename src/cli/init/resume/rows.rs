@@ -44,13 +44,8 @@ pub(super) async fn choose(
     let mut proposal = proposal.clone();
     let mut answered = draft.clone();
     if is_linked && let Some(answers) = &mut answers {
-        while let Some(column) = proposal.next_open_column() {
-            let order = answered.found.related.order.as_mut();
-            let Some(answer) = ask::ask_for_column(&column, order, answers, out) else {
-                break;
-            };
-            proposal.answer(&column, &answer);
-        }
+        let order = answered.found.related.order.as_mut();
+        ask::ask_for_open_columns(&mut proposal, order, answers, out);
     }
     let guesses = proposal.guesses();
     if is_linked && !guesses.is_empty() {

@@ -100,6 +100,15 @@ impl ProposedResumeWrites {
         self.open_columns().next()
     }
 
+    /// Leaves only the step that marks as failed, so that nobody is asked about a step that the file already has.
+    #[must_use]
+    pub fn only_fail(&self) -> Self {
+        let mut rest = self.clone();
+        rest.steps
+            .retain(|step, _| *step == RehearsedRecoveryStep::Fail);
+        rest
+    }
+
     fn open_columns(&self) -> impl Iterator<Item = OpenColumn> {
         let shown = self.steps.iter().take_while(|(_, step)| step.has_example);
         shown.flat_map(|(step, writes)| {
