@@ -20,6 +20,7 @@ use monitor::readiness::Readiness;
 use monitor::readiness::comparison::Occasion;
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
+use payments::time::format_duration;
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
 use store::options::{StoreClientKind, StoreOptions};
 use store::schema::install;
@@ -187,11 +188,24 @@ async fn install_script_to_print(
         (_, Err(InstallError::NoAddress), Some(own)) => StoreOptions::from_address(own),
         (_, owner, _) => owner?,
     };
-    let script = install::generate_install_script(mapping, &options, citus_writes(args)).await;
+    let script = generate_script(args, settings, &options).await;
     let suffix = install::read_database_role_name_suffix(&options).await;
     script
         .and_then(|script| Ok((script, suffix?)))
         .map_err(InstallError::NoScript)
+}
+
+async fn generate_script(
+    args: &InstallArgs,
+    settings: Option<&Settings>,
+    options: &StoreOptions,
+) -> Result<SchemaInstallScript, StoreError> {
+    let mapping = settings.and_then(|settings| settings.mapping.as_ref());
+    let mut script = install::generate_install_script(mapping, options, citus_writes(args)).await?;
+    if let Some(period) = settings.and_then(|settings| settings.policy.last_send_after) {
+        script.store_last_send_after(period);
+    }
+    Ok(script)
 }
 
 fn citus_writes(args: &InstallArgs) -> CitusWrites {
@@ -246,9 +260,8 @@ async fn apply_install_script(
 ) -> Result<Readiness, InstallError> {
     let environment = environment_to_install(args, common, settings, variable).await?;
     let Environment { name, kind } = &environment;
-    let mapping = settings.and_then(|settings| settings.mapping.as_ref());
     let options = owner_connection_options(settings, variable).await?;
-    let script = install::generate_install_script(mapping, &options, citus_writes(args)).await?;
+    let script = generate_script(args, settings, &options).await?;
     let suffix = install::read_database_role_name_suffix(&options).await?;
     install::execute_install_script_accepting(
         &options,
@@ -273,6 +286,17 @@ async fn apply_install_script(
         out.print_line(&format!(
             "Another database on this server already has unstuck roles, so the role names for \
          this one end in {suffix}."
+        ));
+    }
+    if let Some(configured) = settings.and_then(|settings| settings.policy.last_send_after)
+        && let Some(stored) = install::stored_last_send_after(&options).await
+        && stored > configured
+    {
+        out.print_line(&format!(
+            "This database keeps its own last_send_after of {}, which is longer than yours. To shorten it, run: \
+             SELECT unstuck.set_limit('last_send_after_s', {})",
+            format_duration(stored),
+            configured.0.max(1)
         ));
     }
     if install::has_legacy_approval_expiry(&options).await {

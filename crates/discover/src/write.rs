@@ -193,6 +193,26 @@ pub fn set_confirms(config: &str, provider: &str, who: &str) -> Result<String, S
     Ok(document.to_string())
 }
 
+/// Sets `last_send_after` in `[policy]`.
+pub fn set_last_send_after(config: &str, period: &str) -> Result<String, String> {
+    let mut document = config
+        .parse::<DocumentMut>()
+        .map_err(|why| why.to_string())?;
+    if !document.contains_key("policy") {
+        let mut text = config.to_owned();
+        append_section(
+            &mut text,
+            &format!("[policy]\nlast_send_after = {}\n", Value::from(period)),
+        );
+        return Ok(text);
+    }
+    let policy = document.get_mut("policy").and_then(Item::as_table_like_mut);
+    policy
+        .ok_or("`policy` must be a section")?
+        .insert("last_send_after", value(period));
+    Ok(document.to_string())
+}
+
 fn extend_list(schema: &mut Table, key: &str, items: &[String]) -> Result<(), String> {
     if items.is_empty() {
         return Ok(());

@@ -86,6 +86,7 @@ impl InitCommandContext<'_> {
             report,
             off: None,
             not_added: Vec::new(),
+            lacks_last_send_after: false,
             approval_limit: None,
         }))
     }

@@ -45,6 +45,8 @@ pub struct Outcome {
     pub off: Option<Off>,
     /// What could be added to the `[finish]` of the file, and was not asked for.
     pub not_added: Vec<Addition>,
+    /// Whether neither a lease nor `last_send_after` says until when a payment can be charged.
+    pub lacks_last_send_after: bool,
     pub approval_limit: Option<Money>,
 }
 
@@ -115,8 +117,11 @@ pub async fn set_up(
         );
         Box::pin(outcome).await?
     };
-    // A configuration that cannot be read back is never written.
     let setup = draft.setup;
+    if outcome.off.is_none() && !history.crash.has_lease {
+        settle_last_send_after(setup, &mut outcome, answers, out)?;
+    }
+    // A configuration that cannot be read back is never written.
     let settings = setup.resolve_settings(&outcome.config);
     let settings = settings.map_err(|failure| setup.config_left_unchanged_failure(&failure.why))?;
     let (session, _) = rehearse::open_rehearsal_session(&settings, setup.variable).await?;
@@ -149,6 +154,7 @@ impl Outcome {
             report: None,
             off,
             not_added: Vec::new(),
+            lacks_last_send_after: false,
             approval_limit: None,
         }
     }
@@ -184,6 +190,28 @@ fn ask_about_provider(
         draft.base = write::set_confirms(&draft.base, name, who)
             .map_err(|why| draft.setup.config_left_unchanged_failure(&why))?;
     }
+    Ok(())
+}
+
+fn settle_last_send_after(
+    setup: &InitCommandContext<'_>,
+    outcome: &mut Outcome,
+    answers: Option<&mut PromptInputReader<'_>>,
+    out: &mut Out<'_>,
+) -> Result<(), Failure> {
+    let settings = setup.resolve_settings(&outcome.config);
+    let settings = settings.map_err(|failure| setup.config_left_unchanged_failure(&failure.why))?;
+    if settings.policy.last_send_after.is_some() {
+        return Ok(());
+    }
+    let Some(period) =
+        answers.and_then(|answers| ask::recovery::ask_for_last_send_after(answers, out))
+    else {
+        outcome.lacks_last_send_after = true;
+        return Ok(());
+    };
+    outcome.config = write::set_last_send_after(&outcome.config, &period)
+        .map_err(|why| setup.config_left_unchanged_failure(&why))?;
     Ok(())
 }
 

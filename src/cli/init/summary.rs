@@ -316,6 +316,9 @@ fn add_limits(page: &mut Document, mapping: &Mapping, outcome: &Outcome) {
         } else if !can_fail {
             add("mark as failed, because no failed payment has passed the rehearsal");
         }
+        if can_fail && outcome.lacks_last_send_after {
+            add("ending a payment without a charge, which needs [policy] last_send_after");
+        }
         if outcome.not_added.contains(&Addition::Corrections) {
             add("corrections, which unstuck init --finish allows");
         }

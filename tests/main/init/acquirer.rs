@@ -3,6 +3,7 @@
 use chrono::TimeDelta;
 use engine::clock;
 use serde_json::{Value, json};
+use sqlx::ConnectOptions as _;
 
 use super::dashboard::summary_line;
 use super::recovery::{assert_has_lines, configuration, init_with_answers};
@@ -240,4 +241,62 @@ async fn fail_is_not_added_if_the_service_writes_more_when_a_payment_fails() {
         let text = configuration(&service.place);
         assert!(text.contains(ADOPT) && !text.contains(FAIL), "{text}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn last_send_after_is_asked_once_and_stored_where_the_database_has_none() {
+    let mut service = Service::start("", "").await;
+    let owner = service.database.admin_options();
+    service.place = service.place.with(
+        "UNSTUCK_INSTALL_DATABASE_URL",
+        owner.to_url_lossy().as_str(),
+    );
+    let mut owner = owner.connect().await.unwrap();
+    let install = || {
+        service.run(
+            &[
+                "install",
+                "--apply",
+                "--environment",
+                "prod",
+                "--kind",
+                "production",
+            ],
+            0,
+        )
+    };
+    let mut stored = async || -> Option<i64> {
+        let query = sqlx::query_scalar("SELECT last_send_after_s FROM unstuck.limits");
+        query.fetch_one(&mut owner).await.unwrap()
+    };
+
+    assert!(
+        service
+            .set_up()
+            .output
+            .contains("needs [policy] last_send_after")
+    );
+    init_with_answers(&service.place, &["", "-", ""]);
+    install();
+    assert_eq!(stored().await, None);
+
+    init_with_answers(&service.place, &["", "soon", "100d", "45m"]);
+    assert_has_lines(&configuration(&service.place), r#"last_send_after = "45m""#);
+    let ran = init_with_answers(&service.place, &["", "1m"]);
+    assert!(
+        !ran.output.contains("How long after its creation"),
+        "{ran:?}"
+    );
+    assert!(
+        service
+            .run(&["install", "--print"], 0)
+            .output
+            .contains("'last_send_after_s', 2700")
+    );
+    install();
+    assert_eq!(stored().await, Some(2700));
+
+    service.edit("\"45m\"", "\"5m\"");
+    assert!(install().output.contains("'last_send_after_s', 300"));
+    assert_eq!(stored().await, Some(2700));
 }

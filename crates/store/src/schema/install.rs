@@ -16,6 +16,7 @@ use mapping::readiness::{self, MappingProblem};
 use mapping::{DatabaseTopology, Mapping, Schema, library};
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
+use payments::time::Seconds;
 
 const SET_ENVIRONMENT_SQL: &str = "SELECT unstuck.set_environment($1, $2)";
 
@@ -45,6 +46,9 @@ const INSTALLED_ROLE_NAMES: &[&str] = &[
     "recoverer",
 ];
 
+/// The longest `last_send_after` that the table of limits accepts.
+pub const MAX_LAST_SEND_AFTER: Seconds = Seconds(90 * 86_400);
+
 /// Whether an installation on Citus that does not write the team's tables begins to. A new installation always does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CitusWrites {
@@ -68,6 +72,24 @@ impl SchemaInstallScript {
     /// Returns the problems of the table mapping that do not prevent the installation.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
+    }
+
+    /// Has the script store `[policy] last_send_after` if the database has no value yet. One that the owner has set
+    /// stays, because a client's configuration must not be able to loosen a limit.
+    pub fn store_last_send_after(&mut self, period: Seconds) {
+        if period > MAX_LAST_SEND_AFTER {
+            self.warnings.push(
+                "last_send_after is not stored, because the database accepts at most 90 days."
+                    .to_owned(),
+            );
+            return;
+        }
+        self.text.extend([
+            "\n-- [policy] last_send_after, unless this database has a value already.\n",
+            "SELECT unstuck.set_limit('last_send_after_s', ",
+            &period.0.max(1).to_string(),
+            ") FROM unstuck.limits l WHERE l.last_send_after_s IS NULL;\n",
+        ]);
     }
 
     /// Returns a copy of the script whose role names end in `suffix`, so that the roles belong to one database only.
@@ -227,6 +249,15 @@ pub async fn stored_environment(options: &StoreOptions) -> Option<Environment> {
         name,
         kind: kind.parse().ok()?,
     })
+}
+
+/// Returns the database's own `last_send_after`, if it has one and it can be read.
+pub async fn stored_last_send_after(options: &StoreOptions) -> Option<Seconds> {
+    const LAST_SEND_AFTER_SQL: &str = "SELECT l.last_send_after_s FROM unstuck.limits l";
+    let seconds: i64 = fetch_scalar_as_installer(options, LAST_SEND_AFTER_SQL)
+        .await
+        .ok()?;
+    Some(Seconds(seconds.try_into().ok()?))
 }
 
 /// Whether approvals still expire after two minutes only because an upgrade kept that limit from an earlier version,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use discover::{ASSUMED_LEASE_DURATION, Basis, ProposedDatabaseMapping, ProposedTableMapping};
 use mapping::ColumnRoleSource;
+use store::schema::install::MAX_LAST_SEND_AFTER;
 
 use super::typed::parse_provider_key;
 use super::{PromptInputReader, USER_INPUT_FOR_NONE, parse_duration};
@@ -133,6 +134,22 @@ pub(super) fn ask_for_lease_duration(
     if let Some(lease) = answers.ask_optional(&question, USER_INPUT_FOR_NONE, out, parse_duration) {
         records.set_field_mapping("lease", ColumnRoleSource::One(lease), Basis::Answered);
     }
+}
+
+/// It has no default, because too short a time would let a payment end that can still be charged.
+pub fn ask_for_last_send_after(
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) -> Option<String> {
+    let question = "How long after its creation can a payment still be sent to the provider or be paid, such as 30m? Count \
+        queues, retries and payment pages. Your tables have no lease that shows it, and a payment without a successful charge \
+        can end only after that time.";
+    answers.ask_optional(question, USER_INPUT_FOR_NONE, out, |reply| {
+        if declared::parse_duration(reply).is_ok_and(|period| period > MAX_LAST_SEND_AFTER) {
+            return Err("It can be at most 90 days.".to_owned());
+        }
+        parse_duration(reply)
+    })
 }
 
 /// Returns the template of the idempotency key that the service sends to the provider, if a person knows it.
