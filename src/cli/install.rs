@@ -49,6 +49,11 @@ pub enum InstallError {
     )]
     NoKind(String),
     #[error(
+        "The environment variable {INSTALL_URL_VARIABLE} is not set, so the database was not asked what is installed. \
+         Set it to an address that connects as the database's owner, and run this command again."
+    )]
+    EnvironmentNotRead,
+    #[error(
         "The environment variable {INSTALL_URL_VARIABLE} is not set. Set it to an address that \
          connects as the database's owner. The console's role cannot install the schema, and \
          must not be able to."
@@ -82,7 +87,7 @@ pub async fn run(
             error,
             InstallError::NotInstalled(
                 StoreError::Unreachable { .. } | StoreError::TimedOut { .. }
-            ) | InstallError::NoKind(_)
+            ) | InstallError::NoKind(_) | InstallError::EnvironmentNotRead
                 | InstallError::NoScript(
                     StoreError::Unreachable { .. } | StoreError::TimedOut { .. }
                 )
@@ -347,7 +352,7 @@ async fn environment_to_install(
     let expected = expected.or(configured.map(|own| &own.name));
     let stored = match owner_connection_options(settings, variable).await {
         Ok(options) => install::stored_environment(&options).await,
-        Err(InstallError::NoAddress) => None,
+        Err(InstallError::NoAddress) => return Err(InstallError::EnvironmentNotRead),
         Err(error) => return Err(error),
     };
     let stored = stored.filter(|stored| expected.is_none_or(|name| *name == stored.name));

@@ -67,6 +67,43 @@ async fn the_statement_that_a_warning_names_ends_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn row_security_on_a_table_that_a_trigger_writes_is_named() {
+    let shop = Shop::installed().await;
+    shop.run(&trigger(
+        "keep",
+        ON_UPDATE,
+        "INSERT INTO public.history VALUES (NEW.id)",
+    ))
+    .await;
+    shop.run("GRANT INSERT ON history TO PUBLIC").await;
+    shop.is_quiet();
+    shop.run(
+        "ALTER TABLE history ENABLE ROW LEVEL SECURITY;
+         CREATE POLICY tenant ON history USING (payment_id::text = current_setting('app.payment', true))",
+    )
+    .await;
+    let next = shop.warns("resume_refused", "writes history, where row security");
+    let (_, statement) = next.split_once("run: ").unwrap();
+    shop.run(statement.split(". ").next().unwrap().trim_end_matches('.'))
+        .await;
+    shop.is_quiet();
+
+    // The table's owner is exempt, unless row security is forced.
+    shop.run(
+        "DROP POLICY unstuck_functions ON history;
+         GRANT CREATE ON SCHEMA public TO pg_monitor;
+         ALTER TABLE history OWNER TO pg_monitor; ALTER FUNCTION keep() OWNER TO pg_monitor;
+         REVOKE CREATE ON SCHEMA public FROM pg_monitor;
+         ALTER FUNCTION keep() SECURITY DEFINER SET search_path = public, pg_temp; REVOKE EXECUTE ON FUNCTION keep() FROM PUBLIC",
+    )
+    .await;
+    shop.is_quiet();
+    shop.run("ALTER TABLE history FORCE ROW LEVEL SECURITY")
+        .await;
+    shop.warns("resume_refused", "limits the role pg_monitor");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn columns_and_constraints_that_reject_the_writes_are_named() {
     let shop = Shop::installed().await;
     shop.run("CREATE FUNCTION count_history() RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM history'").await;

@@ -13,7 +13,7 @@ use super::constraints::CheckConstraint;
 use super::row_security_tables_sql;
 use crate::Schema;
 use crate::finish::{self, ConfiguredRowValues, DirectWriteAction, DuplicateRowCheck};
-use callers::{MissingSetting, UnusableObject};
+use callers::{LimitedWrite, MissingSetting, UnusableObject};
 
 /// The query for the [`WriteFacts`]. It asks about row security as the installed functions do, but for their role.
 pub static WRITE_FACTS_SQL: LazyLock<String> = LazyLock::new(|| {
@@ -80,6 +80,7 @@ pub struct WriteFacts {
     pub filled: Vec<FilledColumn>,
     settings: Vec<MissingSetting>,
     functions: Vec<UnusableObject>,
+    limited: Vec<LimitedWrite>,
 }
 
 /// A column that a trigger sets, for a resume as for the service.
@@ -103,6 +104,11 @@ impl WriteFacts {
             self.functions
                 .iter()
                 .filter_map(|object| object.problem(uses, &self.writer)),
+        );
+        problems.extend(
+            self.limited
+                .iter()
+                .filter_map(|write| write.problem(uses, &self.writer)),
         );
         let mut fixes = BTreeSet::new();
         problems.retain(|problem| fixes.insert(problem.fix.clone()));

@@ -130,6 +130,27 @@ unusable AS (
   SELECT c.root, 'whatever its dynamic SQL names', pg_get_userbyid(c.role), f.pronamespace::regnamespace::text, c.path <> '{}'
   FROM dependent c JOIN pg_catalog.pg_proc f ON f.oid = c.root WHERE c.source ~* '\mexecute\M'
 ),
+-- The tables that a function writes, and whose policies may reject or hide the row. A function with an owner's rights meets
+-- the same policies as for the service, so those count only if they ask about the session.
+limited AS (
+  SELECT DISTINCT c.root, t.oid::regclass::text AS name, pg_get_userbyid(c.role) AS role
+  FROM writer w, calls c
+  CROSS JOIN LATERAL regexp_matches(c.source, '\m(insert\s+into|update)\s+(?:only\s+)?((?:(?:\w+|"[^"]+")\.)?(?:\w+|"[^"]+"))', 'gi') AS m (part)
+  CROSS JOIN LATERAL (
+    SELECT ARRAY(SELECT coalesce(i.word[1], lower(i.word[2])) FROM regexp_matches(m.part[2], '"([^"]+)"|(\w+)', 'g') AS i (word))) AS q (names)
+  JOIN pg_catalog.pg_class t ON t.relname = q.names[cardinality(q.names)]::name AND t.relrowsecurity
+  JOIN pg_catalog.pg_namespace n ON n.oid = t.relnamespace AND CASE cardinality(q.names) WHEN 2 THEN n.nspname = q.names[1]::name
+    ELSE n.nspname = ANY (array_replace(c.path, '$user', pg_get_userbyid(c.role)::text)) END
+  JOIN pg_catalog.pg_roles o ON o.oid = c.role AND NOT o.rolsuper AND NOT o.rolbypassrls
+  WHERE (t.relforcerowsecurity OR NOT pg_has_role(c.role, t.relowner, 'USAGE')) AND (
+    SELECT (bool_or(p.polpermissive AND p.admits) AND bool_and(p.polpermissive OR p.admits)) IS NOT TRUE
+    FROM (
+      SELECT y.polpermissive, coalesce(e.rule = 'true' OR (c.role <> w.id AND e.rule !~* '\w\(|session_user'), NOT y.polpermissive) AS admits
+      FROM pg_catalog.pg_policy y, pg_get_expr(coalesce(y.polwithcheck, y.polqual), y.polrelid) AS e (rule)
+      WHERE y.polrelid = t.oid AND y.polcmd::text IN ('*', CASE lower(m.part[1]) WHEN 'update' THEN 'w' ELSE 'a' END)
+        AND EXISTS (SELECT 1 FROM unnest(y.polroles) AS r (id) WHERE CASE r.id WHEN 0 THEN true ELSE pg_has_role(c.role, r.id, 'USAGE') END)
+    ) p)
+),
 -- The settings that only the service's own sessions have. A function that sets one or catches errors is left out.
 settings AS (
   SELECT g.kind, g.nth, g.id, g.tgname, g.condition, m.word[1] AS name
@@ -182,6 +203,10 @@ SELECT jsonb_build_object(
   'settings', ARRAY(
     SELECT jsonb_build_object('kind', g.kind, 'statement', g.nth, 'name', g.tgname, 'table', g.id::regclass::text, 'condition', g.condition, 'setting', g.name)
     FROM settings g WHERE coalesce(current_setting(g.name, true), '') = '' ORDER BY g.tgname, g.name),
+  'limited', ARRAY(
+    SELECT jsonb_build_object('kind', g.kind, 'statement', g.nth, 'name', g.tgname, 'table', g.id::regclass::text, 'condition', g.condition,
+      'function', g.tgfoid::regprocedure::text, 'written', l.name, 'role', l.role)
+    FROM fired g JOIN limited l ON l.root = g.tgfoid ORDER BY g.tgname, l.name),
   'functions', ARRAY(
     SELECT jsonb_build_object('kind', g.kind, 'statement', g.nth, 'name', g.tgname, 'table', g.id::regclass::text, 'condition', g.condition,
       'function', g.tgfoid::regprocedure::text, 'object', u.name, 'role', u.role, 'is_found', u.is_found,

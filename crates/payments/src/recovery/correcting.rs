@@ -14,7 +14,7 @@ use crate::terms::ResumeExecutor;
 
 const RECOVERER_ADVICE: &str =
     "Escalate the record: a correction needs [finish], and is never given to a recoverer.";
-const WITHHELD_ADVICE: &str = "To allow that, set corrections = true in [finish] and run unstuck install --apply. \
+const WITHHELD_ADVICE: &str = "To allow corrections, set corrections = true in [finish] and run unstuck install --apply. \
                                Otherwise escalate the record.";
 
 impl<'a> Found<'a> {

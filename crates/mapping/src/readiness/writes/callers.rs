@@ -47,6 +47,16 @@ pub(super) struct UnusableObject {
     schemas: Vec<String>,
 }
 
+/// A function's write to a table whose row security may reject it.
+#[derive(Debug, Deserialize)]
+pub(super) struct LimitedWrite {
+    #[serde(flatten)]
+    caller: Caller,
+    function: String,
+    written: String,
+    role: String,
+}
+
 impl Caller {
     fn never_runs(&self, uses: &[TableUse]) -> bool {
         let both = self.condition.as_ref().zip(uses.get(self.statement));
@@ -121,6 +131,35 @@ impl UnusableObject {
         };
         Some(ReadinessProblem {
             what: format!("{caller} uses {object}, {why}"),
+            fix,
+        })
+    }
+}
+
+impl LimitedWrite {
+    pub(super) fn problem(&self, uses: &[TableUse], writer: &str) -> Option<ReadinessProblem> {
+        let Self {
+            caller,
+            function,
+            written,
+            role,
+        } = self;
+        if caller.never_runs(uses) {
+            return None;
+        }
+        // An open policy for one of the team's own roles would also lift the limits of its service.
+        let fix = if role == writer {
+            format!(
+                "keep that role out of restrictive policies, and have the owner run: \
+                 CREATE POLICY unstuck_functions ON {written} TO {writer} USING (true)"
+            )
+        } else {
+            format!(
+                "let a policy admit those rows without your service's session, or give {function} an owner whom none limits"
+            )
+        };
+        Some(ReadinessProblem {
+            what: format!("{caller} writes {written}, where row security limits the role {role}"),
             fix,
         })
     }
