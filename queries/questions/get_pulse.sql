@@ -3,7 +3,7 @@
 -- $1 bigint: seconds past the lease (or the creation of a payment, or the receipt of a webhook) before it counts; $2 bigint: outbox limit in seconds.
 -- $3 jsonb: live reconciliation's results for open payments. Payments with no money at risk count
 -- in no signal. Those that are late get their own rows (abandoned, processing, offline), if there
--- are any.
+-- are any. Failed calls get such a row too, but also count as unknown.
 -- An empty signal has one row with count 0 and no currency. A missing row means NOT KNOWN, never
 -- zero.
 -- unknown: payments and records whose outcome is stored as unknown. If payments have no such state,
@@ -21,7 +21,9 @@
 WITH open_payments AS NOT MATERIALIZED (
   SELECT p.scope, p.key, p.currency, p.amount, p.created_at AS at,
 -- if payments.unknown
-    p.is_unknown OR
+    p.is_unknown OR (p.created_at_raw < {$1 seconds before payments.created_at} AND
+    {is_failed_call}
+    ) OR
     {record_says_unknown}
     AS is_unknown
   FROM {payments: open} p
@@ -34,9 +36,9 @@ WITH open_payments AS NOT MATERIALIZED (
   )
 -- end
   -- As a CASE, the planner expects half of the rows to pass. It would expect almost none to be NULL.
-  AND CASE WHEN
+  AND CASE WHEN nullif(
   {set_aside}
-  IS NULL THEN true ELSE false END
+  , 'failed_call') IS NULL THEN true ELSE false END
   ORDER BY p.created_at_raw
   LIMIT 20001
 ),

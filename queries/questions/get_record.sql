@@ -43,6 +43,8 @@ line AS MATERIALIZED (
     lease.until AS worker_lease, k.is_open IS TRUE AS has_open_record, pay.step_columns,
     k.key IS NOT NULL AS has_record, k.is_done IS TRUE AS is_record_done, CASE WHEN k.is_failed IS NOT TRUE THEN k.expires_at END AS expires_at,
   {record_columns}
+  ,
+  {service_error}
   FROM own_key k
   FULL JOIN shown_payment pay ON true
   {its_history}
@@ -51,7 +53,7 @@ line AS MATERIALIZED (
   UNION ALL
   SELECT c.created_at, NULL, NULL, c.payment_id, NULL, c.created_at, NULL, false, NULL, false, false, NULL,
     $1::text, $2::text, c.order_id, c.payment_id, c.status, c.payment_status, NULL, NULL, NULL, NULL,
-    c.amount, c.currency, c.provider, c.provider_ref, c.created_at, c.created_at, NULL, c.version
+    c.amount, c.currency, c.provider, c.provider_ref, c.created_at, c.created_at, NULL, c.version, NULL
   FROM rowless c
 -- end
 ),
@@ -126,7 +128,7 @@ carriers AS MATERIALIZED (
 )
 SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_attempt_at, l.worker_lease, l.has_open_record,
   l.scope, l.key, i.order_id, l.own_payment AS payment_id, l.status, l.payment_status, l.recovery_point, l.lease_until, l.lease_holder, l.attempt,
-  l.amount, l.currency, l.provider, i.provider_ref, l.first_key_use, l.changed_at, l.owner, l.version,
+  l.amount, l.currency, l.provider, i.provider_ref, l.first_key_use, l.changed_at, l.owner, l.version, l.service_error,
   (
     SELECT coalesce(jsonb_agg(jsonb_build_object('payment_id', o.id, 'status', o.status, 'amount', o.amount, 'currency', o.currency,
       'provider_ref', o.provider_ref, 'scope', o.scope, 'key', o.key) ORDER BY o.created_at, o.id), '[]'::jsonb)

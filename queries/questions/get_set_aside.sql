@@ -7,7 +7,7 @@ WITH operations AS MATERIALIZED (
     SELECT p.scope, p.key FROM {payments: open} p WHERE
     p.is_unfinished AND p.created_at_raw < {$2 seconds before payments.created_at} AND
     {set_aside}
-    IS NOT NULL
+    <> 'failed_call'
     ORDER BY p.created_at_raw DESC LIMIT $1::bigint
   ) newest
 ),
@@ -15,6 +15,8 @@ WITH operations AS MATERIALIZED (
 -- end
 SELECT pay.created_at,
 {record_columns}
+,
+{service_error}
 FROM (
   -- if distributed
   SELECT p.* FROM near_payments p WHERE
@@ -23,7 +25,7 @@ FROM (
   -- end
   p.is_unfinished AND p.created_at_raw < {$2 seconds before payments.created_at} AND
   {set_aside}
-  IS NOT NULL
+  <> 'failed_call'
   ORDER BY p.created_at_raw DESC
   LIMIT $1::bigint
 ) pay

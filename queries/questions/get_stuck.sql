@@ -14,6 +14,8 @@ WITH operations AS MATERIALIZED (
 -- end
 SELECT k.created_at,
 {record_columns}
+,
+{service_error}
 FROM (
   -- if distributed
   SELECT k.* FROM near_idempotency_keys k WHERE

@@ -4,6 +4,7 @@
 -- risk are left out, as in get_pulse.
 -- There is one row per payment. A payment whose record is gone has status `lost` and no lease.
 -- An unfinished payment is listed as unknown when its record says so, because the service may not update the payment after a timeout.
+-- So is one whose call has failed.
 -- roles: payments.unfinished or idempotency_keys.unknown
 WITH
 -- if distributed or payments.scanned_for_link
@@ -11,7 +12,7 @@ operations AS MATERIALIZED (
   (SELECT p.scope, p.key FROM {payments: open} p WHERE
   p.is_unfinished AND CASE WHEN p.created_at_raw < {$2 seconds before payments.created_at} AND
     {set_aside}
-    IS NOT NULL THEN false ELSE true END
+    <> 'failed_call' THEN false ELSE true END
   ORDER BY p.created_at_raw, p.id_raw LIMIT $1::bigint)
   UNION
   SELECT k.scope, k.key FROM {idempotency_keys: open} k WHERE k.is_unknown AND k.is_open
@@ -21,17 +22,22 @@ operations AS MATERIALIZED (
 -- end
 listed AS (
 -- if payments.unfinished
-  SELECT pay.created_at, pay.tenant, k.is_open AND k.is_unknown AND (k.lease_until > now()) IS NOT TRUE AS says_unknown,
+  SELECT pay.created_at, pay.tenant, (k.is_open AND k.is_unknown AND (k.lease_until > now()) IS NOT TRUE) OR pay.is_failed_call AS says_unknown,
   {record_columns}
+  ,
+  {service_error}
   FROM (
+    SELECT p.*, p.created_at_raw < {$2 seconds before payments.created_at} AND
+    {is_failed_call}
+    AS is_failed_call
     -- if distributed
-    SELECT p.* FROM near_payments p WHERE
+    FROM near_payments p WHERE
     -- else
-    SELECT p.* FROM {payments: open} p WHERE
+    FROM {payments: open} p WHERE
     -- end
     p.is_unfinished AND CASE WHEN p.created_at_raw < {$2 seconds before payments.created_at} AND
     {set_aside}
-    IS NOT NULL THEN false ELSE true END
+    <> 'failed_call' THEN false ELSE true END
     ORDER BY p.created_at_raw, p.id_raw
     LIMIT $1::bigint
   ) pay
@@ -44,6 +50,8 @@ listed AS (
 -- if idempotency_keys.unknown
   SELECT k.created_at, k.tenant, true AS says_unknown,
   {record_columns}
+  ,
+  {service_error}
   FROM (
     -- if distributed
     SELECT k.* FROM near_idempotency_keys k WHERE
@@ -70,7 +78,7 @@ SELECT p.created_at, p.scope,
   AS key, p.order_id, p.payment_id, p.status,
   CASE WHEN p.says_unknown THEN 'unknown' ELSE p.payment_status END AS payment_status,
   p.recovery_point, p.lease_until, p.lease_holder, p.attempt, p.amount, p.currency, p.provider, p.provider_ref, p.first_key_use, p.changed_at,
-  p.owner, p.version
+  p.owner, p.version, p.service_error
 FROM listed p
 ORDER BY p.created_at, p.scope, p.key, p.payment_id
 LIMIT $1::bigint

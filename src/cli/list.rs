@@ -1,5 +1,7 @@
 //! `unstuck list stuck|unknown`: the console's two lists in full, for scripts. It asks no provider.
 
+use std::iter::once;
+
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
@@ -171,6 +173,7 @@ fn listed_record_json(row: &ListedRecord<'_>) -> Value {
         "amount_minor": money.map(|money| money.minor),
         "currency": money.map(|money| money.currency.code()),
         "created_at": record.created_at,
+        "service_error": record.service_error,
     })
 }
 
@@ -180,6 +183,7 @@ fn build_backlog_table_page(
     at: Instant,
 ) -> Document {
     const COLUMN_HEADERS: [&str; 7] = ["SCOPE", "KEY", "AGE", "AMOUNT", "PAYMENT", "ORDER", "NEXT"];
+    const ERROR_HEADER: &str = "ERROR";
     let is_keyless = !rows.is_empty() && rows.iter().all(|row| row.record.id.is_keyless_payment());
     // Unlike `check`, this list asks no provider, so it also has the unpaid checkouts.
     let name = if is_keyless {
@@ -210,7 +214,20 @@ fn build_backlog_table_page(
     for row in &mut table {
         row.drain(..first);
     }
-    page.add_table(COLUMN_HEADERS.get(first..).unwrap_or_default(), table);
+    let mut headers = COLUMN_HEADERS.get(first..).unwrap_or_default().to_vec();
+    if rows.iter().any(|row| row.record.service_error.is_some()) {
+        headers.push(ERROR_HEADER);
+        let errors = rows
+            .iter()
+            .map(|row| text_or_dash(row.record.service_error.as_ref()));
+        for (line, error) in table
+            .iter_mut()
+            .zip(once(ERROR_HEADER.to_owned()).chain(errors))
+        {
+            line.push(error);
+        }
+    }
+    page.add_table(&headers, table);
     page
 }
 

@@ -5,6 +5,7 @@ mod catching_up;
 mod check;
 mod closing;
 mod databases;
+mod failed_calls;
 mod findings;
 mod gateways;
 mod one_screen;

@@ -162,9 +162,15 @@ impl MaskedConsole {
             Value::Array(items) => items
                 .iter_mut()
                 .for_each(|item| self.mask_json_strings(item)),
-            Value::Object(fields) => fields
-                .values_mut()
-                .for_each(|field| self.mask_json_strings(field)),
+            Value::Object(fields) => {
+                // It is free text, and records are part of almost every message.
+                if let Some(Value::String(error)) = fields.get_mut("service_error") {
+                    *error = typed::masked_text(error);
+                }
+                for field in fields.values_mut() {
+                    self.mask_json_strings(field);
+                }
+            }
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
         }
     }

@@ -453,6 +453,7 @@ impl Reconciler {
         self.read_acknowledged_findings().await;
         self.state
             .close_acknowledged_items(&self.scope, &self.acknowledged, now);
+        Box::pin(self.find_failed_calls(now)).await;
         if *self.state.phase() == LiveReconciliationPhase::Current {
             let endpoint = self
                 .databases
@@ -478,6 +479,32 @@ impl Reconciler {
         }
         self.publish_and_save_state(&self.state).await;
         end
+    }
+
+    /// Has the state tell the failed calls from the other payments that it would count as abandoned.
+    async fn find_failed_calls(&mut self, now: Instant) {
+        let mut compared = Vec::new();
+        for (index, store) in self.databases.stores().enumerate() {
+            let criteria = self.state.criteria_for_payments_not_at_risk(
+                &self.scope,
+                index,
+                &self.acknowledged,
+                PartialReconciliationPolicy::IsNotKnown,
+                now,
+            );
+            let Some(criteria) = criteria else { return };
+            compared.push((Arc::clone(store), criteria));
+        }
+        let read = self.databases.run_query_on_each(|store| {
+            let own = compared.iter().find(|(own, _)| Arc::ptr_eq(own, &store));
+            let criteria = own.map(|(_, criteria)| criteria.clone());
+            async move { store.chargeless_rows(criteria.as_ref()).await }
+        });
+        for (index, rows) in read.await.into_iter().enumerate() {
+            if let Some(rows) = rows {
+                self.state.judge_chargeless_rows(index, &rows, now);
+            }
+        }
     }
 
     async fn publish_and_save_state(&self, state: &ReconciliationState) {

@@ -133,6 +133,21 @@ impl ServiceStore {
         &self,
         id: &RecordId,
     ) -> Result<Option<Box<SupportCase>>, StoreError> {
+        let Some(mut case) = self.read_case_rows(id).await? else {
+            return Ok(None);
+        };
+        let mut open = case.open_payments_without_id();
+        // If the other rows cannot be read, each of these may be a failed call.
+        if !open.is_empty()
+            && let Ok(failed) = self.store.failed_calls().await
+        {
+            open.retain(|payment| failed.contains(payment));
+        }
+        case.failed_calls = open;
+        Ok(Some(case))
+    }
+
+    async fn read_case_rows(&self, id: &RecordId) -> Result<Option<Box<SupportCase>>, StoreError> {
         self.store
             .read_support_case(id, |id| self.learned.of(id))
             .await
@@ -145,7 +160,7 @@ impl ServiceStore {
         query: &ProviderLookUpQuery,
         provider: &ProviderName,
     ) -> Result<Option<Evidence>, StoreError> {
-        let Some(case) = self.load_support_case(&query.id).await? else {
+        let Some(case) = self.read_case_rows(&query.id).await? else {
             return Ok(None);
         };
         let evidence =

@@ -229,7 +229,11 @@ impl Plan {
             hashed: self.hashed.clone(),
             action: self.change.as_str().to_owned(),
             change: self.change.clone(),
-            record: self.record.clone(),
+            // The error may name the customer, and a stored plan is kept for good.
+            record: Record {
+                service_error: None,
+                ..self.record.clone()
+            },
             promises: self.promises.clone(),
             wording: self.wording.clone(),
             expect,

@@ -72,6 +72,8 @@ pub enum NamedQuery {
     PaidChecksums,
     /// Reads the newest unfinished payments that store a provider's id.
     OpenRows,
+    /// Lists the payments that were left open without a provider id, among which are the failed calls.
+    ChargelessRows,
     /// Selects the payments to look up one by one at a provider that cannot list its charges by time.
     RowsToAsk,
     /// The query that returns the payment methods and provider accounts that the payment rows use.

@@ -94,6 +94,7 @@ const IDEMPOTENCY_KEY_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("fingerprint", Text, false),
     ("response_code", Number, false),
     ("response_body", Text, false),
+    ("last_error", Text, false),
     ("order_id", Id, false),
     ("payment_id", Id, false),
     ("customer_id", Id, false),

@@ -18,6 +18,7 @@ use reconcile::rule::{RuleReport, RuleState};
 mod consequence;
 mod count;
 pub mod decided;
+mod failed_calls;
 mod incomplete;
 mod rates;
 mod readiness;
@@ -223,6 +224,7 @@ pub fn compute_alarms_for_snapshot(
         })
         .collect();
     decided::downgrade_alarms_awaiting_service(snapshot, &mut alarms);
+    failed_calls::downgrade_alarm(snapshot, &mut alarms);
     alarms.extend(unclaimed_retries_alarm(snapshot));
     alarms.extend(incomplete::incomplete_data_alarms(snapshot));
     alarms.extend(violations::rule_violation_alarms(snapshot));

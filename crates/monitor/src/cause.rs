@@ -2,6 +2,7 @@
 //! it.
 
 mod facts;
+mod service_errors;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -59,6 +60,8 @@ pub enum Cause {
     LockedRow(Session),
     /// The provider's deliveries show that its webhook did not arrive, for this reason.
     UndeliveredWebhook(String),
+    /// The service has stored an error with this pattern.
+    ServiceError(String),
     /// The lease holder has exited, as the change `event` says.
     WorkerExit {
         event: String,
@@ -78,6 +81,7 @@ pub enum Cause {
 enum Rank {
     Lock,
     Webhook,
+    ServiceError,
     Failure,
     Description,
     NeedsNoOperator,
@@ -93,6 +97,7 @@ impl Cause {
         match self {
             Self::LockedTable(_) | Self::LockedRow(_) => Rank::Lock,
             Self::UndeliveredWebhook(_) => Rank::Webhook,
+            Self::ServiceError(_) => Rank::ServiceError,
             Self::WorkerExit { .. }
             | Self::ShortLease
             | Self::SlowProvider(_)
@@ -107,6 +112,7 @@ impl Cause {
         match self {
             Self::LockedTable(lock) => format!("{self}{}", lock.details(now)),
             Self::LockedRow(holder) => format!("{self}{}", holder.age_clause(now)),
+            Self::ServiceError(pattern) => service_errors::describe(pattern, records),
             Self::ServerErrors => format!("{self}; {}", facts::describe_stops(records, now)),
             Self::Stopped => facts::describe_stops(records, now),
             Self::AwaitingService
@@ -125,6 +131,7 @@ impl fmt::Display for Cause {
         match self {
             Self::AwaitingService => f.write_str("decided, and waiting for your service"),
             Self::UndeliveredWebhook(why) => f.write_str(why),
+            Self::ServiceError(pattern) => f.write_str(&service_errors::quote(pattern)),
             Self::WorkerExit {
                 event,
                 after_calling: Some(provider),
@@ -281,7 +288,7 @@ fn short_lease_violations(snapshot: &Snapshot) -> impl Iterator<Item = &RuleViol
         .flat_map(RuleReport::violations)
 }
 
-/// Groups unresolved records by cause. Locks come first, then webhooks, failures and plain facts, each by size.
+/// Groups unresolved records by cause. Locks come first, then webhooks, stored errors, other failures and plain facts, each by size.
 pub fn group_records_by_cause(
     snapshot: &Snapshot,
     waiting: &[&Record],
@@ -314,6 +321,8 @@ pub fn group_records_by_cause(
             Cause::AwaitingService
         } else if let Some(why) = undelivered.get(&record.id) {
             Cause::UndeliveredWebhook((*why).to_owned())
+        } else if let Some(error) = &record.service_error {
+            Cause::ServiceError(service_errors::pattern(error))
         } else {
             let ended = exit_events
                 .iter()

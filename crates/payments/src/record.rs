@@ -5,6 +5,7 @@ mod order_effect;
 mod plan_facts;
 mod query;
 mod rows;
+mod service_error;
 mod stored;
 
 use serde::{Deserialize, Serialize};
@@ -29,6 +30,7 @@ pub use rows::{
     OrderStatusCategory, OtherPurchases, PaymentWithSameIdempotencyKey,
     ProviderIdempotencyKeyOwner, RowFacts,
 };
+pub use service_error::ServiceError;
 pub use stored::{
     Books, OrderState, PaymentRowState, RefundBooking, StoredPurchases, StoredRow,
     UncapturedOrderState,
@@ -115,6 +117,9 @@ pub struct Record {
     pub owner: Option<Operator>,
     /// The version of the idempotency record. A plan is valid only for the version that it was made for.
     pub version: Version,
+    /// The error that the service has stored, while the operation is unfinished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service_error: Option<ServiceError>,
 }
 
 impl Record {

@@ -49,6 +49,7 @@ pub fn stuck_record_detail() -> RecordDetail {
             provider_ref: None,
             money: Some(Money::new(12_840, "EUR")),
             first_key_use: Some(seconds_before_sample_now(1_260)),
+            service_error: None,
             created_at: seconds_before_sample_now(1_260),
             changed_at: seconds_before_sample_now(1_250),
             owner: None,

@@ -263,6 +263,20 @@ impl RowLookupHistory {
         unpaid.map(|(payment, _)| payment.clone()).collect()
     }
 
+    /// Returns the payments for which the provider has shown a checkout or a charge.
+    pub fn payments_with_charge(&self, database: usize) -> impl Iterator<Item = &PaymentId> {
+        let answers = self.answers.get(&database).into_iter().flatten();
+        answers.filter_map(|(payment, answer)| match answer.outcome {
+            UnpaidRowLookupStatus::Ended
+            | UnpaidRowLookupStatus::Payable
+            | UnpaidRowLookupStatus::Tracked => Some(payment),
+            UnpaidRowLookupStatus::Unattributed
+            | UnpaidRowLookupStatus::Nothing
+            | UnpaidRowLookupStatus::TooEarly
+            | UnpaidRowLookupStatus::NotKnown => None,
+        })
+    }
+
     pub fn count_rows_with_inconclusive_lookup(&self, database: usize) -> usize {
         self.looked_up_payments_with_unpaid_flag(database)
             .filter(|(_, is_unpaid)| is_unpaid.is_none())

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounts::account_name;
 use crate::capabilities::ChargeListProperties;
+use crate::failed_calls::ShownAttempts;
 use crate::list_check::charge_id_and_aliases;
 use crate::listed_periods::{ChargeListingOrigin, ListedChargePeriod, ListedChargePeriods};
 use crate::purchases::{ChargeAttribution, MatchedPurchase};
@@ -34,7 +35,7 @@ pub use proving::{
 /// The maximum number of charges without a paid payment row that are remembered. Beyond it, the oldest are forgotten.
 const MAX_UNRECORDED_CHARGES: usize = 10_000;
 
-/// The maximum number of declines that are remembered. They only save a lookup some requests.
+/// The maximum number of declines that are remembered. They save a lookup some requests, and show that a call did not fail.
 const MAX_DECLINES: usize = 2_000;
 
 /// An attempt that has taken no money is forgotten after this time. The slowest methods, such as
@@ -66,6 +67,9 @@ pub struct ProviderChargeCache {
     forgotten_until: Option<Instant>,
     /// The same for charges that hold money and name no row, any of which may have paid an open payment.
     unattributed_forgotten_until: Option<Instant>,
+    /// The same for declines.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    declines_forgotten_until: Option<Instant>,
 }
 
 impl ProviderChargeCache {
@@ -89,10 +93,17 @@ impl ProviderChargeCache {
             ),
         };
         if is_open {
+            let mut may_pay = Vec::new();
+            if let ChargeAttribution::Purchase(owned) = owner
+                && charge.is_unpaid()
+                && owned.best.tie >= RowMatchStrength::Payment
+            {
+                may_pay.push(owned.best.row.payment.clone());
+            }
             self.upsert_charge_without_paid_row(TrackedCharge {
                 purchase,
                 finding: None,
-                may_pay: Vec::new(),
+                may_pay,
                 custody: Custody::Progress,
                 ..charge.clone()
             });
@@ -116,6 +127,9 @@ impl ProviderChargeCache {
                 std::mem::swap(&mut earlier, &mut charge);
             }
             let purchase = charge.purchase.take().or(earlier.purchase.take());
+            if earlier.may_pay.is_empty() {
+                earlier.may_pay = std::mem::take(&mut charge.may_pay);
+            }
             charge.merge_earlier_fetch(earlier);
             (charge.purchase, charge.finding) = (purchase, None);
         }
@@ -227,7 +241,9 @@ impl ProviderChargeCache {
         self.open
             .retain(|_, one| !one.is_unpaid() || one.made_at() > expired);
         let is_decline = |one: &TrackedCharge| one.charge.class == ChargeStatusClass::Failed;
-        self.evict_oldest(MAX_DECLINES, is_decline);
+        let declines = self.evict_oldest(MAX_DECLINES, is_decline);
+        let newest = declines.iter().map(|decline| decline.made_at()).max();
+        self.declines_forgotten_until = self.declines_forgotten_until.max(newest);
         let evicted = self.evict_oldest(MAX_UNRECORDED_CHARGES, |one| !is_decline(one));
         let end = |one: &Shared<TrackedCharge>| ASSUMED_CLOCK_SKEW.after(one.made_at());
         let Some(until) = evicted.iter().map(end).max() else {
@@ -259,6 +275,35 @@ impl ProviderChargeCache {
             is_of_kind(one) && Some(one.made_at()) <= newest
         });
         evicted.map(|(_, one)| one).collect()
+    }
+
+    /// Returns whose unpaid checkouts, declines and refunded charges the lists have shown.
+    pub(super) fn unpaid_attempts(&self, database: usize, now: Instant) -> ShownAttempts {
+        let mut shown = ShownAttempts::default();
+        let mut declines = Vec::new();
+        for cached in self.charges_without_paid_row() {
+            if cached.charge.class == ChargeStatusClass::Failed {
+                declines.push(cached.made_at());
+            }
+            let Some(purchase) = &cached.purchase else {
+                continue;
+            };
+            if purchase.database_index() != database || cached.has_unrefunded_amount() {
+                continue;
+            }
+            if cached.may_pay.is_empty() {
+                shown.purchases.insert(purchase.id().to_owned());
+            }
+            shown.payments.extend(cached.may_pay.iter().cloned());
+        }
+        shown.forgotten_until = Some(UNPAID_ATTEMPT_RETENTION.before(now))
+            .max(self.forgotten_until)
+            .max(self.declines_forgotten_until);
+        // Earlier releases did not note which declines they forgot.
+        if declines.len() >= MAX_DECLINES {
+            shown.forgotten_until = shown.forgotten_until.max(declines.into_iter().min());
+        }
+        shown
     }
 
     pub(super) fn charges_evicted_until(&self) -> Option<Instant> {
@@ -340,8 +385,12 @@ pub(super) fn listing_is_final_until(
 fn must_cache_charge_for_look_ups(charge: &TrackedCharge, owned: &MatchedPurchase<'_>) -> bool {
     let row = &owned.best.row;
     if charge.charge.class == ChargeStatusClass::Failed {
-        // A decline matters only until its payment is finished.
-        return row.state == PaymentRowState::Unfinished;
+        // A decline matters only until its payment is finished. If it names only the order, that may be any of its rows.
+        if owned.best.tie >= RowMatchStrength::Payment {
+            return row.state == PaymentRowState::Unfinished;
+        }
+        let mut rows = owned.rows.iter();
+        return rows.any(|hit| hit.row.state == PaymentRowState::Unfinished);
     }
     // A lookup lists the time around a row, and so finds the charge of one that stores no id.
     let is_around_row = ASSUMED_CLOCK_SKEW.before(row.created_at) <= charge.made_at()

@@ -84,6 +84,7 @@ impl ReconciliationFinding {
             provider_ref: Some(self.charge.clone()),
             money: self.money.clone(),
             first_key_use: None,
+            service_error: None,
             created_at: self.at,
             changed_at: self.at,
             owner: None,

@@ -6,8 +6,8 @@
 //! lookups share. Nothing here does IO or reads a clock.
 //!
 //! The result also describes which open payments are abandoned. Each poll applies that description in SQL
-//! (`queries/questions/parts/set_aside.sql`), so no list of them is kept. A provider without a list by time is asked about
-//! each row instead.
+//! (`queries/questions/parts/set_aside.sql`), so no list of them is kept. Only the failed calls among them are listed.
+//! A provider without a list by time is asked about each row instead.
 
 mod accounts;
 mod asked_rows;
@@ -16,6 +16,7 @@ mod charge_evidence;
 mod comparison;
 mod coverage;
 mod ended;
+mod failed_calls;
 mod finding;
 mod foreign;
 mod grace;
@@ -53,6 +54,9 @@ pub use charge_evidence::{
 };
 pub use coverage::merge_touching_windows;
 pub use ended::EndedFinding;
+pub use failed_calls::{
+    ChargelessRow, ChargelessStanding, MAX_CHARGELESS_ROWS, ShownAttempts, find_failed_calls,
+};
 pub use finding::{PurchaseName, ReconciliationFinding};
 pub use foreign::ForeignChargeId;
 pub use grace::{LONGEST_GRACE, SHORTEST_GRACE};

@@ -55,6 +55,8 @@ pub struct HarmlessOpenPaymentCriteria {
     pub unpaid_ids: BTreeSet<String>,
     /// The payments that were looked up individually at the provider and took no money. They also count as abandoned.
     pub unpaid_payments: BTreeSet<PaymentId>,
+    /// The payments without money that nobody has abandoned, because the service's call failed. Their outcome is unknown.
+    pub failed_calls: BTreeSet<PaymentId>,
     /// The payments that must never count as abandoned, because one of their charges took money or the provider does
     /// not know their stored id.
     pub except: BTreeSet<PaymentId>,
@@ -90,6 +92,7 @@ impl HarmlessOpenPaymentCriteria {
         self.methods.extend(other.methods);
         self.unpaid_ids.extend(other.unpaid_ids);
         self.unpaid_payments.extend(other.unpaid_payments);
+        self.failed_calls.extend(other.failed_calls);
         self.except.extend(other.except);
         self.unattributed.extend(other.unattributed);
         self.processing.extend(other.processing);
@@ -114,6 +117,9 @@ pub struct OpenPaymentCountsWithoutRisk {
     /// The number of open payments from before the charges that have been compared. They raise a NOT KNOWN alarm.
     #[serde(default)]
     pub not_compared: u64,
+    /// The number of open payments whose call has failed. The signals count them as of unknown outcome.
+    #[serde(default)]
+    pub failed_calls: u64,
 }
 
 impl OpenPaymentCountsWithoutRisk {

@@ -266,6 +266,9 @@ pub struct ReconciliationState {
     pub(super) candidates: BTreeMap<usize, CandidateProgress>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) foreign: ForeignCharges,
+    /// The open payments whose call to the provider has failed, by database.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    failed_calls: BTreeMap<usize, BTreeSet<PaymentId>>,
     #[serde(default, skip_serializing_if = "EndedFindings::is_empty")]
     pub(super) ended: EndedFindings,
     #[serde(default, skip_serializing_if = "UndeliveredWebhooks::is_empty")]

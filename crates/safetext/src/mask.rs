@@ -34,7 +34,7 @@ impl MaskedValueKind {
 }
 
 /// Masks sensitive values in text. It holds the patterns that find them, and the masks that were assigned so far.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct SensitiveDataMasker {
     patterns: Vec<(MaskedValueKind, Regex)>,
     given: AssignedMasks,
@@ -42,7 +42,7 @@ pub struct SensitiveDataMasker {
 
 /// The numbered placeholders that were assigned to sensitive values so far, and the highest placeholder number that the
 /// input already contained. That number is not reused.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct AssignedMasks {
     numbers: BTreeMap<(MaskedValueKind, String), usize>,
     kept: usize,

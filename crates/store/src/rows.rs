@@ -51,7 +51,7 @@ macro_rules! rows {
 rows! {
     Record {
         id: "key", order: "order_id", payment: "payment_id", status, payment_status, recovery_point, lease, attempt, provider,
-        provider_ref, money: "amount", first_key_use, created_at, changed_at, owner, version
+        provider_ref, money: "amount", first_key_use, created_at, changed_at, owner, version, service_error
     }
     ProviderIdempotencyKeyOwner { provider_key, id: "key", order: "order_id" }
     Lease { until: "lease_until", holder: "lease_holder" }

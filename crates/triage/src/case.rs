@@ -17,7 +17,7 @@ use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId
 use payments::money::Money;
 use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
-use payments::record::Decisions;
+use payments::record::{Decisions, PaymentRowState};
 pub(crate) use payments::terms::PaymentsAllowedPerOrder;
 use payments::time::{Instant, Seconds};
 
@@ -96,6 +96,8 @@ pub struct SupportCase {
     pub statements: Vec<AppliedStatement>,
     /// The acknowledgements, and the charges that earlier answers said to keep.
     pub decisions: Decisions,
+    /// The open payments that were not abandoned, because their call to the provider seems to have failed.
+    pub failed_calls: Vec<PaymentId>,
     /// They are added with the lookups, so a case that was just read has none.
     #[serde(skip)]
     pub operations: Operations,
@@ -445,9 +447,18 @@ impl SupportCase {
         self.steps.extend(other.steps);
         self.not_asked.extend(other.not_asked);
         self.cut.extend(other.cut);
+        self.failed_calls.extend(other.failed_calls);
         self.decisions.merge(other.decisions);
         self.nearby.extend(other.nearby);
         self.operations.merge(other.operations);
+    }
+
+    /// Returns the unfinished payments that store no provider id. Only they can be failed calls.
+    pub fn open_payments_without_id(&self) -> Vec<PaymentId> {
+        let rows = self.payments.iter().flatten().map(|row| &row.stored);
+        rows.filter(|row| row.state == PaymentRowState::Unfinished && row.provider_ref.is_none())
+            .filter_map(|row| row.payment.clone())
+            .collect()
     }
 
     /// Returns the payer's charges that no row stores, if the question names the customer and not one purchase.

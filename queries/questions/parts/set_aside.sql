@@ -1,5 +1,6 @@
 -- The reason why an unfinished payment `p` has no money at risk: abandoned, processing, offline or acknowledged.
 -- It is not_compared if the charges of its time have not been compared yet, and NULL if money may be at risk.
+-- It is failed_call if the provider has no money for it, but nobody has abandoned it. Such a payment has an unknown outcome.
 -- $3 jsonb is the result of live reconciliation (`HarmlessOpenPaymentCriteria`), or JSON null. A payment with
 -- unknown outcome is set aside only by an acknowledgement, and one whose record still blocks its client never is.
   CASE
@@ -23,9 +24,10 @@
       {abandoned_period}
       ->> 'from')::float8) AND to_timestamp((
       {abandoned_period}
-      ->> 'to')::float8) THEN 'abandoned'
+      ->> 'to')::float8) OR (SELECT $3::jsonb -> 'unpaid_payments') ? p.id THEN CASE WHEN
+      {is_failed_call}
+      THEN 'failed_call' ELSE 'abandoned' END
     WHEN (SELECT $3::jsonb -> 'unpaid_ids') ? p.provider_ref THEN 'abandoned'
-    WHEN (SELECT $3::jsonb -> 'unpaid_payments') ? p.id THEN 'abandoned'
     WHEN p.created_at < to_timestamp((
       {abandoned_period}
       ->> 'not_compared_before')::float8) THEN 'not_compared'

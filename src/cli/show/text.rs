@@ -110,6 +110,9 @@ fn add_payment(
         text_or_placeholder(detail.provider_key.as_ref()),
     );
     page.add_labelled_value("provider", provider);
+    if let Some(error) = &record.service_error {
+        page.add_labelled_value("error", error.as_str());
+    }
     page.details(|page| {
         for (name, at) in [
             ("first use", record.first_key_use),

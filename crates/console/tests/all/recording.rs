@@ -7,6 +7,7 @@ use guard::saved_plan::PlanStepStatus;
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::RecordId;
+use payments::record::ServiceError;
 use payments::time::Now;
 
 use crate::support::console::Console;
@@ -214,4 +215,20 @@ fn what_names_a_customer_is_masked_and_stays_the_same_thing() {
         text.matches("mail 3>").count() >= 2,
         "two records of one customer: {text}"
     );
+}
+
+#[test]
+fn the_error_of_the_service_is_shown_but_not_recorded() {
+    let mut records = stuck_records();
+    for record in &mut records {
+        record.service_error = ServiceError::parse("Meier is over the limit");
+    }
+    let mut snapshot = incident();
+    snapshot.stuck = DatabaseQueryOutcome::known(records, snapshot.db_now).into();
+    let mut console = recorded(snapshot);
+    console.keys("2");
+    let recording = recording(console);
+    let shown = words(&recording.screenshots.last().expect("a picture").0);
+    assert!(shown.contains("Meier"), "{shown}");
+    assert!(!recording.text().contains("Meier"));
 }

@@ -26,6 +26,12 @@ impl DiscoveredDatabase {
     /// provider.
     pub fn table_mapping_for_config_file(&self, provider: Option<&str>) -> ProposedDatabaseMapping {
         let mut proposal = self.proposal.clone();
+        if let Some((table, records)) = self.separate_idempotency_table()
+            && let Some(error) = find_failure_reason(table, records)
+            && let Some(records) = &mut proposal.records
+        {
+            records.set_field_mapping("last_error", error, Proven);
+        }
         let Some((table, payments)) = self.mapped_payments_table() else {
             return proposal;
         };

@@ -11,7 +11,7 @@ use crate::service_store::ServiceStore;
 use monitor::snapshot::StorageFaults;
 use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::ObservedCharge;
-use payments::ids::{ProviderName, ProviderRef};
+use payments::ids::{PaymentId, ProviderName, ProviderRef};
 use payments::policy::Policy;
 use payments::query::TimeWindow;
 use payments::time::Instant;
@@ -176,6 +176,11 @@ impl ProviderAccountContext {
         self.lock()
             .state
             .ended_findings(self.index_of_database(store))
+    }
+
+    pub(crate) fn is_failed_call(&self, store: &ServiceStore, payment: &PaymentId) -> bool {
+        let database = self.index_of_database(store);
+        self.lock().state.failed_calls(database).contains(payment)
     }
 
     pub(crate) fn tracked_charge(&self, id: &ProviderRef) -> Option<AccountCharge> {

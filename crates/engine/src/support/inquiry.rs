@@ -154,6 +154,7 @@ pub async fn look_up_support_case_payments(
     let mut requests = Vec::new();
     let mut waiting = Vec::new();
     for SupportCaseData { case, keys } in inquiries {
+        Box::pin(add_saved_failed_calls(store, providers, case)).await;
         // This counts only the case's own keys. Those of the customer's other purchases come last and are cut first.
         let more = case
             .idempotency_keys()
@@ -188,6 +189,22 @@ pub async fn look_up_support_case_payments(
                 asked.push(evidence);
             }
             Err(_) => unanswered.push(no_adapter_warning(id, provider.as_ref())),
+        }
+    }
+}
+
+/// A command makes no comparison for a ticket, so it takes the failed calls that the last one has found.
+async fn add_saved_failed_calls(
+    store: &ServiceStore,
+    providers: &[Arc<ProviderAccountContext>],
+    case: &mut SupportCase,
+) {
+    for payment in case.open_payments_without_id() {
+        for account in providers {
+            account.ensure_state_loaded().await;
+            if account.is_failed_call(store, &payment) {
+                case.failed_calls.push(payment.clone());
+            }
         }
     }
 }

@@ -80,16 +80,21 @@ pub(super) fn unresolved_payments_alarm(
     } else {
         ""
     };
-    Some(Alarm {
-        consequence: Some(Consequence::MayBeCharged {
+    let consequence = if first.level == Level::Critical {
+        Some(Consequence::MayBeCharged {
             more: format!("{retries}{older}"),
-        }),
+        })
+    } else {
+        first.consequence.clone()
+    };
+    Some(Alarm {
+        consequence,
         money: at_risk.money.clone(),
         since: today.or(oldest),
         signal: first.signal,
         ..Alarm::new(
             &first.key,
-            Level::Critical,
+            first.level,
             format!("{n} {noun}{s} {state}"),
             first.next.clone(),
         )

@@ -271,6 +271,7 @@ pub fn detail(fence: Fence, s: Situation) -> RecordDetail {
             provider_ref: knows_ref.then(|| ProviderRef::new(OWN[0])),
             money: Some(Money::new(12_840, "EUR")),
             first_key_use: Some(ago(first_use)),
+            service_error: None,
             created_at: ago(first_use),
             changed_at: if has_attempt {
                 last_sent

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{CachedChargeIdLookup, LiveReconciliationSettings, ReconciliationState};
 use crate::accounts::AccountProgress;
+use crate::failed_calls::{ChargelessRow, find_failed_calls};
 use crate::open_payments::{
     AbandonedPeriod, HarmlessOpenPaymentCriteria, UnmatchedChargeAmountAndTime,
 };
@@ -13,6 +14,7 @@ use crate::tracked::{ChargePresenceAtProvider, TrackedCharge};
 use payments::balance::is_offline_payment_method;
 use payments::evidence::ChargeStatusClass;
 use payments::finding::FindingAcknowledgementKey;
+use payments::ids::PaymentId;
 use payments::time::Instant;
 
 impl ReconciliationState {
@@ -36,6 +38,24 @@ impl ReconciliationState {
             Some((name.clone(), period))
         };
         self.accounts.iter().filter_map(period).collect()
+    }
+
+    /// Decides which of a database's rows are failed calls, and so do not count as abandoned.
+    pub fn judge_chargeless_rows(&mut self, database: usize, rows: &[ChargelessRow], now: Instant) {
+        let mut shown = self.evidence.unpaid_attempts(database, now);
+        shown
+            .payments
+            .extend(self.asked_rows.payments_with_charge(database).cloned());
+        let known = self.failed_calls.remove(&database).unwrap_or_default();
+        let failed = find_failed_calls(rows, &shown, &known);
+        if !failed.is_empty() {
+            self.failed_calls.insert(database, failed);
+        }
+    }
+
+    pub fn failed_calls(&self, database: usize) -> BTreeSet<PaymentId> {
+        let known = self.failed_calls.get(&database);
+        known.cloned().unwrap_or_default()
     }
 
     /// Returns the criteria that select the open payments of one database that put no money at risk, or `None` before
@@ -83,6 +103,7 @@ impl ReconciliationState {
                     UnmatchedChargeAmountAndTime::from_charge(one).amount_and_day_keys()
                 })
                 .collect(),
+            failed_calls: self.failed_calls(database),
             offline_methods: methods().filter(is_offline).collect(),
             declined: self
                 .evidence

@@ -17,9 +17,10 @@ use payments::ids::{
 };
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
-use payments::record::{PaymentRowState, RecordStatus, RecoveryPoint};
+use payments::record::{PaymentRowState, RecordStatus, RecoveryPoint, ServiceError};
 use payments::time::Instant;
 use payments::timeline::TimelineEvent;
+use reconcile::ChargelessStanding;
 use reconcile::settlement::BreakKind;
 use triage::candidates::MatchedField;
 
@@ -47,6 +48,16 @@ impl<T: Column> Field for T {
 impl<T: Column> Field for Option<T> {
     fn field(reader: &ResultRowReader<'_>, column: &str) -> Result<Self, StoreError> {
         T::read(reader, column)
+    }
+}
+
+/// A team's replacement of a query may lack the column.
+impl Column for ServiceError {
+    const EXPECTED: &'static str = "text";
+
+    fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
+        let stored: Option<String> = reader.get_if_present(column)?;
+        Ok(stored.as_deref().and_then(Self::parse))
     }
 }
 
@@ -122,6 +133,7 @@ macro_rules! checked {
 
 checked! {
     u64: i64, "a count" = |number: &i64| Self::try_from(*number).ok();
+    u32: i64, "a count" = |number: &i64| Self::try_from(*number).ok();
     usize: i64, "a position" = |number: &i64| Self::try_from(*number).ok();
     EnvironmentKind: String, "production, staging, development or demo" = |word: &String| word.parse().ok();
     MatchedField: String, "a kind of match" = |why: &String| why.parse().ok();
@@ -129,6 +141,7 @@ checked! {
     ResumeKind: String, "a kind of decision" = |word: &String| word.parse().ok();
     ResumeRequestState: String, "a state of a retry request" = |word: &String| word.parse().ok();
     PaymentRowState: String, "a payment state" = |word: &String| word.parse().ok();
+    ChargelessStanding: String, "a standing" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.as_str() == word);
 }
 

@@ -20,6 +20,7 @@ enum HealthSignalRowKind {
     Offline,
     Acknowledged,
     NotCompared,
+    FailedCall,
 }
 
 /// One result row of the query `get_pulse`: the count and the total amount of one health signal, such as stuck
@@ -38,6 +39,7 @@ impl Field for HealthSignalCountRow {
         let word: String = reader.get("signal")?;
         let subject = match word.as_str() {
             "not_compared" => HealthSignalRowKind::NotCompared,
+            "failed_call" => HealthSignalRowKind::FailedCall,
             "stuck_only" => HealthSignalRowKind::StuckOnly,
             "abandoned" => HealthSignalRowKind::Abandoned,
             "processing" => HealthSignalRowKind::Processing,
@@ -154,6 +156,7 @@ pub(crate) fn count_payments_not_at_risk(
         offline: count(HealthSignalRowKind::Offline),
         acknowledged: count(HealthSignalRowKind::Acknowledged),
         not_compared: count(HealthSignalRowKind::NotCompared),
+        failed_calls: count(HealthSignalRowKind::FailedCall),
     }
 }
 

@@ -1,11 +1,22 @@
-//! Lists the open payments that put no money at risk, which a poll only counts.
+//! Lists the open payments that put no money at risk, which a poll only counts, and those that may be failed calls.
 
-use crate::lock_ignoring_poison;
+use std::collections::BTreeSet;
+
 use crate::postgres::PgStore;
 use crate::sql::reading::SqlParameter;
+use crate::{lock_ignoring_poison, rows};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
+use payments::ids::PaymentId;
 use payments::record::Record;
+use reconcile::{
+    ChargelessRow, HarmlessOpenPaymentCriteria, MAX_CHARGELESS_ROWS, ShownAttempts,
+    find_failed_calls,
+};
+
+rows! {
+    ChargelessRow { payment: "payment_id", order: "order_id", created_at, standing, error, finished_before, finished }
+}
 
 impl PgStore {
     /// Whether a comparison has said which open payments put no money at risk, so that the lists leave those out.
@@ -20,6 +31,33 @@ impl PgStore {
         if let Some(criteria) = criteria {
             set_aside.retain(|record| criteria.may_be_declined(record));
         }
+    }
+
+    /// Reads the payments that were left open without a provider id, oldest first.
+    pub async fn chargeless_rows(
+        &self,
+        compared: Option<&HarmlessOpenPaymentCriteria>,
+    ) -> Result<Vec<ChargelessRow>, StoreError> {
+        let given = [
+            SqlParameter::int(MAX_CHARGELESS_ROWS),
+            SqlParameter::int(self.options.policy.stuck_after.0),
+            SqlParameter::json(&compared),
+        ];
+        match Box::pin(self.run_interactive_query(NamedQuery::ChargelessRows, &given)).await {
+            Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
+            read => Ok(read?.0),
+        }
+    }
+
+    /// Returns the failed calls that the comparison has found. Without one, it returns those that the rows alone suggest.
+    pub async fn failed_calls(&self) -> Result<BTreeSet<PaymentId>, StoreError> {
+        let criteria = lock_ignoring_poison(&self.shared_state).no_risk_payment_criteria();
+        if let Some(criteria) = criteria {
+            return Ok(criteria.failed_calls);
+        }
+        let rows = self.chargeless_rows(None).await?;
+        let shown = ShownAttempts::default();
+        Ok(find_failed_calls(&rows, &shown, &BTreeSet::new()))
     }
 
     /// Reads the most recent of the open payments that put no money at risk, and returns them sorted oldest first.

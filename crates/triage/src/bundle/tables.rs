@@ -102,6 +102,7 @@ impl From<Bundle> for SupportCase {
             zone: bundle.zone,
             decisions: bundle.decisions,
             operations: Operations::default(),
+            failed_calls: Vec::new(),
         }
     }
 }

@@ -28,6 +28,8 @@ pub(super) struct UnpaidAttempt<'a> {
     /// Whether the service may still retry this payment attempt. If so, only the recovery decision table can declare
     /// the attempt over.
     may_be_retried: bool,
+    /// Whether the row is open because the service's call failed. No customer has left, so time alone does not end it.
+    is_failed_call: bool,
 }
 
 impl<'a> UnpaidAttempt<'a> {
@@ -86,6 +88,7 @@ impl<'a> UnpaidAttempt<'a> {
             latest,
             policy,
             terms,
+            is_failed_call: charges.is_empty() && is_failed_call(case, detail),
             charges,
             may_be_retried: is_processing && (has_record || record.lease.until.is_some()),
         })
@@ -105,6 +108,8 @@ impl<'a> UnpaidAttempt<'a> {
             self.revise_retriable(open, step);
         } else if let Some(open) = open {
             self.revise_open_checkout(open, step);
+        } else if self.is_failed_call && step.not_charged != Some(true) {
+            // Without a proof, the step of the recovery table stands.
         } else if self.is_lookup_complete() {
             self.revise_ended_checkout(step);
         }
@@ -211,6 +216,17 @@ impl<'a> UnpaidAttempt<'a> {
             }
         )
     }
+}
+
+/// Beside a paid payment, the question is whether there is a second charge, which the order's lookup answers.
+fn is_failed_call(case: &SupportCase, detail: &RecordDetail) -> bool {
+    let record = &detail.record;
+    let mut siblings = detail.siblings.iter();
+    if siblings.any(|sibling| sibling.status == PaymentStatus::Succeeded) {
+        return false;
+    }
+    let payment = record.payment.as_ref();
+    record.service_error.is_some() || payment.is_some_and(|id| case.failed_calls.contains(id))
 }
 
 /// Whether the charge may be the outcome of this payment attempt. The verdict separately handles charges that no id

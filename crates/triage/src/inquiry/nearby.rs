@@ -36,6 +36,7 @@ pub(super) fn judge_other_purchases(
         let mut alone = SupportCase {
             payments: Some(payments),
             order_paid: case.order_paid,
+            failed_calls: case.failed_calls.clone(),
             ..SupportCase::default()
         };
         alone.not_asked = alone.idempotency_keys().into_iter().collect();

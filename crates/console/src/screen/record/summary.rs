@@ -304,6 +304,11 @@ pub fn record_heading_lines(data: &ConsoleData, record: &Record, now: Now) -> Ve
         more.into_iter()
             .map(|text| Line::plain(format!("   {text}"))),
     );
+    if let Some(error) = &record.service_error {
+        lines.push(
+            Line::new(StyleRole::Dim, "   The service's error: ").append_plain(error.as_str()),
+        );
+    }
     if let Some(owner) = &record.owner {
         lines.push(Line::new(
             StyleRole::Info,

@@ -103,6 +103,12 @@ pub fn record_list_columns(
             |_, r, _| span_or_placeholder(r.provider.as_ref(), "?"),
         ));
     }
+    if records().any(|record| record.service_error.is_some()) {
+        columns.push((
+            Column::for_text("ERROR", 12, 4).with_max_width(40),
+            |_, r, _| span_or_placeholder(r.service_error.as_ref(), "-"),
+        ));
+    }
     if records().any(|one| one.owner.is_some()) {
         columns.push((
             Column::for_text("OWNER", 8, 9).with_max_width(12),

@@ -154,6 +154,7 @@ pub fn record(
         provider: Some(ProviderName::new("acme-psp")),
         money: Some(Money::new(minor, "EUR")),
         first_key_use: Some(ago(old)),
+        service_error: None,
         created_at: ago(old),
         changed_at: ago(old - 10),
         owner: None,

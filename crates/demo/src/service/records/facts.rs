@@ -127,6 +127,7 @@ fn record_detail_from_row(row: &PgRow) -> SqlResult<RecordDetail> {
             .zip(text("currency")?)
             .map(|(minor, currency)| Money::new(minor, currency)),
         first_key_use: instant("first_key_use")?,
+        service_error: None,
         created_at: row.try_get("created_at")?,
         changed_at: row.try_get("changed_at")?,
         owner: None,

@@ -96,6 +96,7 @@ impl View<'_> {
                 provider_ref: of.map(ProviderRef::new),
                 money: Some(Money::new(order.price, CURRENCY)),
                 first_key_use: first_use.min().map(instant),
+                service_error: None,
                 created_at: instant(payment.made),
                 changed_at: instant(
                     payment

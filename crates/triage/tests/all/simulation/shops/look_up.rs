@@ -156,6 +156,7 @@ impl Shop {
                 provider_ref: self.stored(row),
                 money: Some(Money::new(row.amount, "EUR")),
                 first_key_use: Some(seconds_before_sample_now(row.ago)),
+                service_error: None,
                 created_at: seconds_before_sample_now(row.ago),
                 changed_at: seconds_before_sample_now(row.ago),
                 ..sample.record.clone()
