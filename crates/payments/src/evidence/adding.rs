@@ -24,6 +24,7 @@ impl ObservedCharge {
             .provider_key
             .take()
             .or_else(|| earlier.provider_key.clone());
+        self.details.mentions_order |= earlier.details.mentions_order;
         (self.details.further_ids).extend(earlier.details.further_ids.clone());
     }
 }

@@ -231,7 +231,7 @@ impl<'a> LookupRunner<'a> {
             {
                 Ok(charge) => charges.extend(charge),
                 // The charge that could not be read may be the one that took the money.
-                Err(gap) => completeness = completeness.max(gap),
+                Err(gap) => completeness = completeness.max(gap.of_listed_charge()),
             }
         }
         LookupResponse {

@@ -47,7 +47,8 @@ impl LookupRunner<'_> {
             }
         }
         // So far nothing but its amount and time speaks for this charge. Its wrapper or checkout may say whose it is.
-        if lookup.is_by_time() && !charge.has_any_id_of_payment(query) {
+        let is_unattributed = lookup.is_by_time() && !charge.has_any_id_of_payment(query);
+        if is_unattributed {
             charge = self.add_wrapper_ids(charge, query, trace).await;
             charge = self
                 .add_checkout_ids(charge, query, &mut trace.steps)
@@ -56,10 +57,13 @@ impl LookupRunner<'_> {
             if !charge.may_belong_to_payment(query, None) {
                 return Ok(None);
             }
-            charge.note_mention_of_order(query);
         }
         charge = self.add_dispute_outcome(charge, &mut trace.steps).await;
         charge = Box::pin(self.mark_final_decline_failed(charge, &mut trace.steps)).await;
+        // This comes last, because a follow-up request parses the charge again.
+        if is_unattributed {
+            charge.note_mention_of_order(query);
+        }
         charge.whole.map(Some).map_err(no_response)
     }
 

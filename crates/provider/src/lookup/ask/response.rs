@@ -25,7 +25,10 @@ pub enum Completeness {
     TooLong(usize),
     /// The list held charges that were not requested, so its filter cannot be trusted.
     FilterIgnored,
-    /// The provider gave no complete, usable response.
+    NotAsked(LookupSkipReason),
+    /// The provider rejected or ignored the filter of an optional lookup, as the text explains.
+    Unsupported(String),
+    /// The provider gave no complete, usable response. It is the last variant, so that nothing hides a failure.
     NoResponse {
         why: String,
         /// The number of seconds that the provider asked us to wait.
@@ -33,9 +36,6 @@ pub enum Completeness {
         /// The HTTP status, if a response arrived.
         status: Option<u16>,
     },
-    NotAsked(LookupSkipReason),
-    /// The provider rejected or ignored the filter of an optional lookup, as the text explains.
-    Unsupported(String),
 }
 
 pub fn no_response(why: impl Into<String>) -> Completeness {
@@ -56,6 +56,22 @@ impl Completeness {
     /// Whether the lookup could not be sent, or the provider does not offer it. Neither is a failure.
     pub fn is_inapplicable(&self) -> bool {
         matches!(self, Self::NotAsked(_) | Self::Unsupported(_))
+    }
+
+    /// Returns what this gap in reading one charge means for the list that has shown the charge. That list was sent, so
+    /// it has failed even if the charge cannot be asked about.
+    pub fn of_listed_charge(self) -> Self {
+        match self {
+            Self::NotAsked(_) => no_response("a listed charge has an id that no request can carry"),
+            Self::Unsupported(why) => {
+                no_response(format!("a listed charge could not be read: {why}"))
+            }
+            Self::Complete
+            | Self::Unpaged
+            | Self::TooLong(_)
+            | Self::FilterIgnored
+            | Self::NoResponse { .. } => self,
+        }
     }
 
     pub fn into_reason(self) -> String {

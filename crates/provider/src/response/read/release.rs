@@ -23,15 +23,24 @@ pub enum HoldRelease {
     /// The first refund is assumed to be the release of the hold: it has exactly the released amount, but the time of
     /// the capture is not known.
     Assumed,
+    /// The response lacks the refunds that would tell, so all of the refunded amount counts as a refund.
+    NotKnown,
 }
 
 impl HoldRelease {
     pub fn warning(self) -> Option<String> {
-        (self == Self::Assumed).then(|| {
-            "A refund of exactly the uncaptured amount counts as the release of the hold, because \
-             the time of the capture could not be read."
-                .to_owned()
-        })
+        let warning = match self {
+            Self::NotCounted | Self::Counted => return None,
+            Self::Assumed => {
+                "A refund of exactly the uncaptured amount counts as the release of the hold, because \
+                 the time of the capture could not be read."
+            }
+            Self::NotKnown => {
+                "The refunded amount may include the release of the uncaptured amount, because the provider \
+                 did not list all refunds."
+            }
+        };
+        Some(warning.to_owned())
     }
 }
 
@@ -54,20 +63,30 @@ pub fn exclude_released_hold_from_refunds(
     if rest <= 0 || refunded < rest {
         return HoldRelease::NotCounted;
     }
-    let candidate = find_first_refund_of(rest, refunds);
+    let listed = (refunds.iter().filter(|refund| was_made(refund)))
+        .filter_map(|refund| refund.amount)
+        .fold(0, i64::saturating_add);
+    // A list that is cut off lacks the oldest refunds, so none of its entries is the first.
+    let candidate = if listed < refunded {
+        None
+    } else {
+        find_first_refund_of(rest, refunds)
+    };
     let in_full = object.fields.refunded_in_full.as_ref();
     let release = PartialCapture {
         captured,
         refunded,
-        is_refunded_in_full: in_full.and_then(|at| json.value_at(at)) == Some(&Json::Truth(true)),
-        listed: (refunds.iter().filter(|refund| was_made(refund)))
-            .filter_map(|refund| refund.amount)
-            .fold(0, i64::saturating_add),
+        rest,
+        is_refunded_in_full: match in_full.and_then(|at| json.value_at(at)) {
+            Some(Json::Truth(stated)) => Some(*stated),
+            _ => None,
+        },
+        listed: object.fields.refunds.is_some().then_some(listed),
         candidate: candidate.and_then(|index| refunds.get(index)),
         captured_at: captured_at(adapter, object, json),
     }
     .release();
-    if release == HoldRelease::NotCounted {
+    if matches!(release, HoldRelease::NotCounted | HoldRelease::NotKnown) {
         return release;
     }
     money.refunded = Some(refunded.saturating_sub(rest));
@@ -81,9 +100,10 @@ pub fn exclude_released_hold_from_refunds(
 struct PartialCapture<'a> {
     captured: i64,
     refunded: i64,
-    is_refunded_in_full: bool,
-    /// The sum of the refunds that the response lists.
-    listed: i64,
+    rest: i64,
+    is_refunded_in_full: Option<bool>,
+    /// The sum of the refunds that the response lists, or `None` if the adapter reads no refunds.
+    listed: Option<i64>,
     /// The first refund, if it has exactly the amount of the rest.
     candidate: Option<&'a Refund>,
     captured_at: Option<Instant>,
@@ -96,12 +116,15 @@ impl PartialCapture<'_> {
             return HoldRelease::Counted;
         }
         // With the release among them, the refunds of a charge that is refunded in full would exceed the capture.
-        if self.is_refunded_in_full {
+        if self.is_refunded_in_full == Some(true) {
             return HoldRelease::NotCounted;
         }
-        // The response lacks some refunds, so they cannot show which applies. What the adapter declares holds.
-        if self.listed < self.refunded {
+        // Nothing can show which applies, so what the adapter declares holds.
+        let Some(listed) = self.listed else {
             return HoldRelease::Counted;
+        };
+        if listed < self.refunded {
+            return self.release_among_unlisted(self.refunded.saturating_sub(listed));
         }
         // A release is made at the capture, so it would be the first refund.
         let Some(candidate) = self.candidate else {
@@ -115,6 +138,18 @@ impl PartialCapture<'_> {
             return HoldRelease::NotCounted;
         }
         HoldRelease::Counted
+    }
+
+    fn release_among_unlisted(&self, unlisted: i64) -> HoldRelease {
+        if unlisted < self.rest {
+            return HoldRelease::NotCounted;
+        }
+        // Without the release, these refunds would be all of the capture.
+        if self.refunded == self.captured && self.is_refunded_in_full == Some(false) {
+            return HoldRelease::Counted;
+        }
+        // Taking the rest off a real refund would have the customer refunded twice.
+        HoldRelease::NotKnown
     }
 }
 

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use super::server::{Server, json, with};
-use super::{NO_SUCH_CHARGE, ask, charge, found, lab, limits, only_ref, open, query, unreachable};
+use super::{
+    NO_SUCH_CHARGE, ask, charge, found, lab, limits, only_ref, open, page, query, unreachable,
+    without_ref,
+};
 use payments::evidence::{Evidence, LookupOutcome};
 use provider::{HttpProvider, read_adapter};
 
@@ -234,4 +237,50 @@ async fn a_reason_all_look_ups_share_is_reported_once() {
         panic!("{evidence:?}")
     };
     assert_eq!(why.matches("check the secret").count(), 1, "{why}");
+}
+
+#[tokio::test]
+async fn a_listed_charge_that_cannot_be_asked_about_does_not_hide_a_failure() {
+    let adapter = r#"
+        name = "acquirer"
+        amounts = "minor"
+        currency = "EUR"
+        status = { succeeded = ["paid"] }
+        fields = { ref = "/id", status = "/status", amount = "/amount", reference = "/ours", order = "/order" }
+        [[lookup]]
+        name = "by id"
+        match = "ref"
+        path = "/charges/{provider_ref}"
+        values = "digits"
+        answer = "one"
+        consistency = "strong"
+        [[lookup]]
+        name = "by reference"
+        match = "reference"
+        path = "/charges?ours={payment}"
+        answer = "list"
+        items = "/data"
+        abridged = true
+        consistency = "strong"
+        [[lookup]]
+        name = "by order"
+        match = "order"
+        path = "/charges?order={order}"
+        answer = "list"
+        items = "/data"
+        consistency = "strong"
+    "#;
+    // The charge 7 gets a server error, and no request can carry the id x8.
+    for ids in [&["7", "x8"][..], &["x8"]] {
+        let item = |id| format!(r#"{{"id":"{id}","ours":"pay_1","status":"paid","amount":1934}}"#);
+        let listed = page(&ids.iter().map(item).collect::<Vec<_>>(), "false");
+        let server = Server::start(move |target| match target.split_once('?') {
+            Some((_, "ours=pay_1")) => json(200, listed.clone()),
+            Some(_) => json(200, page(&[], "false")),
+            None => json(500, "{}"),
+        })
+        .await;
+        let evidence = ask(read_adapter(adapter).unwrap(), &server, &without_ref()).await;
+        unreachable(&evidence, "by reference");
+    }
 }

@@ -181,3 +181,41 @@ async fn a_hold_has_its_deadline() {
         assert_eq!(expires_at, deadline.parse().ok(), "{name}");
     }
 }
+
+#[tokio::test]
+async fn the_rest_of_a_hold_is_not_taken_off_refunds_that_stripe_has_not_listed() {
+    // Of 100, 70 were captured. Each case has the refunded amount, the listed refunds, and what counts as refunded.
+    for (refunded, listed, expected, is_warned) in [
+        (3000, &[][..], 3000, true),
+        (4000, &[500], 4000, true),
+        (4000, &[3000], 4000, false),
+        (7000, &[500], 4000, false),
+        (8000, &[500], 5000, false),
+    ] {
+        let refund = |amount| json!({"id": "re_1", "amount": amount, "status": "succeeded"});
+        let charge = json!({"id": "ch_9", "status": "succeeded", "captured": true, "currency": "usd", "amount": 10_000,
+            "amount_captured": 7000, "refunded": false, "amount_refunded": refunded,
+            "refunds": {"has_more": true, "data": listed.iter().map(refund).collect::<Vec<_>>()}});
+        let routes = [
+            ("/charges/ch_9", 200, charge),
+            ("?", 200, json!({"data": [], "has_more": false})),
+        ];
+        let evidence = look_up("stripe", &payment(Some("ch_9")), &routes).await;
+        let charge = &found(&evidence)[0];
+        assert_eq!(
+            charge.money.refunded,
+            Some(expected),
+            "{refunded} {listed:?}"
+        );
+        assert_eq!(
+            charge.details.refunds.len(),
+            listed.len(),
+            "{refunded} {listed:?}"
+        );
+        assert_eq!(
+            !charge.details.caveats.is_empty(),
+            is_warned,
+            "{refunded} {listed:?}"
+        );
+    }
+}

@@ -268,3 +268,15 @@ async fn paypals_disputes_are_read_one_by_one_to_learn_who_won() {
         assert_eq!(found(&evidence)[0].class, class, "{outcome}");
     }
 }
+
+#[tokio::test]
+async fn a_charge_still_mentions_the_order_after_its_disputes_were_read() {
+    let listed = json!({"id": "9", "status": "COMPLETED", "note": "A1", "created_at": MADE,
+        "amount_money": {"amount": 2000, "currency": "USD"}});
+    let routes = [
+        ("/v2/payments?", 200, json!({"payments": [listed]})),
+        ("/v2/disputes", 200, json!({})),
+    ];
+    let evidence = look_up("square", &payment(None), &routes).await;
+    assert!(found(&evidence)[0].details.mentions_order, "{evidence:?}");
+}
