@@ -4,6 +4,7 @@ mod adyen;
 mod card;
 mod commands;
 mod gateway;
+mod request_keys;
 mod resume;
 
 use serde_json::Value;

@@ -195,6 +195,14 @@ impl Stripe {
         requests.len()
     }
 
+    /// Returns how many of the product's requests since the last call listed the events of this type.
+    pub fn take_requests_for_events(&self, kind: &str) -> usize {
+        let requests = self.for_product.take_requests();
+        let lists_kind =
+            |request: &&Request| request.query.values("types[]").any(|asked| asked == kind);
+        requests.iter().filter(lists_kind).count()
+    }
+
     /// Returns the service's requests other than GET since the last call.
     pub fn take_service_writes(&self) -> Vec<Request> {
         let mut requests = self.for_service.take_requests();

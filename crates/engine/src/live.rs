@@ -39,6 +39,7 @@ use steps::{ListingUser, ReconciliationWorker, Stretch};
 pub(crate) use storage::ReconciliationStorage;
 pub use storage::storage_key;
 
+mod by_request_key;
 mod by_row;
 mod databases;
 mod feed;

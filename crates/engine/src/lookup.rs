@@ -10,7 +10,9 @@ pub mod calibration;
 pub(crate) mod missed_event;
 pub(crate) mod other_purchases;
 pub(crate) mod paid_siblings;
+pub(crate) mod request_keys;
 pub mod rowless;
+pub mod sent_keys;
 
 use std::sync::Arc;
 

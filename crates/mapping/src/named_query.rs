@@ -45,6 +45,8 @@ pub enum NamedQuery {
     OtherPurchases,
     /// Finds the payment operations that send the given idempotency keys to the provider.
     KeyOwners,
+    /// Counts the rows that send each of the given idempotency keys to the provider, and dates their attempts.
+    KeySenders,
     /// Reads the newest paid payments, which are used to test (calibrate) the provider lookups.
     Paid,
     /// Finds the database rows that the given provider charges belong to.
@@ -167,6 +169,7 @@ impl NamedQuery {
                 | Self::Approvals
                 | Self::Paid
                 | Self::Owners
+                | Self::KeySenders
                 | Self::OtherPurchases
         )
     }

@@ -1,6 +1,8 @@
-//! Finds the events that announced charges, so that they can be sent to the application again.
+//! Reads the provider's events: those that announced charges, so that they can be sent to the application again, and
+//! those that show the key of a request.
 
 mod endpoints;
+mod request_keys;
 mod search;
 mod stage;
 mod undelivered;
@@ -16,6 +18,8 @@ use crate::response::json::{Json, JsonPointer};
 use crate::transport::get_only::{LookupRequestKind, OnRateLimit, PacedRequest};
 
 pub(crate) use endpoints::STRIPE_ENDPOINTS_PATH;
+pub use request_keys::CreatingRequest;
+pub(crate) use request_keys::RequestKeyCache;
 pub use search::{EventQuery, EventsWanted};
 
 /// The number of pages that are read of one list of events. What lies beyond them is not known.

@@ -20,6 +20,7 @@ use reconcile::{ChangeListPage, ChangeListRequest, ListFailure, ListFailureKind}
 use crate::adapter::fingerprint::account_fingerprint;
 use crate::adapter::{Adapter, ChargeListTimeFilter, address};
 use crate::calibrate::ProviderCalibrationCache;
+use crate::events::RequestKeyCache;
 use crate::lookup::ask::{
     ChargeListCursor, ChargePageBatch, Completeness, LookupRequestLog, LookupRunner,
     MAX_CONCURRENT_LOOKUPS, RefundAndDisputeListResult,
@@ -90,6 +91,7 @@ pub struct HttpProvider {
     /// The mode, live or test, that the API key's prefix or the address indicates.
     pub(super) key_mode: Option<LiveOrTestMode>,
     fingerprint: String,
+    pub(super) request_keys: RequestKeyCache,
     pub(super) client: ReadOnlyHttpClient,
     limits: ProviderRequestLimits,
 }
@@ -145,6 +147,7 @@ impl HttpProvider {
             declared: Box::new(adapter),
             key_mode,
             fingerprint,
+            request_keys: RequestKeyCache::default(),
             client,
             limits,
         })
@@ -255,6 +258,7 @@ impl HttpProvider {
             evidence,
             search: trace.search,
             unconfirmed: trace.unconfirmed,
+            unlinked_declines: trace.unlinked_declines,
         }
     }
 

@@ -32,7 +32,7 @@ pub use adapter::optional::{
 };
 pub use adapter::{Adapter, SecondCredentialUnsupported};
 pub use calibrate::ExpectedLiveOrTestMode;
-pub use events::{EventQuery, EventsWanted, ListNotRead, MAX_EVENT_PAGES};
+pub use events::{CreatingRequest, EventQuery, EventsWanted, ListNotRead, MAX_EVENT_PAGES};
 pub use http::{HttpProvider, ProviderSetupError};
 pub use inspect::KeyReadPermission;
 pub use lookup::ask::{

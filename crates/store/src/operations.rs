@@ -2,6 +2,7 @@
 
 pub mod attribution;
 pub(crate) mod case;
+pub mod key_senders;
 pub mod known_ids;
 pub(crate) mod names;
 pub(crate) mod other_purchases;

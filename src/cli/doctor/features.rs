@@ -38,6 +38,7 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_other_purchases" => "the search for a payer's other purchases before a retry",
         "get_timeline" => "record timelines",
         "get_key_owners" => "matching charges by provider key",
+        "get_key_senders" => "matching charges by the key in Stripe's events",
         "get_owners" => "matching charges to payment rows",
         "get_sent_names" => "lookups by reference or order code",
         "get_paid" => "the check that the provider account has your payments",

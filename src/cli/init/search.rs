@@ -4,6 +4,7 @@ use super::draft::ConfigDraft;
 use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse;
 use engine::act::session::OperatorSession;
+use engine::lookup::sent_keys::charges_with_keys;
 use engine::rehearse::Rehearsal;
 use payments::links::ChargeLinkColumn;
 use provider::Adapter;
@@ -113,9 +114,11 @@ pub async fn infer_provider_lookup_settings(
         *crash = crash.with_charge_id_stored_before_crash();
         first = first.look_up_payments(out).await?;
         let by_id = &first.rehearsal;
+        let charges = Box::pin(charges_with_keys(&first.session, by_id)).await;
+        let charges: Vec<_> = charges.iter().map(Option::as_ref).collect();
         if let Some(key) = draft
             .found
-            .infer_provider_idempotency_key(&by_id.history, &by_id.charges())
+            .infer_provider_idempotency_key(&by_id.history, &charges)
         {
             out.print_line(&format!(
                 "  Your service sends the provider this idempotency key: {key}"

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
+use super::by_request_key;
 use super::databases::SharedDatabases;
 use crate::lookup::account::ProviderAccountContext;
 use payments::record::Choice;
@@ -20,9 +21,14 @@ pub(super) async fn read_purchases(
     state: &mut ReconciliationState,
     now: Instant,
 ) -> Vec<Option<DatabaseRowMatches>> {
-    let rows = databases
-        .rows_matching_shared_charges(account.provider(), &state.tracked_charges())
+    let charges = state.tracked_charges();
+    let mut rows = databases
+        .rows_matching_shared_charges(account.provider(), &charges)
         .await;
+    Box::pin(by_request_key::add_matches(
+        account, state, &charges, &mut rows,
+    ))
+    .await;
     if account.provider().has_checkout_prices() {
         Box::pin(read_prices(account, state, &rows)).await;
     }

@@ -24,6 +24,7 @@ use reconcile::{
 use crate::clock;
 use crate::live::{ReconciliationPersistence, ReconciliationStorage, SharedDatabases};
 use crate::lookup::ask_provider::ChargeReadings;
+use crate::lookup::request_keys::RecentTies;
 
 /// The settings and connections that an [`ProviderAccountContext`] needs.
 pub struct ProviderAccountSetup {
@@ -76,6 +77,7 @@ pub struct ProviderAccountContext {
     /// `None` if the state is kept only in memory.
     storage: Option<ReconciliationStorage>,
     shared: Mutex<SharedState>,
+    pub(super) key_ties: RecentTies,
 }
 
 impl ProviderAccountContext {
@@ -125,6 +127,7 @@ impl ProviderAccountContext {
                 readings: ChargeReadings::new(),
                 later_batches: 0,
             }),
+            key_ties: RecentTies::default(),
             scope,
         })
     }

@@ -16,8 +16,8 @@ use crate::service_store::ServiceStore;
 use monitor::store_error::StoreError;
 use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::{
-    AbsenceCertainty, Evidence, LookUpCalibrationResult, LookupOutcome, OrderChargeSearchCoverage,
-    OrderTimeSpan,
+    AbsenceCertainty, Evidence, LookUpCalibrationResult, LookupOutcome, ObservedCharge,
+    OrderChargeSearchCoverage, OrderTimeSpan,
 };
 use payments::ids::ProviderRef;
 use payments::links::ChargeFieldLinks;
@@ -35,6 +35,7 @@ use super::calibration::calibrate_provider;
 use crate::clock;
 
 mod attribution;
+mod by_request_key;
 mod fresh_list;
 mod from_lists;
 mod open_charges;
@@ -76,6 +77,8 @@ struct PartialLookup<'q> {
     search: Option<OrderSearchResult>,
     /// The charges that came only from the provider's search index, whose data may be out of date.
     unconfirmed: Vec<ProviderRef>,
+    /// The declines of the payment's amount and time that are not part of the evidence.
+    unlinked_declines: Vec<ObservedCharge>,
     /// How completely `search` and the charge lists together cover the order's charges.
     order_search: Option<OrderChargeSearchCoverage>,
 }
@@ -138,6 +141,7 @@ pub async fn ask_provider_about_payments(
         Box::pin(lookup.search_order_charges(&mut all)).await;
     }
     Box::pin(lookup.add_unmatched_charges(&mut all)).await;
+    Box::pin(lookup.tie_by_request_keys(&mut all)).await;
     lookup
         .attribute_charges_to_payments(&mut all, &serial_ids)
         .await;
@@ -294,6 +298,7 @@ impl<'a> BatchLookup<'a> {
                 evidence,
                 search: None,
                 unconfirmed: Vec::new(),
+                unlinked_declines: Vec::new(),
                 order_search: None,
             };
             all.push((position, found));
@@ -313,6 +318,7 @@ impl<'a> BatchLookup<'a> {
                     evidence: reply.evidence,
                     search: reply.search,
                     unconfirmed: reply.unconfirmed,
+                    unlinked_declines: reply.unlinked_declines,
                     order_search: None,
                 };
                 all.push((position, found));

@@ -45,6 +45,13 @@ impl ServiceStore {
                 .any(|table| self.maps(table, "customer_id") || self.maps(table, "email"))
     }
 
+    /// Whether the rows give the idempotency key that the service sends to its provider.
+    pub(crate) fn knows_provider_keys(&self) -> bool {
+        self.mapping.is_none()
+            || self.maps(Relation::Payments, "provider_key")
+            || self.maps(Relation::IdempotencyKeys, "provider_key")
+    }
+
     fn maps(&self, table: Relation, role: &str) -> bool {
         let table = self
             .mapping

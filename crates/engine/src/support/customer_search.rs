@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::calibration::calibrate_provider;
+use crate::lookup::request_keys;
 use crate::service_store::ServiceStore;
 use crate::support::find_charge::{has_finding, match_of_charge};
 use monitor::store_error::StoreError;
@@ -108,6 +109,7 @@ async fn match_charges(
     store
         .attribute_charges_to_rows(&mut charges, &links)
         .await?;
+    Box::pin(request_keys::name_payments(store, account, &mut charges)).await;
     let (ties, _) = store.match_charges_to_rows(&charges).await?;
     // Where other applications share the account, a customer of ours may be theirs too.
     let is_own_customer = !ties.rows.is_empty() && account.scope.filter == ChargeFilter::default();

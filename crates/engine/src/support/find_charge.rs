@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::calibration::calibrate_provider;
-use crate::lookup::rowless;
+use crate::lookup::{request_keys, rowless};
 use crate::service_store::ServiceStore;
 use crate::support::{customer_search, payer};
 use monitor::store_error::StoreError;
@@ -60,6 +60,7 @@ pub async fn find_charge(
                 store
                     .attribute_charges_to_rows(charges, &provider.charge_fields_holding_our_ids())
                     .await?;
+                Box::pin(request_keys::name_payments(store, account, charges)).await;
                 let mut candidates = find_rows_for_charge(store, &charge).await?;
                 let mut payment_of_customer = None;
                 if candidates.is_empty() {

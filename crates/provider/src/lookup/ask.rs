@@ -25,7 +25,7 @@ use std::sync::Arc;
 use futures_util::FutureExt as _;
 use tokio::time::Instant as Moment;
 
-use payments::evidence::{LookupOutcome, LookupTraceEntry};
+use payments::evidence::{LookupOutcome, LookupTraceEntry, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
@@ -92,6 +92,7 @@ pub struct LookupRequestLog {
     pub search: Option<OrderSearchResult>,
     /// The charges that only the provider's search index has returned.
     pub unconfirmed: Vec<ProviderRef>,
+    pub unlinked_declines: Vec<ObservedCharge>,
 }
 
 impl LookupRequestLog {
@@ -101,6 +102,7 @@ impl LookupRequestLog {
             steps: Vec::new(),
             search: None,
             unconfirmed: Vec::new(),
+            unlinked_declines: Vec::new(),
         }
     }
 }
@@ -163,6 +165,10 @@ impl<'a> LookupRunner<'a> {
         trace
             .steps
             .extend(conclude::lasting_limit(&responses, self.attempt_period));
+        if matches!(outcome, LookupOutcome::NotFound { .. }) {
+            let charges = responses.iter().flat_map(|response| &response.charges);
+            trace.unlinked_declines = charges.cloned().collect();
+        }
         checkout::deduplicate_checkouts_and_payments(adapter, query, &mut outcome, now);
         caveats::apply(adapter, query, &responses, &mut outcome, now);
         stored_id::explain_unknown_stored_id(adapter, query, &mut outcome, &mut trace.steps);

@@ -28,6 +28,8 @@ pub struct LookUpReply {
     pub search: Option<OrderSearchResult>,
     /// The ids of the charges that came only from the provider's search index, whose data may be out of date.
     pub unconfirmed: Vec<ProviderRef>,
+    /// The declines of the payment's amount and time that a "not found" leaves out, because they have none of its ids.
+    pub unlinked_declines: Vec<ObservedCharge>,
 }
 
 /// Whether the response comes from asking the search index for an id. A list by time asks for no id.

@@ -96,6 +96,13 @@ impl BatchLookup<'_> {
             .collect();
         let (ids, mut charges): (Vec<ProviderRef>, Vec<ObservedCharge>) =
             unowned.into_iter().unzip();
+        // An outage in a shop with one price leaves more unlinked charges than a lookup reads.
+        let ties = self.read_key_ties_of_candidates(all, candidates).await;
+        for charge in &mut charges {
+            if let Some(tie) = ties.get(&charge.provider_ref) {
+                charge.reference = self.payment_to_name(tie).cloned();
+            }
+        }
         let Ok(named) = self
             .store
             .attribute_charges_to_rows(&mut charges, &self.links)
@@ -109,7 +116,9 @@ impl BatchLookup<'_> {
                 let owner = owners.get(&one.charge.provider_ref);
                 one.claim >= CandidateMatchStrength::OfOrder
                     || owner.is_none_or(|(charge, named)| {
-                        charge.may_belong_to_order(found.subject.own, named)
+                        let own = found.subject.own;
+                        (own.payment.is_some() && charge.reference == own.payment)
+                            || charge.may_belong_to_order(own, named)
                     })
             });
         }
