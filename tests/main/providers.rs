@@ -4,6 +4,7 @@ mod adyen;
 mod card;
 mod commands;
 mod gateway;
+mod reported;
 mod request_keys;
 mod resume;
 

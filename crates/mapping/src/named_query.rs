@@ -121,6 +121,8 @@ pub enum NamedQuery {
     Rights,
     HandedOver,
     Reports,
+    /// Finds the charges whose lines in a settlement report name the given payments.
+    ReportedCharges,
     /// Lists the discrepancies (breaks) between settlement reports and our database.
     Breaks,
     /// Pending and recent approval requests.
@@ -188,7 +190,7 @@ impl NamedQuery {
                 | Self::Contradictions
         ) {
             SchemaInstallLevel::Decisions
-        } else if matches!(self, Self::Reports | Self::Breaks) {
+        } else if matches!(self, Self::Reports | Self::ReportedCharges | Self::Breaks) {
             SchemaInstallLevel::Reports
         } else if matches!(
             self,

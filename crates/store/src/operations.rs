@@ -7,5 +7,6 @@ pub mod known_ids;
 pub(crate) mod names;
 pub(crate) mod other_purchases;
 pub(crate) mod record_history;
+pub mod reported_charges;
 pub(crate) mod search;
 mod statements;

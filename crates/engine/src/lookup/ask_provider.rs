@@ -35,6 +35,7 @@ use super::calibration::calibrate_provider;
 use crate::clock;
 
 mod attribution;
+mod by_report;
 mod by_request_key;
 mod fresh_list;
 mod from_lists;
@@ -137,6 +138,7 @@ pub async fn ask_provider_about_payments(
         .map(PaymentBeingLookedUp::new)
         .collect();
     let mut all = Box::pin(lookup.find_each_payments_charges(subjects)).await;
+    Box::pin(lookup.add_reported_charges(&mut all)).await;
     if !matches!(lookup.calibration, LookUpCalibrationResult::Failed { .. }) {
         Box::pin(lookup.search_order_charges(&mut all)).await;
     }

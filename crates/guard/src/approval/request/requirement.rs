@@ -116,9 +116,7 @@ fn risk_of_case(change: &GuardedChange, record: &RecordWithHistory) -> Option<St
     }
     let newest = record.newest_provider_look_up();
     if newest.is_some_and(Evidence::is_from_settlement_or_webhooks) {
-        return Some(always(
-            "The provider was not asked and this relies on its reports or events",
-        ));
+        return Some(always("This relies on the provider's reports or events"));
     }
     None
 }

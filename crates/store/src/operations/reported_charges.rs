@@ -1,0 +1,47 @@
+//! Finds the charges that loaded settlement reports give to a payment.
+
+use crate::postgres::PgStore;
+use crate::rows;
+use crate::sql::reading::SqlParameter;
+use mapping::named_query::NamedQuery;
+use monitor::store_error::StoreError;
+use payments::ids::{PaymentId, ProviderName, ProviderRef};
+
+/// The row limit of `get_reported_charges`.
+const MAX_ROWS: usize = 5_000;
+const PAYMENTS_PER_QUERY: usize = 500;
+
+#[derive(Debug, Clone)]
+pub struct ReportedCharge {
+    pub payment: PaymentId,
+    pub charge: ProviderRef,
+}
+
+rows! { ReportedCharge { payment: "payment_id", charge: "provider_ref" } }
+
+impl PgStore {
+    /// Returns the charges whose line has one of these ids in its order column.
+    pub async fn reported_charges(
+        &self,
+        payments: &[&PaymentId],
+        provider: &ProviderName,
+    ) -> Result<Vec<ReportedCharge>, StoreError> {
+        let mut charges = Vec::new();
+        for payments in payments.chunks(PAYMENTS_PER_QUERY) {
+            let given = [
+                SqlParameter::Texts(payments.iter().map(ToString::to_string).collect()),
+                SqlParameter::Text(provider.to_string()),
+            ];
+            let (rows, _) = self
+                .run_interactive_query::<ReportedCharge>(NamedQuery::ReportedCharges, &given)
+                .await?;
+            // With a part of a payment's lines, a double charge would look like a single one.
+            if rows.len() >= MAX_ROWS {
+                let why = format!("more than {MAX_ROWS} lines of reports name these payments");
+                return Err(StoreError::CannotAnswer { why });
+            }
+            charges.extend(rows);
+        }
+        Ok(charges)
+    }
+}
