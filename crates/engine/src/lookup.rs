@@ -10,6 +10,7 @@ pub mod calibration;
 pub(crate) mod missed_event;
 pub(crate) mod other_purchases;
 pub(crate) mod paid_siblings;
+mod repeats;
 pub(crate) mod request_keys;
 pub mod rowless;
 pub mod sent_keys;
@@ -241,6 +242,9 @@ async fn look_up_at_provider(
             detail: &record.detail,
             evidence,
         });
+    }
+    if freshness != EvidenceFreshness::Rehearsed {
+        Box::pin(repeats::note_repeats(store, account, &mut lookups)).await;
     }
     Box::pin(add_events(store, provider, lookups, freshness)).await;
     results

@@ -29,7 +29,7 @@ pub use attribution::LinkedRowIds;
 pub use calibration::LookUpCalibrationResult;
 pub use details::{
     ChargeDetails, ChargeExtras, ChargeMatchBasis, DisputeState, Refund, RefundState,
-    RefundVisibility, RowStoringChargeId,
+    RefundVisibility, RepeatedPurchase, RowStoringChargeId,
 };
 pub use events::{
     ChargeEvents, Delivery, EndpointState, EventSearch, ResendRoute, STRIPE_KEEPS_EVENTS_FOR,

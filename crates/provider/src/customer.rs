@@ -1,4 +1,4 @@
-//! Finds the customers who have an e-mail address, and lists the charges of one customer, for a ticket.
+//! Finds the customers who have an e-mail address, and lists the charges of one customer.
 
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderAccount;
@@ -55,6 +55,10 @@ impl HttpProvider {
         Ok(own
             .filter_map(|customer| Some(customer.member_text("id")?.to_owned()))
             .collect())
+    }
+
+    pub fn can_list_charges_of_customer(&self) -> bool {
+        (self.declared.look_ups.iter()).any(|list| list.customer_parameter.is_some())
     }
 
     /// Returns a customer's charges of the first of `periods` that is short enough to be read whole. It is `None` if

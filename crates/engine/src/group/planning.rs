@@ -10,21 +10,17 @@ use guard::saved_plan::{KnownFinding, LeftOut, ProposedRecoveryStep, select_bulk
 use guard::uncharged::{Chosen, ProofWait};
 use payments::evidence::{Evidence, Statement};
 use payments::ids::{ProviderName, RecordId};
-use payments::resume::{NamedStep, ResumeKind, UnchargedStep};
+use payments::resume::{NamedStep, UnchargedStep};
 use payments::time::Seconds;
 
 use crate::act::executor::LookupStorage;
 use crate::act::session::{OperatorSession, RecordLookupResult};
 use crate::clock;
 use crate::lookup::other_purchases;
-use crate::support::payer;
 use reconcile::ReconciliationFinding;
 
 /// The number of payments that are looked up together, and share the provider's lists.
 const LOOK_UP_BATCH_SIZE: usize = 500;
-
-/// The number of customers whose other charges one plan lists. Each takes a request.
-const MAX_PAYERS_READ: usize = 20;
 
 /// A first lookup may come too soon after the last attempt to count, so a proof can take two pauses.
 const MAX_PAUSES: usize = 2;
@@ -65,7 +61,6 @@ pub struct PlanningJob<'a> {
     named: Option<NamedStep>,
     proving: Option<Proving>,
     at_once: usize,
-    payers_read: usize,
     proposals: Vec<ProposedRecoveryStep>,
     /// A sentence for each payment that could not be read or looked up.
     gaps: Vec<String>,
@@ -80,7 +75,6 @@ impl<'a> PlanningJob<'a> {
             named: None,
             proving: None,
             at_once: LOOK_UP_BATCH_SIZE,
-            payers_read: 0,
             proposals: Vec::new(),
             gaps: Vec::new(),
         }
@@ -268,9 +262,7 @@ impl<'a> PlanningJob<'a> {
                     if evidence.is_unanswered() {
                         self.note_unanswered(id, &evidence.provider);
                     }
-                    let mut proposal = self.propose(record, evidence.clone());
-                    Box::pin(self.warn_of_repeat(&mut proposal, &evidence)).await;
-                    proposal
+                    self.propose(record, evidence)
                 }
                 Err(why) => {
                     self.gaps
@@ -285,41 +277,6 @@ impl<'a> PlanningJob<'a> {
             self.proposals.push(proposal);
         }
         Some(results)
-    }
-
-    /// Warns if the provider shows that the customer has bought the same again. Rows that name the payer show that themselves.
-    async fn warn_of_repeat(&mut self, proposal: &mut ProposedRecoveryStep, evidence: &Evidence) {
-        if self.session.store.knows_payers()
-            || self.payers_read == MAX_PAYERS_READ
-            || proposal.step.resume_kind() != Some(ResumeKind::Adopt)
-        {
-            return;
-        }
-        let (Some(id), Some(assumptions)) = (&proposal.charge, &mut proposal.assumptions) else {
-            return;
-        };
-        let charge = evidence
-            .charges()
-            .iter()
-            .find(|charge| charge.is_known_by_id(id) && charge.details.customer.is_some());
-        let account = self
-            .session
-            .providers
-            .iter()
-            .find(|account| *account.name() == evidence.provider);
-        let (Some(charge), Some(account)) = (charge, account) else {
-            return;
-        };
-        self.payers_read += 1;
-        if let Some(again) = payer::find_repeat(account, charge).await {
-            let warning = format!(
-                "The customer of {id} has paid the same amount again with {again}. Ask whether both purchases are wanted."
-            );
-            assumptions.warning = Some(match assumptions.warning.take() {
-                Some(other) => format!("{warning} {other}"),
-                None => warning,
-            });
-        }
     }
 
     /// A second charge is looked up for its events. If a payment of the plan stores it, that one stands for it.

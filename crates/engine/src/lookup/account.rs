@@ -24,6 +24,7 @@ use reconcile::{
 use crate::clock;
 use crate::live::{ReconciliationPersistence, ReconciliationStorage, SharedDatabases};
 use crate::lookup::ask_provider::ChargeReadings;
+use crate::lookup::repeats::RecentPurchases;
 use crate::lookup::request_keys::RecentTies;
 
 /// The settings and connections that an [`ProviderAccountContext`] needs.
@@ -78,6 +79,7 @@ pub struct ProviderAccountContext {
     storage: Option<ReconciliationStorage>,
     shared: Mutex<SharedState>,
     pub(super) key_ties: RecentTies,
+    pub(super) purchases: RecentPurchases,
 }
 
 impl ProviderAccountContext {
@@ -128,6 +130,7 @@ impl ProviderAccountContext {
                 later_batches: 0,
             }),
             key_ties: RecentTies::default(),
+            purchases: RecentPurchases::default(),
             scope,
         })
     }

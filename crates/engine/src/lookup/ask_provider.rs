@@ -43,6 +43,7 @@ mod open_charges;
 mod order_search;
 
 pub(crate) use fresh_list::{ChargeReadings, read_charges_ahead};
+pub(crate) use from_lists::MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
 
 /// Selects whether a provider lookup may rely on saved charge evidence, which any operator can overwrite.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,9 +7,9 @@ use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 use monitor::store_error::StoreError;
-use payments::balance::{LOOK_ALIKE_WITHIN, PAYER_HISTORY, look_alikes};
+use payments::balance::{LOOK_ALIKE_WITHIN, PAYER_HISTORY};
 use payments::evidence::ObservedCharge;
-use payments::ids::{PaymentId, ProviderRef};
+use payments::ids::PaymentId;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use provider::HttpProvider;
 use triage::candidates::MatchedField;
@@ -142,29 +142,4 @@ pub(crate) async fn find_payment_of_customer(
         .await?;
     let mut rows = earlier.into_iter().flat_map(|one| one.details.stored_by);
     Ok(rows.next().map(|row| row.payment))
-}
-
-/// Returns a later charge of the same customer that looks like this one.
-pub(crate) async fn find_repeat(
-    account: &ProviderAccountContext,
-    charge: &ObservedCharge,
-) -> Option<ProviderRef> {
-    let from = charge.made_at()?;
-    let period = [TimeWindow {
-        from,
-        to: LOOK_ALIKE_WITHIN.after(from),
-    }];
-    let connected = account
-        .tracked_charge(&charge.provider_ref)
-        .and_then(|saved| saved.account);
-    let later = account
-        .provider()
-        .list_charges_of_customer(
-            charge.details.customer.as_ref()?,
-            &period,
-            connected.as_ref(),
-        )
-        .await?
-        .ok()?;
-    Some(look_alikes(charge, &later).first()?.provider_ref.clone())
 }

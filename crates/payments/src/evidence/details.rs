@@ -62,6 +62,9 @@ pub struct ChargeDetails {
     /// not recorded the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub event: Option<ChargeEvents>,
+    /// The customer's next purchase of the same amount. It is searched for only where our rows do not name the payer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repeated: Option<RepeatedPurchase>,
     /// Warnings, one sentence each, about information on this charge that the provider cannot supply.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<String>,
@@ -98,6 +101,15 @@ impl ChargeExtras {
     fn is_empty(&self) -> bool {
         *self == Self::default()
     }
+}
+
+/// What the provider shows about a customer who may have bought the same again.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RepeatedPurchase {
+    With(ProviderRef),
+    /// The customer's other charges could not be read.
+    NotKnown,
 }
 
 /// Whether a lookup would show that a charge was refunded.

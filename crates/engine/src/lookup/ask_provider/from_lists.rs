@@ -24,7 +24,7 @@ use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 
 /// Fewer payments than this are always looked up one by one.
-const MIN_PAYMENTS_TO_USE_CHARGE_LISTS: usize = 10;
+pub(crate) const MIN_PAYMENTS_TO_USE_CHARGE_LISTS: usize = 10;
 
 /// The longest period of unlisted charges that a bulk lookup will list. For a longer period, asking the provider about
 /// each payment is faster.

@@ -6,7 +6,7 @@ use crate::action::{ApprovalRule, GuardedChange};
 use crate::record_history::RecordWithHistory;
 use payments::balance::ChargeOwner;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::{Evidence, LookUpCalibrationResult, ObservedCharge};
+use payments::evidence::{Evidence, LookUpCalibrationResult, ObservedCharge, RepeatedPurchase};
 use payments::money::Money;
 use payments::policy::Policy;
 use payments::record::OrderStatusCategory;
@@ -204,11 +204,28 @@ fn repeated_order(change: &GuardedChange, record: &RecordWithHistory) -> Option<
     if !matches!(change, GuardedChange::Adopt { .. }) {
         return None;
     }
-    let later = record.repeated_by()?;
+    let Some(later) = record.repeated_by() else {
+        return adopted_charges(change, record).find_map(repeat_at_provider);
+    };
     Some(format!(
         "The same customer began payment {later} of the same amount soon afterwards, and may have \
          bought the same thing again. The approver has to check that both orders are wanted."
     ))
+}
+
+fn repeat_at_provider(charge: &ObservedCharge) -> Option<String> {
+    let id = &charge.provider_ref;
+    Some(match charge.details.repeated.as_ref()? {
+        RepeatedPurchase::With(again) => format!(
+            "The customer of {id} has paid the same amount again with {again}. The approver has to check that both \
+             purchases are wanted."
+        ),
+        RepeatedPurchase::NotKnown => {
+            "The customer's other charges could not be read, so the approver has to check \
+                                       that the same was not bought again."
+                .to_owned()
+        }
+    })
 }
 
 /// Returns the charges of the newest lookup with which the change marks the payment as paid.
