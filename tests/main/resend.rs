@@ -450,7 +450,7 @@ async fn an_order_that_staff_have_served_needs_an_approver() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_plan_warns_of_a_repeat_that_only_the_provider_shows() {
+async fn a_repeat_that_only_the_provider_shows_needs_an_approver() {
     let shop = WebhookShop::open(IDEMPOTENT).await;
     for (name, age) in [("a", 2 * HOUR), ("b", HOUR)] {
         shop.sell(name, age, Row::Pending).await;
@@ -459,6 +459,47 @@ async fn a_plan_warns_of_a_repeat_that_only_the_provider_shows() {
     }
     shop.deliver("b").await;
     assert_step(&shop, "a", "adopt", "the same amount again with pi_b");
+    assert_eq!(shop.apply_with_approver(&shop.plan()).code, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_group_waits_for_an_approver_only_where_the_provider_shows_a_repeat() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell_many("a", 30).await;
+    for number in 0..30 {
+        let customer = json!({"customer": format!("cus_{number}")});
+        shop.stripe.change_both(&format!("a{number}"), &customer);
+    }
+    // Only the first of these is a repeat: the second was refunded, and the third came before.
+    for (name, customer, age) in [
+        ("b", "cus_27", HOUR),
+        ("c", "cus_28", HOUR),
+        ("d", "cus_29", 3 * HOUR),
+    ] {
+        shop.sell(name, age, Row::Pending).await;
+        shop.stripe
+            .change_both(name, &json!({"customer": customer}));
+        shop.deliver(name).await;
+    }
+    shop.stripe.refund("c", 2_500);
+    let plan = shop.plan();
+    let ran = shop.apply(&plan);
+    let sent = shop.sent();
+    assert_eq!(sent.len(), 29, "{ran:?}");
+    assert!(!sent.contains(&"evt_a27".to_owned()), "{sent:?}");
+    shop.approve(&plan);
+    assert_eq!((shop.apply(&plan).code, shop.sent().len()), (0, 30));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_search_by_address_is_not_known_if_a_charge_without_a_row_cannot_be_read() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell("a", HOUR, Row::Missing).await;
+    assert_eq!(shop.place.run(&["check"]).code, 2);
+    shop.stripe.set_fault(Some(Fault::Forbidden("/pi_a")));
+    let ran = shop.place.run(&["triage", "a@example.com", "--lookup"]);
+    assert_eq!(ran.code, 3, "{ran:?}");
+    assert!(ran.complained.contains("NOT KNOWN"), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -239,8 +239,10 @@ impl<'a> Search<'a> {
     }
 
     /// Puts these matches before the others.
-    pub(super) fn prepend(&mut self, matches: Vec<PaymentSearchMatch>) {
+    pub(super) fn prepend(&mut self, mut first: SearchResult) {
+        let matches = std::mem::take(&mut first.matches);
         let others = std::mem::replace(&mut self.result.matches, matches);
+        self.result.add(first);
         self.add(others.into());
     }
 

@@ -10,8 +10,8 @@ use engine::lookup::rowless;
 use engine::service_store::ServiceStore;
 use engine::support::find_charge::{FoundCharge, find_charge};
 use payments::ids::ProviderRef;
-use triage::candidates::PaymentSearchMatch;
 use triage::case::{Charge, ProviderLookupResult, ProviderLookupSummary, SupportCase};
+use triage::search_result::SearchResult;
 use triage::search_term::{SearchTermQueue, extract_provider_ids};
 
 /// Returns the first charge in the text that a provider knows, or else the charge without a row that the text names.
@@ -31,7 +31,13 @@ pub(super) async fn find_charge_named_in_text(
         let mut reconciler = Reconciler::new(Arc::clone(account), ReconciliationRunMode::Once);
         Box::pin(reconciler.reconcile_if_due_and_summarise(clock::now().0)).await;
     }
-    let rowless = find_rowless_charges(store, providers, what).await?;
+    let found = find_rowless_charges(store, providers, what).await?;
+    if let (true, Some(gap)) = (found.matches.is_empty(), found.remarks().first()) {
+        return Err(TriageSearchError::NotKnown(format!(
+            "it is not certain whether anything matches {what:?}. {gap}"
+        )));
+    }
+    let rowless = found.matches;
     if rowless.len() > 1 {
         return Err(Search::with_matches(
             Question {
@@ -54,7 +60,7 @@ pub(super) async fn find_rowless_charges(
     store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     what: &str,
-) -> Result<Vec<PaymentSearchMatch>, TriageSearchError> {
+) -> Result<SearchResult, TriageSearchError> {
     let mut queue = SearchTermQueue::from_text(what, clock::now().0);
     let terms: Vec<_> = std::iter::from_fn(|| queue.next(0)).collect();
     Ok(Box::pin(rowless::search(store, providers, &terms)).await?)

@@ -12,6 +12,7 @@ use monitor::store_error::StoreError;
 use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, ProviderRef, RecordId};
 use reconcile::ReconciliationFinding;
+use triage::search_result::{SearchRemark, SearchResult};
 use triage::search_term::SearchTerm;
 
 use crate::lookup::account::ProviderAccountContext;
@@ -101,7 +102,7 @@ pub async fn load_operations(
         // The calibration learns which fields of a charge name our orders.
         account.reuse_saved_calibration();
         calibrate_provider(store, account.provider()).await;
-        let mut charges = read_charges(account, &unread).await;
+        let mut charges = read_charges(account, &unread).await.charges;
         let links = account.provider().charge_fields_holding_our_ids();
         if store
             .attribute_charges_to_rows(&mut charges, &links)
@@ -119,27 +120,32 @@ fn is_unread(store: &ServiceStore, charge: &ProviderRef) -> bool {
     store.rowless_charge(&RecordId::of_charge(charge)).is_none()
 }
 
-/// Reads charges by their ids. A charge is left out both if the provider does not know it and if the request fails.
-async fn read_charges(
-    account: &ProviderAccountContext,
-    ids: &[ProviderRef],
-) -> Vec<ObservedCharge> {
-    let mut charges = Vec::new();
+#[derive(Default)]
+struct ReadCharges {
+    charges: Vec<ObservedCharge>,
+    /// Why a request failed. A charge that the provider does not know is no failure.
+    failure: Option<String>,
+}
+
+async fn read_charges(account: &ProviderAccountContext, ids: &[ProviderRef]) -> ReadCharges {
+    let mut read = ReadCharges::default();
     for some in ids.chunks(CONCURRENT_READS) {
         let mut reads = Vec::new();
         for id in some {
             reads.push(async move {
                 let connected = account.tracked_charge(id).and_then(|saved| saved.account);
-                let inspected = account
-                    .provider()
-                    .inspect_charge(id, connected.as_ref())
-                    .await;
-                Some(inspected.ok()??.charge)
+                let provider = account.provider();
+                provider.inspect_charge(id, connected.as_ref()).await
             });
         }
-        charges.extend(join_all(reads).await.into_iter().flatten());
+        for reading in join_all(reads).await {
+            match reading {
+                Ok(found) => read.charges.extend(found.map(|found| found.charge)),
+                Err(why) => read.failure = Some(why),
+            }
+        }
     }
-    charges
+    read
 }
 
 /// Adds to each finding what our database knows about its order.
@@ -167,17 +173,38 @@ pub async fn with_orders(
     Ok(charges)
 }
 
-/// Asks the providers for the payers that the orders do not name.
-pub async fn add_payers(providers: &[Arc<ProviderAccountContext>], charges: &mut [RowlessCharge]) {
+/// Asks the providers for the payers that the orders do not name. Returns a remark for each provider at which some
+/// stay unread.
+pub async fn add_payers(
+    providers: &[Arc<ProviderAccountContext>],
+    charges: &mut [RowlessCharge],
+) -> Vec<SearchRemark> {
+    let mut remarks = Vec::new();
     for account in providers {
         let unnamed = charges
             .iter()
             .filter(|charge| charge.email.is_none() && charge.finding.provider == *account.name());
-        let ids: Vec<ProviderRef> = unnamed
-            .take(MAX_PAYERS_READ)
+        let mut ids: Vec<ProviderRef> = unnamed
             .map(|charge| charge.finding.charge.clone())
             .collect();
-        for read in read_charges(account, &ids).await {
+        let beyond_limit = ids.len().saturating_sub(MAX_PAYERS_READ);
+        ids.truncate(MAX_PAYERS_READ);
+        let ReadCharges {
+            charges: read,
+            failure,
+        } = read_charges(account, &ids).await;
+        let gap = match failure {
+            Some(why) => Some(format!("a charge without a row could not be read ({why})")),
+            None if beyond_limit > 0 => Some(format!(
+                "only the newest {MAX_PAYERS_READ} charges without a row were read"
+            )),
+            None => None,
+        };
+        remarks.extend(gap.map(|why| SearchRemark::CustomersNotRead {
+            provider: account.name().clone(),
+            why,
+        }));
+        for read in read {
             if let Some(charge) = charges
                 .iter_mut()
                 .find(|charge| read.is_known_by_id(&charge.finding.charge))
@@ -187,6 +214,7 @@ pub async fn add_payers(providers: &[Arc<ProviderAccountContext>], charges: &mut
             }
         }
     }
+    remarks
 }
 
 /// Finds the charges without a row that one of these terms names, by their order or their payer's e-mail address.
@@ -194,7 +222,8 @@ pub async fn search(
     store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     terms: &[SearchTerm],
-) -> Result<Vec<PaymentSearchMatch>, StoreError> {
+) -> Result<SearchResult, StoreError> {
+    let mut result = SearchResult::default();
     let mut texts = Vec::new();
     for term in terms {
         match term {
@@ -211,7 +240,7 @@ pub async fn search(
         }
     }
     if texts.is_empty() {
-        return Ok(Vec::new());
+        return Ok(result);
     }
     let mut findings = Vec::new();
     for account in providers {
@@ -222,12 +251,15 @@ pub async fn search(
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.at));
     let mut charges = with_orders(store, findings).await?;
     if texts.iter().any(|text| text.contains('@')) {
-        add_payers(providers, &mut charges).await;
+        for remark in add_payers(providers, &mut charges).await {
+            result.add_remark(remark);
+        }
     }
     let mut purchases = BTreeSet::new();
     charges.retain(|charge| {
         texts.iter().any(|text| charge.is_named_by(text))
             && purchases.insert(charge.finding.purchase())
     });
-    Ok(charges.into_iter().map(RowlessCharge::into_match).collect())
+    result.matches = charges.into_iter().map(RowlessCharge::into_match).collect();
+    Ok(result)
 }

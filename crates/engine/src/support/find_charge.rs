@@ -175,7 +175,7 @@ pub async fn search_database_then_providers(
     // An address may find a returning customer's earlier payments, while the ticket is about a charge without a row.
     if (result.matches.iter()).all(|found| found.matched != SearchMatchKind::Id) {
         let terms = std::slice::from_ref(term);
-        (result.matches).extend(Box::pin(rowless::search(store, providers, terms)).await?);
+        result.add(Box::pin(rowless::search(store, providers, terms)).await?);
     }
     let (true, Some(id)) = (result.matches.is_empty(), term.provider_id()) else {
         return Ok(result);
