@@ -98,7 +98,7 @@ BEGIN
   settled := unstuck.settled_at(o, t, sent);
   outcome := 'refused';
   IF sent IS NULL THEN
-    why := 'It is not known how late the service may still send this charge, because the limit last_send_after_s is not set. Escalate it.';
+    why := 'It is not known how late the service may still send this charge. Set last_send_after in [policy], and run unstuck install --apply.';
   ELSIF t.stored_ref IS NOT NULL THEN
     why := pg_catalog.format('The record stores charge %s, so a lookup that finds nothing does not prove that nothing was charged. Escalate it.', t.stored_ref);
   ELSIF NOT unstuck.shows_no_charge(t, e, o ->> 'action') OR NOT e.definitive THEN

@@ -3,8 +3,6 @@
 use monitor::store_error::StoreError;
 use payments::evidence::LookUpCalibrationResult;
 use payments::ids::RecordId;
-use payments::query::ProviderLookUpQuery;
-use payments::record::RecordDetail;
 use rehearsal::crash::{CrashModel, KeptOrLostInCrash};
 use rehearsal::history::SampledPaymentOperation;
 use rehearsal::look_up::{RehearsedLookUpResult, judge_rehearsed_look_up};
@@ -102,7 +100,7 @@ fn judge(
         Err(why) => return RehearsedLookUpResult::look_up_failed(why.to_string()).into(),
     };
     let crashed = &own.record.detail;
-    if evidence.charges().is_empty() && lacks_id_for_provider(session, crashed) {
+    if evidence.had_nothing_to_ask() {
         return RehearsedLookUpResult::cannot_be_asked().into();
     }
     let result = judge_rehearsed_look_up(operation, crashed, evidence, &session.context);
@@ -115,13 +113,4 @@ fn judge(
         }
         Some(_) | None => result.into(),
     }
-}
-
-fn lacks_id_for_provider(session: &OperatorSession, crashed: &RecordDetail) -> bool {
-    let query =
-        ProviderLookUpQuery::for_idempotency_record(crashed, session.context.operator.clone());
-    session.providers.iter().any(|account| {
-        Some(account.name()) == crashed.record.provider.as_ref()
-            && !account.provider().can_be_asked_about(&query)
-    })
 }

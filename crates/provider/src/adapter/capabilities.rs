@@ -1,7 +1,6 @@
 //! Tells live reconciliation what an adapter can show.
 
 use payments::ids::ProviderRef;
-use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
 use reconcile::{
     ChargeListDetailLevel, ChargeListProperties, ChargeListTimeField, ListingCapabilities,
@@ -70,19 +69,6 @@ impl HttpProvider {
     /// Whether a charge can be read by the provider's own id.
     pub fn can_fetch_charge_by_id(&self) -> bool {
         self.declared.has_lookup_by_id()
-    }
-
-    /// Whether the payment has the ids that at least one lookup needs.
-    pub fn can_be_asked_about(&self, query: &ProviderLookUpQuery) -> bool {
-        let adapter = self.adapter_with_detected_id_fields();
-        adapter.look_ups.iter().any(|lookup| {
-            let mut ids = lookup.path.id_placeholders();
-            adapter.should_send(lookup, query.provider_ref.as_ref())
-                && ids.all(|id| {
-                    id.id_value_of_payment(query, adapter.key_encoding)
-                        .is_some()
-                })
-        })
     }
 
     /// Whether the provider's charge list for a period includes the kind of object that this id names. It has no
