@@ -57,7 +57,10 @@ impl Console {
                 records: self.model.data.unresolved_records().len(),
                 until: payments::time::Seconds(300).after(self.now.0),
             }],
-            BulkPaymentTask::Apply(_) | BulkPaymentTask::LookUp(_) | BulkPaymentTask::Stop => {
+            BulkPaymentTask::Apply(_)
+            | BulkPaymentTask::LookUp(_)
+            | BulkPaymentTask::PlanStated(_)
+            | BulkPaymentTask::Stop => {
                 vec![]
             }
         };
