@@ -3,18 +3,21 @@
 -- It is failed_call if the provider has no money for it, but nobody has abandoned it. Such a payment has an unknown outcome.
 -- $3 jsonb is the result of live reconciliation (`HarmlessOpenPaymentCriteria`), or JSON null. A payment with
 -- unknown outcome is set aside only by an acknowledgement, and one whose record still blocks its client never is.
+-- Without a comparison, only a hold is set aside, and only where an interrupted capture would have left an open record.
   CASE
+-- if idempotency_keys.in_progress, payments.record
+    WHEN (SELECT $3::jsonb -> 'methods') IS NULL AND NOT p.is_unknown AND p.provider_ref IS NULL AND
+    {says_hold}
+    THEN CASE WHEN NOT
+    {has_open_record}
+    THEN 'processing' END
+-- end
     WHEN (SELECT $3::jsonb -> 'methods') IS NULL OR (p.is_unknown AND NOT (SELECT $3::jsonb -> 'acknowledged') ? p.id) THEN NULL
     WHEN (SELECT $3::jsonb -> 'except') ? p.id THEN NULL
 -- if idempotency_keys.in_progress or idempotency_keys.unknown, payments.record
-    WHEN EXISTS (
-  -- if distributed
-      SELECT 1 FROM (SELECT u.* FROM idempotency_keys u WHERE u.is_open OFFSET 0) k
-  -- else
-      SELECT 1 FROM idempotency_keys k
-  -- end
-      WHERE p.has_record AND {idempotency_keys k of p.scope, p.key} AND k.is_open
-    ) THEN NULL
+    WHEN
+    {has_open_record}
+    THEN NULL
 -- end
     WHEN (SELECT $3::jsonb -> 'acknowledged') ? p.id THEN 'acknowledged'
     WHEN (SELECT $3::jsonb -> 'processing') ? p.id THEN 'processing'

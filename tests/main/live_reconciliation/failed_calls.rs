@@ -6,6 +6,10 @@ use super::check::{check, run};
 use super::{HOUR, MAPPING, Shop};
 use crate::support::command::Place;
 
+const REQUESTS: &str = "CREATE TABLE requests (key text PRIMARY KEY, state text, error text,
+        made timestamptz DEFAULT now() - interval '3 h');
+    GRANT SELECT ON requests TO PUBLIC";
+
 const RECORDS: &str = r#"
 [schemas.shop.tables.idempotency_keys]
 from = "public.requests"
@@ -156,14 +160,35 @@ async fn the_cause_groups_errors_without_their_ids_and_names_no_customer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn without_a_provider_a_hold_is_quiet_until_its_capture_is_interrupted() {
+    let mut shop = Shop::with_errors().await;
+    shop.row(10, "", "authorized", 3 * HOUR).await;
+    shop.set(10, "key = 'k1'").await;
+    shop.ground.run(REQUESTS).await;
+    shop.ground
+        .run("INSERT INTO requests VALUES ('k1', 'done')")
+        .await;
+    let mapping = MAPPING.replace(r#"open = ["open"]"#, r#"open = ["open", "authorized"]"#);
+    let configuration = format!(
+        "[environments.shop]\nkind = 'staging'\n{mapping}record = {{ key = 'key' }}\n{RECORDS}"
+    );
+    let place = shop.machine("").file("unstuck.toml", &configuration);
+    check(&place, 0);
+
+    shop.ground
+        .run("UPDATE requests SET state = 'running'")
+        .await;
+    assert_eq!(check(&place, 2)["at_risk"]["money"][0]["minor"], 500);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_error_of_a_record_counts_for_its_payment() {
     let mut shop = Shop::with_errors().await;
     shop.row(10, "", "open", 3 * HOUR).await;
     shop.set(10, "key = 'k1'").await;
-    let records = "CREATE TABLE requests (key text PRIMARY KEY, state text, error text, made timestamptz DEFAULT now() - interval '3 h');
-        GRANT SELECT ON requests TO PUBLIC;
-        INSERT INTO requests VALUES ('k1', 'failed', 'connection reset')";
-    shop.ground.run(records).await;
+    shop.ground.run(REQUESTS).await;
+    let failed = "INSERT INTO requests VALUES ('k1', 'failed', 'connection reset')";
+    shop.ground.run(failed).await;
     let place = shop.machine_with_errors(&format!("record = {{ key = 'key' }}\n{RECORDS}"));
     let warned = check(&place, 1).to_string();
     assert!(warned.contains("connection reset"), "{warned}");
