@@ -85,7 +85,7 @@ fn keys_that_belong_to_others_are_never_bound() {
 fn no_letter_outside_the_menu_prepares_an_action() {
     for binding in KEYMAP {
         let prepares = match binding.command {
-            Command::Ask(_) => true,
+            Command::Ask(_) | Command::StateCharge | Command::StateNoCharge => true,
             Command::Go
             | Command::Ticket(_)
             | Command::Row(_)

@@ -6,6 +6,7 @@ use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::query::ProviderLookUpQuery;
 
 use super::{Completeness, LookupRequestLog, LookupRunner, no_response};
+use crate::adapter::template::LookupIdKind;
 use crate::adapter::{ListedChargeDetail, LookupConsistency, LookupDefinition};
 use crate::response::read::ParsedCharge;
 
@@ -64,7 +65,11 @@ impl LookupRunner<'_> {
         if is_unattributed {
             charge.note_mention_of_order(query);
         }
-        charge.whole.map(Some).map_err(no_response)
+        let mut charge = charge.whole.map_err(no_response)?;
+        if charge.details.lacks_amount {
+            add_asked_id(&mut charge, lookup, query);
+        }
+        Ok(Some(charge))
     }
 
     /// Adds the ids of a charge's wrappers, such as its Checkout Session. Without them it stays unattributed.
@@ -99,6 +104,23 @@ impl LookupRunner<'_> {
             }
         }
         charge
+    }
+}
+
+/// A bare status does not repeat the id that it answers. The request is its only tie, which is why it needs an approver.
+fn add_asked_id(
+    charge: &mut ObservedCharge,
+    lookup: &LookupDefinition,
+    query: &ProviderLookUpQuery,
+) {
+    match lookup.matched {
+        Some(LookupIdKind::Payment) if charge.reference.is_none() => {
+            charge.reference.clone_from(&query.payment);
+        }
+        Some(LookupIdKind::ProviderKey) if charge.provider_key.is_none() => {
+            charge.provider_key.clone_from(&query.provider_key);
+        }
+        Some(_) | None => {}
     }
 }
 

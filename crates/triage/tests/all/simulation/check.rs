@@ -230,7 +230,7 @@ impl Judged {
                         | DoubleChargeVerdict::TwoOrders
                 )
             }
-            NextStep::LookUp | NextStep::Wait | NextStep::Escalate => true,
+            NextStep::LookUp | NextStep::Wait | NextStep::State | NextStep::Escalate => true,
         };
         (!harmless).then(|| {
             format!(
