@@ -23,7 +23,7 @@ sending AS (
   WHERE {has payments.provider_key} AND p.provider_key = ANY ($1::text[])
     AND p.created_at_raw BETWEEN {$2 as payments.created_at} AND {$3 as payments.created_at}
 )
-SELECT s.provider_key, count(DISTINCT (s.scope, s.key, s.payment_id, s.tenant)) AS senders, min(s.payment_id) AS payment_id,
+SELECT s.provider_key, count(DISTINCT ROW(s.scope, s.key, s.payment_id, s.tenant)) AS senders, min(s.payment_id) AS payment_id,
   min(s.began_at) AS began_at, coalesce(max(s.active_until) FILTER (WHERE isfinite(s.active_until)), min(s.began_at)) AS active_until
 FROM sending s
 GROUP BY s.provider_key

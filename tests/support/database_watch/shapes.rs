@@ -182,6 +182,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "jsonb_object_agg",
     "jsonb_populate_record",
     "jsonb_populate_recordset",
+    "jsonb_path_query_first",
     "jsonb_strip_nulls",
     "jsonb_to_recordset",
     "jsonb_typeof",
