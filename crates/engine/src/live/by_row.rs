@@ -144,7 +144,7 @@ impl ReconciliationWorker<'_> {
             let results =
                 Box::pin(self.provider.lookup_many(&sent, AttemptPeriodListing::List)).await;
             for (one, LookUpReply { evidence, .. }) in own.into_iter().zip(results) {
-                round.add_to_request_count(evidence.steps.len());
+                round.add_to_request_count(evidence.request_count());
                 let response = self.convert_payment_look_up_result(&one.row, evidence);
                 responses.push((one, response));
             }
@@ -165,7 +165,7 @@ impl ReconciliationWorker<'_> {
             .iter()
             .any(|one| one.class.has_ever_moved_money());
         match evidence.outcome {
-            LookupOutcome::Unreachable { .. } if evidence.steps.is_empty() => {
+            LookupOutcome::Unreachable { .. } if evidence.request_count() == 0 => {
                 RowLookupResponse::NotAsked
             }
             LookupOutcome::Unreachable { why, .. } => RowLookupResponse::Failed(why),

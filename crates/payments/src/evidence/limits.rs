@@ -29,6 +29,17 @@ impl Evidence {
             && self.note(&LookupSubject::NothingToAsk).is_some()
     }
 
+    /// Counts the steps of the lookup without the notes of this module, which stand for no request.
+    pub fn request_count(&self) -> usize {
+        let is_note = |step: &&LookupTraceEntry| {
+            matches!(
+                step.asked,
+                LookupSubject::NothingToAsk | LookupSubject::NeverComplete
+            )
+        };
+        self.steps.iter().filter(|step| !is_note(step)).count()
+    }
+
     /// Whether the provider was asked and gave no usable response.
     pub fn is_unanswered(&self) -> bool {
         matches!(self.outcome, LookupOutcome::Unreachable { .. }) && !self.had_nothing_to_ask()

@@ -93,6 +93,13 @@ pub fn lasting_limit(
     if period == AttemptPeriodListing::Skip || has_all_charges(responses) {
         return None;
     }
+    // A lookup that has failed is repeated anyway, and the next one shows the limit.
+    let has_failed = |response: &LookupResponse<'_>| {
+        matches!(response.completeness, Completeness::NoResponse { .. })
+    };
+    if responses.iter().any(has_failed) {
+        return None;
+    }
     if responses
         .iter()
         .all(|response| response.completeness.is_inapplicable())
@@ -110,7 +117,6 @@ pub fn lasting_limit(
             continue;
         }
         limit = match response.completeness {
-            Completeness::NoResponse { .. } => return None,
             Completeness::NotAsked(_) | Completeness::Unsupported(_) => continue,
             Completeness::Unpaged => format!("the adapter's lookup \"{name}\" has no `paging`"),
             Completeness::Complete if response.lookup.may_falsely_report_not_found() => {
@@ -119,9 +125,10 @@ pub fn lasting_limit(
                 )
             }
             // Another period or another kind of object is missing, which the next lookup may have.
-            Completeness::Complete | Completeness::TooLong(_) | Completeness::FilterIgnored => {
-                return None;
-            }
+            Completeness::Complete
+            | Completeness::TooLong(_)
+            | Completeness::FilterIgnored
+            | Completeness::NoResponse { .. } => return None,
         };
     }
     Some(LookupTraceEntry::never_complete(limit))

@@ -141,7 +141,7 @@ impl BatchLookup<'_> {
     async fn forget_periods_with_changed_rows(&mut self, all: &[&PartialLookup<'_>]) {
         let unsearched = all
             .iter()
-            .filter(|found| found.search.is_none() && !found.evidence.steps.is_empty());
+            .filter(|found| found.search.is_none() && found.evidence.request_count() > 0);
         let Some(began_at) = unsearched.map(|found| found.subject.life.began_at).min() else {
             return;
         };
