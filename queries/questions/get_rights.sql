@@ -78,6 +78,7 @@ found AS (
   WHERE f.prosecdef
 )
 SELECT f.right, f.on_what
-FROM found f
+-- A role explains all the privileges that come with it, so a long list must not push it out.
+FROM (SELECT u.right, u.on_what FROM found u ORDER BY NOT starts_with(u.on_what, 'role '), u.right, u.on_what LIMIT 200) f
 ORDER BY f.right, f.on_what
 LIMIT 200
