@@ -3,7 +3,7 @@
 use super::ask::{self, PromptInputReader};
 use super::environment_config_section;
 use super::responses::{self, Answer};
-use super::resume::{Outcome, SET_UP_NOW, resend};
+use super::resume::{LastSendAfter, Outcome, SET_UP_NOW, resend};
 use super::setup::InitCommandContext;
 use crate::cli::out::{Failure, Out};
 use crate::cli::{connect, rehearse};
@@ -86,7 +86,7 @@ impl InitCommandContext<'_> {
             report,
             off: None,
             not_added: Vec::new(),
-            lacks_last_send_after: false,
+            last_send_after: LastSendAfter::NotAsked,
             approval_limit: None,
         }))
     }

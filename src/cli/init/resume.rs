@@ -26,6 +26,16 @@ use crate::cli::rehearse;
 pub use additions::Addition;
 pub use off::Off;
 
+/// What this run has learned about how long after its creation a payment can be charged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LastSendAfter {
+    /// A lease or the configuration says it, or resuming is off.
+    NotAsked,
+    /// A person has said it just now, so the database does not have it yet.
+    Answered,
+    Missing,
+}
+
 pub const SET_UP_NOW: &str =
     "Set up resuming now? The dashboard works without it, and nothing is written to your database.";
 
@@ -45,8 +55,7 @@ pub struct Outcome {
     pub off: Option<Off>,
     /// What could be added to the `[finish]` of the file, and was not asked for.
     pub not_added: Vec<Addition>,
-    /// Whether neither a lease nor `last_send_after` says until when a payment can be charged.
-    pub lacks_last_send_after: bool,
+    pub last_send_after: LastSendAfter,
     pub approval_limit: Option<Money>,
 }
 
@@ -154,7 +163,7 @@ impl Outcome {
             report: None,
             off,
             not_added: Vec::new(),
-            lacks_last_send_after: false,
+            last_send_after: LastSendAfter::NotAsked,
             approval_limit: None,
         }
     }
@@ -207,9 +216,10 @@ fn settle_last_send_after(
     let Some(period) =
         answers.and_then(|answers| ask::recovery::ask_for_last_send_after(answers, out))
     else {
-        outcome.lacks_last_send_after = true;
+        outcome.last_send_after = LastSendAfter::Missing;
         return Ok(());
     };
+    outcome.last_send_after = LastSendAfter::Answered;
     outcome.config = write::set_last_send_after(&outcome.config, &period)
         .map_err(|why| setup.config_left_unchanged_failure(&why))?;
     Ok(())

@@ -14,7 +14,7 @@ use reconcile::rule::{RuleReport, RuleState};
 use rehearsal::history::RehearsedRecoveryStep;
 use rehearsal::report::{RehearsalReport, Score};
 
-use super::resume::{Addition, Off, Outcome};
+use super::resume::{Addition, LastSendAfter, Off, Outcome};
 use super::setup::InitCommandContext;
 use super::show::format_mapped_field_source;
 use super::{install, responses};
@@ -133,11 +133,18 @@ async fn next_command(
         }
         None => {
             let limit = outcome.approval_limit.as_ref();
-            install = install::add_commands(page, store, settings, limit).await?;
-            (
-                install.as_str(),
-                "init --verbose shows the owner's other commands",
-            )
+            install = install::add_commands(page, store, settings, limit).await;
+            match &install {
+                Some(install) => (
+                    install.as_str(),
+                    "init --verbose shows the owner's other commands",
+                ),
+                None if outcome.last_send_after == LastSendAfter::Answered => (
+                    "unstuck install --apply",
+                    "to store last_send_after in the database",
+                ),
+                None => return None,
+            }
         }
     };
     Some(Text::command(command) + Text::faint(format!(" ({when})")))
@@ -316,7 +323,7 @@ fn add_limits(page: &mut Document, mapping: &Mapping, outcome: &Outcome) {
         } else if !can_fail {
             add("mark as failed, because no failed payment has passed the rehearsal");
         }
-        if can_fail && outcome.lacks_last_send_after {
+        if can_fail && outcome.last_send_after == LastSendAfter::Missing {
             add("ending a payment without a charge, which needs [policy] last_send_after");
         }
         if outcome.not_added.contains(&Addition::Corrections) {

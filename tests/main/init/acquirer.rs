@@ -280,7 +280,11 @@ async fn last_send_after_is_asked_once_and_stored_where_the_database_has_none() 
     install();
     assert_eq!(stored().await, None);
 
-    init_with_answers(&service.place, &["", "soon", "100d", "45m"]);
+    let answered = init_with_answers(&service.place, &["", "soon", "100d", "45m"]);
+    assert!(
+        answered.output.contains("unstuck install --apply"),
+        "{answered:?}"
+    );
     assert_has_lines(&configuration(&service.place), r#"last_send_after = "45m""#);
     let ran = init_with_answers(&service.place, &["", "1m"]);
     assert!(
