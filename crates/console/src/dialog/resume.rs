@@ -177,6 +177,10 @@ impl ResumeDialog {
         }
     }
 
+    pub(crate) fn is_stated(&self) -> bool {
+        matches!(self.selection, Selection::Stated(_))
+    }
+
     fn only_step(&self) -> Option<&SavedPlanStep> {
         self.draft.as_ref()?.plan.only_step()
     }

@@ -139,7 +139,7 @@ impl StatementDialog {
             Line::plain("Find each payment in the provider's portal, and type its charge's id."),
             Line::plain("Type ")
                 .append_styled(StyleRole::Key, Statement::NO_CHARGE)
-                .append_plain(" only if the provider confirms that it made no charge."),
+                .append_plain(" only if the provider confirms that it took no money."),
             Line::new(
                 StyleRole::Dim,
                 "Leave the others empty. Each statement is checked, and needs an approver.",

@@ -346,7 +346,8 @@ impl Model {
             .take_if(|shown| shown.is_about(NoticeTopic::Cancelled));
         let mut steps = DialogWizardState::new(self.last_run.increment(), request);
         steps.form.suggest(FieldName::Ticket, &self.last_ticket);
-        if matches!(subject, PlanSubject::Resume(_)) {
+        // The reason for a statement says where it comes from, which the last plan's reason does not.
+        if matches!(&subject, PlanSubject::Resume(dialog) if !dialog.is_stated()) {
             steps.form.suggest(FieldName::Reason, &self.last_reason);
         }
         let mut dialog = PlanDialog { steps, subject };

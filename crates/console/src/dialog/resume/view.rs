@@ -134,7 +134,7 @@ impl ResumeDialog {
                 StyleRole::Caution,
                 " ! None of these records allows this step now.",
             )),
-            [] if matches!(self.selection, Selection::Stated(_)) => lines.push(Line::new(
+            [] if self.is_stated() => lines.push(Line::new(
                 StyleRole::Caution,
                 " ! None of these statements can be used now.",
             )),
@@ -307,8 +307,10 @@ impl ResumeDialog {
             .awaiting
             .iter()
             .flat_map(super::ApprovalTracker::unused_granted_approvals);
+        // The approval that ends first says how long there is time to start.
         let mut lines: Vec<Line> = approvals
-            .take(1)
+            .min_by_key(|approval| approval.act_until)
+            .into_iter()
             .map(|one| {
                 Line::new(StyleRole::Good, "ok APPROVED. ").append_plain(format!(
                     "{} was {}.",
