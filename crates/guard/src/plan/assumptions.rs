@@ -6,7 +6,7 @@ use crate::action::GuardedChange;
 use crate::plan_line::{PlanLine, retries_by_command};
 use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use payments::application::{Redelivery, ResumeCommand};
-use payments::evidence::ObservedCharge;
+use payments::evidence::{ObservedCharge, RepeatedPurchase};
 use payments::record::OtherPurchases;
 use payments::terms::SecondDelivery;
 use payments::time;
@@ -93,9 +93,24 @@ fn warning(
     if redelivers(promises) {
         warnings.push(Redelivery::WARNING.to_owned());
     }
+    warnings.extend(repeat_warning(change, record));
     warnings.extend(served_order_warning(change, record));
     warnings.extend(webhook_warning(change, record));
     (!warnings.is_empty()).then(|| warnings.join(" "))
+}
+
+fn repeat_warning(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
+    if !matches!(change, GuardedChange::Adopt { .. }) {
+        return None;
+    }
+    let charge = charge_of_change(change, record)?;
+    let RepeatedPurchase::With(again) = charge.details.repeated.as_ref()? else {
+        return None;
+    };
+    Some(format!(
+        "The customer of {} has paid the same amount again with {again}. Ask whether both purchases are wanted.",
+        charge.provider_ref
+    ))
 }
 
 fn unusual_values(

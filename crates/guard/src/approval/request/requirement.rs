@@ -73,14 +73,10 @@ fn reason_of_rule(why: &str, change: &GuardedChange, record: &RecordWithHistory)
 fn risk_of_case(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
     if adopted_charges(change, record).any(|charge| charge.details.lacks_amount) {
         let rule = always("The provider shows only a status and the amount is not confirmed");
-        let repeated = repeated_order(change, record).into_iter();
-        return Some(
-            [rule]
-                .into_iter()
-                .chain(repeated)
-                .collect::<Vec<_>>()
-                .join(" "),
-        );
+        return Some(match repeated_order(change, record) {
+            Some(repeated) => format!("{rule} {repeated}"),
+            None => rule,
+        });
     }
     if let Some(why) = repeated_order(change, record) {
         return Some(why);
@@ -222,7 +218,7 @@ fn repeat_at_provider(charge: &ObservedCharge) -> Option<String> {
         ),
         RepeatedPurchase::NotKnown => {
             "The customer's other charges could not be read, so the approver has to check \
-                                       that the same was not bought again."
+             that the same was not bought again."
                 .to_owned()
         }
     })
