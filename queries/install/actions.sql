@@ -439,6 +439,7 @@ DECLARE
   ref      text;
   approval bigint;
   glass    boolean := false;
+  said     text;
   words    text;
   writing  text;
   moment   timestamptz;
@@ -506,11 +507,14 @@ BEGIN
   IF approval IS NOT NULL THEN
     INSERT INTO unstuck.approval_use (request, at, break_glass, intent_id) VALUES (approval, moment, glass, unstuck.number(o ->> 'intent'));
   END IF;
+  IF stated IS NOT NULL THEN
+    said := pg_catalog.format('stated by %s, not proven: %s', o ->> 'operator',
+      CASE wanted WHEN 'succeeded' THEN 'charge ' || ref || ' belongs to this payment' ELSE 'the provider made no charge' END);
+  END IF;
   words := CASE
-    WHEN stated IS NOT NULL THEN pg_catalog.format('stated by %s, not proven: %s', o ->> 'operator',
-      coalesce('charge ' || ref || ' belongs to this payment', 'the provider made no charge'))
-    WHEN wanted = 'succeeded' THEN 'adopted charge ' || ref || ' on lookup ' || e.id::text
     WHEN wanted = 'failed' THEN o ->> 'failure_reason'
+    WHEN said IS NOT NULL THEN said
+    WHEN wanted = 'succeeded' THEN 'adopted charge ' || ref || ' on lookup ' || e.id::text
     WHEN wanted = 'reversed' THEN 'reversed: charge ' || ref || ' was given back' || coalesce(', payment ' || unstuck.service_paid_by(t) || ' paid the order', '')
     ELSE 'not charged: lookups ' || (o ->> 'proof_id') || ' and ' || e.id::text || ' found no charge'
   END;
@@ -518,7 +522,7 @@ BEGIN
   -- for.
   SELECT f.why, f.payment INTO why, payment FROM unstuck.finish(o, t, p_action, coalesce(t.provider_ref, t.stored_ref, ref), words, approval, moment, writing) f;
   outcome := 'done';
-  why := nullif(pg_catalog.concat_ws('; ', CASE WHEN stated IS NOT NULL THEN words END, 'correction: ' || pg_catalog.replace(unstuck.correction(o), '_', ' '), why), '');
+  why := nullif(pg_catalog.concat_ws('; ', said, 'correction: ' || pg_catalog.replace(unstuck.correction(o), '_', ' '), why), '');
   IF glass THEN
     why := pg_catalog.concat_ws('; ', pg_catalog.format('BREAK GLASS, incident %s: no approver had decided request %s', pg_catalog.btrim(o ->> 'incident'), approval), why);
   END IF;

@@ -440,9 +440,9 @@ BEGIN
     why := 'Only marking a payment as paid or as reversed can be a correction. Make a new plan.';
     RETURN;
   END IF;
-  IF unstuck.statement(o) IS NOT NULL AND p_action NOT IN ('adopt', 'not_charged', 'ask') THEN
+  IF unstuck.statement(o) IS NOT NULL AND p_action NOT IN ('adopt', 'fail', 'not_charged', 'ask') THEN
     outcome := 'refused';
-    why := 'A statement can only mark a payment as paid or as not charged. Make a new plan.';
+    why := 'A statement can only mark a payment as paid, as failed or as not charged. Make a new plan.';
     RETURN;
   END IF;
   CASE p_action

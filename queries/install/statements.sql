@@ -93,7 +93,8 @@ END
 $body$;
 
 -- Why it cannot be stated that an operation has no charge, or NULL. `e` is the lookup as it is stored.
-CREATE OR REPLACE FUNCTION unstuck.stated_absence_obstacle(o jsonb, t unstuck.target, e unstuck.evidence) RETURNS text
+-- The action `fail` ends a payment that has only declines. It checks those itself, so the stored id and the lookups are not judged here.
+CREATE OR REPLACE FUNCTION unstuck.stated_absence_obstacle(o jsonb, t unstuck.target, e unstuck.evidence, p_action text) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
@@ -108,11 +109,11 @@ BEGIN
   SELECT n.id INTO other FROM unstuck.evidence n WHERE n.scope = t.scope AND n.key = t.key AND n.outcome = 'found'
     AND NOT unstuck.shows_no_charge(t, n, 'not_charged') ORDER BY n.id DESC LIMIT 1;
   RETURN CASE
-    WHEN t.stored_ref IS NOT NULL
+    WHEN p_action <> 'fail' AND t.stored_ref IS NOT NULL
       THEN pg_catalog.format('The record stores charge %s, so it cannot be stated that there is none.', t.stored_ref)
-    WHEN other IS NOT NULL
+    WHEN p_action <> 'fail' AND other IS NOT NULL
       THEN pg_catalog.format('Lookup %s found a charge for this record, and a statement does not overrule that.', other)
-    WHEN NOT unstuck.shows_no_charge(t, unstuck.as_stated(e), 'not_charged')
+    WHEN p_action <> 'fail' AND NOT unstuck.shows_no_charge(t, unstuck.as_stated(e), 'not_charged')
       THEN pg_catalog.format('Lookup %s failed, so the provider may have a charge. Look the payment up again.', e.id)
     WHEN unstuck.any_disputed(t.scope, t.key) IS NOT NULL
       THEN pg_catalog.format('Lookup %s is disputed. Escalate it.', unstuck.any_disputed(t.scope, t.key))
@@ -146,12 +147,12 @@ BEGIN
   s := unstuck.checked_statement(e);
   IF s -> 'statement' IS DISTINCT FROM named OR s ?| ARRAY['failure', 'objection'] THEN
     why := pg_catalog.format('Lookup %s does not support the statement. Make a new plan.', e.id);
-  ELSIF p_action = 'not_charged' AND named = '"no_charge"' THEN
-    why := unstuck.stated_absence_obstacle(o, t, e);
+  ELSIF p_action IN ('not_charged', 'fail') AND named = '"no_charge"' THEN
+    why := unstuck.stated_absence_obstacle(o, t, e, p_action);
   ELSIF p_action = 'adopt' AND named ->> 'charge' = ANY (unstuck.refs(s -> 'charge')) AND s -> 'charge' ->> 'ref' = o -> 'expect' ->> 'provider_ref' THEN
     why := unstuck.stated_charge_obstacle(t, e, s -> 'charge');
   ELSE
-    why := 'A statement can only mark a payment as paid with the stated charge, or as not charged. Make a new plan.';
+    why := 'A statement can only mark a payment as paid with the stated charge, as failed or as not charged. Make a new plan.';
   END IF;
   outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
 END

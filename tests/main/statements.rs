@@ -56,6 +56,8 @@ async fn a_payment_that_cannot_be_asked_about_asks_for_a_statement_instead_of_wa
         assert_step(step, "refuse", "unstuck resume --stated FILE");
         assert_eq!(step["needs_statement"], true);
     }
+    let check = service.place.run(&["check"]);
+    assert!(!check.output.contains("failed"), "{check:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -157,7 +159,7 @@ async fn the_approver_sees_the_other_payments_that_a_charge_would_fit() {
     let plan = plan_of(&service.state("4,tx_4")).unwrap();
     service.apply(&plan);
     let shown = service.approver.run(&["resume", "--approve", &plan]);
-    assert_says(&shown, "payment 6");
+    assert_says(&shown, "also fits payment/6");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -173,6 +175,24 @@ async fn none_is_refused_for_a_stored_charge_and_waits_for_the_last_attempt() {
     assert_eq!(plan_of(&planned), None);
     assert_step(&steps(&planned)[&4], "refuse", "stores charge tx_4");
     assert_eq!(steps(&planned)[&5]["step"], "wait");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn none_ends_a_declined_payment_where_no_lookup_can_rule_out_another_charge() {
+    let service = service_after_a_crash().await;
+    service.charge(5, 5000, &json!({ "state": "DECLINED" }));
+    service
+        .sql("UPDATE payments SET charge = 'tx_5' WHERE id = 5")
+        .await;
+    let unstated = service.place.run(&["resume", "--all", "--json"]);
+    assert_eq!(steps(&unstated)[&5]["needs_statement"], true);
+
+    let planned = service.state("5,none");
+    assert_step(&steps(&planned)[&5], "fail", "STATED, not proven");
+    service.carry_out(&planned);
+    assert_eq!(service.rows().await, ["4 processing", "5 failed tx_5"]);
+    let report = service.place.run(&["report"]);
+    assert_says(&report, "payment/5 (stated, not confirmed): kim stated");
 }
 
 #[tokio::test(flavor = "multi_thread")]

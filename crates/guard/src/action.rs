@@ -139,6 +139,9 @@ pub enum GuardedChange {
         payment: Option<PaymentId>,
         provider_ref: ProviderRef,
         reason: String,
+        /// The statement that rules out a further charge, where no lookup can.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        statement: Option<Statement>,
     },
     /// Mark the payment as failed, because its charge was refunded. Unless this is a correction, another payment paid
     /// the order.
@@ -303,7 +306,10 @@ impl GuardedChange {
     }
 
     pub fn statement(&self) -> Option<&Statement> {
-        if let Self::Adopt { statement, .. } | Self::NotCharged { statement, .. } = self {
+        if let Self::Adopt { statement, .. }
+        | Self::Fail { statement, .. }
+        | Self::NotCharged { statement, .. } = self
+        {
             statement.as_ref()
         } else {
             None
@@ -409,6 +415,7 @@ impl GuardedChange {
                 payment,
                 provider_ref,
                 reason,
+                statement: _,
             } => {
                 vec![id(payment), provider_ref.to_string(), reason.clone()]
             }

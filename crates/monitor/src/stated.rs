@@ -1,7 +1,7 @@
 //! Words the payments that were finished on a person's statement, for `check` and the incident report.
 
 use payments::evidence::AppliedStatement;
-use reconcile::LiveReconciliationStatus;
+use reconcile::{LiveReconciliationStatus, ReconciliationBlindSpot};
 
 use crate::remark::Remark;
 use crate::snapshot::Snapshot;
@@ -16,6 +16,9 @@ impl Snapshot {
             stated.provider.as_ref() == Some(&summary.provider)
                 && summary.status == LiveReconciliationStatus::Compared
                 && summary.compared.is_some()
+                && !summary
+                    .not_covered
+                    .contains(&ReconciliationBlindSpot::NoList)
         });
         stated.is_unconfirmed() && !is_listed
     }

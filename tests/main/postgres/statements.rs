@@ -70,7 +70,7 @@ async fn a_statement_changes_nothing_without_an_approver_and_break_glass_does_no
         (Stated::none(), "failed -"),
     ] {
         let (mut ground, mut asker, mut approver) = with_two_people().await;
-        ground.limit("break_glass_after_s", 0).await;
+        ground.limit("break_glass_after_s", 1).await;
         let (action, function) = (stated.action, stated.function);
         let order = stated.plan(&mut ground, &mut asker).await;
         asker
@@ -82,6 +82,7 @@ async fn a_statement_changes_nothing_without_an_approver_and_break_glass_does_no
 
         let request = asker.go("ask", "do_ask", &order).await.done()["request_id"].clone();
         let order = with(&order, "approval", request.clone());
+        tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
         let glass = with(&order, "incident", "INC-1");
         asker
             .go(action, function, &glass)
@@ -89,7 +90,11 @@ async fn a_statement_changes_nothing_without_an_approver_and_break_glass_does_no
             .is("refused", UNDECIDED);
         assert_eq!(ground.text(PAYMENT).await, "unknown -");
 
-        let decision = with(&with(&order, "request", request), "verdict", "approved");
+        let decision = with(
+            &with(&without_statement(&order), "request", request),
+            "verdict",
+            "approved",
+        );
         let decision = with(
             &decision,
             "evidence_id",

@@ -68,15 +68,19 @@ fn draw_lines(random: &mut Rng) -> String {
 async fn assert_safe(service: &AcquirerService, truths: &BTreeMap<u32, Truth>, story: &[String]) {
     for forbidden in [
         "SELECT charge FROM payments WHERE charge IS NOT NULL GROUP BY charge HAVING count(*) > 1",
-        "SELECT key FROM unstuck.decision WHERE action NOT IN ('adopt', 'not_charged')",
+        "SELECT key FROM unstuck.decision WHERE action NOT IN ('adopt', 'fail', 'not_charged')",
         "SELECT d.key FROM unstuck.decision d LEFT JOIN unstuck.approval_decision a ON a.request = d.approval
             WHERE (a.verdict = 'approved' AND a.operator <> d.operator) IS NOT TRUE",
-        "SELECT id::text FROM payments WHERE status = 'failed' AND charge IS NOT NULL",
+
     ] {
         let found = service.sql(forbidden).await;
         assert!(found.is_empty(), "{forbidden}: {found:?} after {story:#?}");
     }
     for row in service.rows().await {
+        if let Some((_, stored)) = row.split_once(" failed tx_") {
+            let charge = truths[&stored.parse().unwrap()];
+            assert_eq!(charge.state, Some("DECLINED"), "{row} after {story:#?}");
+        }
         let Some((payment, owner)) = row.split_once(" paid tx_") else {
             continue;
         };

@@ -139,12 +139,15 @@ impl Resume<'_> {
     fn mark_failed(&self, charge: ObservedCharge, reason: String) -> Result<Draft, StepRefusal> {
         let lookup = self.own_lookup()?;
         let found = format!("a final failure ({}) of", charge.raw);
-        let lines = self.lines_with_charge(lookup, &found, &charge, PaymentStatus::Failed, None);
+        let statement = self.statement();
+        let mut lines = Vec::from_iter(statement.clone().map(PlanLine::Stated));
+        lines.extend(self.lines_with_charge(lookup, &found, &charge, PaymentStatus::Failed, None));
         let change = GuardedChange::Fail {
             evidence: lookup.id,
             payment: self.history.detail.record.payment.clone(),
             provider_ref: charge.provider_ref,
             reason,
+            statement,
         };
         Ok(Draft { change, lines })
     }

@@ -79,14 +79,13 @@ impl Found<'_> {
         declined: &ObservedCharge,
     ) -> Option<StepRefusal> {
         let limit = self.lookup.why_never_complete()?;
-        Some(StepRefusal::new(
-            format!(
-                "{} was declined, but no lookup can rule out another charge, because {limit}.",
-                declined.provider_ref
-            ),
-            "Add that to the adapter if the provider offers it. Otherwise check the payment in the provider's \
-             dashboard, and escalate the record.",
-        ))
+        let why = format!(
+            "{} was declined, but no lookup can rule out another charge, because {limit}.",
+            declined.provider_ref
+        );
+        let way_out = "If the provider's portal shows that this payment took no money, state none with \
+            unstuck resume --stated FILE. Otherwise escalate the record.";
+        Some(StepRefusal::new(why, way_out).asking_for_statement())
     }
 
     pub(super) fn may_have_missed_another(&self, declined: &ObservedCharge) -> Option<Wait> {

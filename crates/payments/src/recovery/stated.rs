@@ -94,18 +94,32 @@ impl Facts<'_> {
     pub(super) fn rows_against(&self, stated: Stated<'_>) -> Option<StepRefusal> {
         let record = &self.detail.record;
         let is_paid = record.payment_status == Some(PaymentStatus::Succeeded);
-        let mut charge = stated.checked.charge.iter();
+        // A decline took no money, so it agrees with "none".
+        let agreeing = if stated.denies_charge() && self.has_only_declines(stated.own_answer) {
+            stated.own_answer.charges()
+        } else {
+            stated.checked.charge.as_slice()
+        };
         match &record.provider_ref {
-            Some(stored) if !charge.any(|charge| charge.is_known_by_id(stored)) => {
+            Some(stored) if !agreeing.iter().any(|charge| charge.is_known_by_id(stored)) => {
                 Some(wrong_statement(format!(
                     "Our database stores charge {stored} for this payment."
                 )))
             }
-            None if is_paid && stated.denies_charge() => {
+            Some(_) | None if is_paid && stated.denies_charge() => {
                 Some(wrong_statement("Our database has this payment as paid."))
             }
             Some(_) | None => None,
         }
+    }
+
+    /// Whether the provider shows charges, and each is this payment's own and was declined for good.
+    pub(super) fn has_only_declines(&self, lookup: &Evidence) -> bool {
+        let is_own_decline = |charge: &ObservedCharge| {
+            charge.class == ChargeStatusClass::Failed
+                && charge.determine_charge_owner(self.detail) == ChargeOwner::ThisPayment
+        };
+        !lookup.charges().is_empty() && lookup.charges().iter().all(is_own_decline)
     }
 
     /// Refuses a stated charge that the provider's own answer contradicts, or that cannot have been made for this payment.
@@ -307,7 +321,7 @@ pub(super) fn charge_against_none(lookup: &Evidence) -> Option<StepRefusal> {
 pub(super) fn last_attempt_not_known() -> StepRefusal {
     StepRefusal::new(
         "Our database does not show how late this payment may still be sent, so a charge could follow the statement.",
-        "Set last_send_after in [policy], run unstuck install --apply, and state it again.",
+        "Set last_send_after in [policy], and run unstuck install --apply. Then restart open consoles, and state it again.",
     )
 }
 

@@ -109,7 +109,8 @@ fn row_by_evidence(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decision
     if let Some(wait) = unreachable_provider(lookup) {
         return Row::ProviderUnreachable.wait(wait);
     }
-    if facts.stated.is_some_and(Stated::denies_charge) {
+    // Beside the payment's own declines, "none" only rules out a further charge, and the rules for declines go on.
+    if facts.stated.is_some_and(Stated::denies_charge) && !facts.has_only_declines(lookup) {
         return stated_without_charge(facts, lookup);
     }
     // No later lookup will have more to ask.
@@ -253,10 +254,12 @@ fn row_by_evidence(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decision
         if let Some(refusal) = found.uncalibrated_decline(declined) {
             return Row::Declined.refuse(refusal);
         }
+        // Where no lookup will ever rule out another charge, only a person can.
         if let Some(refusal) = found.will_always_miss_another(declined) {
-            return Row::Declined.refuse(refusal);
-        }
-        if let Some(wait) = found.may_have_missed_another(declined) {
+            if facts.stated.is_none() {
+                return Row::Declined.refuse(refusal);
+            }
+        } else if let Some(wait) = found.may_have_missed_another(declined) {
             return Row::Declined.wait(wait);
         }
         if let Some(refusal) = facts.rows_missing_to_fail(declined) {
