@@ -22,8 +22,8 @@ use super::store::{demo, policy};
 
 /// The first schema of a configuration.
 pub fn described(text: &str) -> Mapping {
-    let config =
-        config::parse_config(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap();
+    let read = |file: &Path| Ok(std::fs::read_to_string(file).unwrap());
+    let config = config::parse_config(Path::new("unstuck.toml"), text, &read).unwrap();
     config.schemas.into_iter().next().expect("a schema")
 }
 

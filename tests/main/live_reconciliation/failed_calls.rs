@@ -65,14 +65,19 @@ fn is_cleared_with_confidence(place: &Place, order: &str) -> bool {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_error_makes_check_warn_unless_the_provider_shows_the_attempt() {
     let mut shop = Shop::with_errors().await;
+    shop.fail_call(13, "0").await;
+    assert!(is_cleared_with_confidence(
+        &shop.machine_with_errors(""),
+        "ord-13"
+    ));
     shop.fail_call(10, "card_declined").await;
     shop.pay("10", Some(10), 3 * HOUR);
     shop.stripe.decline("10");
     shop.fail_call(11, "timeout").await;
+    shop.set(11, "intent = 'pi_11'").await;
     shop.start_checkout("11", Some(11), 3 * HOUR);
     shop.fail_call(12, "capture failed").await;
     shop.set(12, "state = 'authorized'").await;
-    shop.fail_call(13, "0").await;
     // The decline names only its order, which was paid afterwards.
     shop.fail_call(14, "card_declined").await;
     shop.pay("14a", Some(14), 3 * HOUR);
@@ -80,7 +85,6 @@ async fn an_error_makes_check_warn_unless_the_provider_shows_the_attempt() {
     shop.sell(14, 2 * HOUR).await;
     let quiet = shop.machine_with_errors("");
     assert_eq!(check(&quiet, 0)["not_at_risk"]["abandoned"], 5);
-    assert!(is_cleared_with_confidence(&quiet, "ord-13"));
 
     shop.fail_call(20, "502 bad gateway").await;
     let place = shop.machine_with_errors("");

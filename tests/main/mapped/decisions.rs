@@ -327,7 +327,7 @@ async fn two_people_let_the_service_charge_once() {
     let order = with(&with(&order, "approval", request), "evidence_id", latest);
     kim.go("hand_back", "do_hand_back", &order)
         .await
-        .is("refused", "last_send_after_s");
+        .is("refused", "Set last_send_after");
     ground.limit("last_send_after_s", 600).await;
     let given = kim.go("hand_back", "do_hand_back", &order).await.done();
     assert_eq!(given["resume_id"], 1);

@@ -63,8 +63,11 @@ fn respond(request: &Request) -> Response {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_line_that_names_the_payment_ties_its_charge_and_the_provider_has_the_last_word() {
     let acquirer = MockServer::start(respond).await;
+    let adapter = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&adapter, ADAPTER).unwrap();
     let provider = format!(
-        "[providers.acquirer]\nfile = 'acquirer.toml'\nbase_url = '{}'",
+        "[providers.acquirer]\nfile = '{}'\nbase_url = '{}'",
+        adapter.path().display(),
         acquirer.url()
     );
     let mut rows = "INSERT INTO shop.payments VALUES
@@ -82,11 +85,8 @@ async fn a_line_that_names_the_payment_ties_its_charge_and_the_provider_has_the_
     writeln!(export, "tx_second,charge,20.00,EUR,{at},pay_twice").unwrap();
     let mut shop = Box::pin(open_shop(&rows, MAPPING, &provider)).await;
     let operator = shop.machine_of("kim", "unstuck_operator").await;
-    let operator = operator
-        .file("acquirer.toml", ADAPTER)
-        .file("export.csv", &export);
+    let operator = operator.file("export.csv", &export);
     let approver = shop.machine_of("sam", "unstuck_approver").await;
-    let approver = approver.file("acquirer.toml", ADAPTER);
     assert_ne!(plan(&operator, "pay_good").0, "adopt");
 
     let loaded = operator.run(&[

@@ -178,7 +178,7 @@ fn a_second_person_is_needed_where_a_look_up_is_disputed_or_reports_took_its_pla
         matches!(need(|one| one.disputed = Some("kim".to_owned())), ApprovalRequirement::Yes(why) if why.contains("disputed"))
     );
     assert!(
-        matches!(need(|one| one.steps = vec![from_report()]), ApprovalRequirement::Yes(why) if why.contains("not asked"))
+        matches!(need(|one| one.steps = vec![from_report()]), ApprovalRequirement::Yes(why) if why.contains("reports or events"))
     );
 }
 

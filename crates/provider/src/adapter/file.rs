@@ -359,7 +359,6 @@ pub fn parse_timeout(section: &mut TomlSection<'_>) -> Option<Seconds> {
     })
 }
 
-/// Reports the mistakes that involve several sections of an adapter file.
 /// Whether every charge that the provider shows is that of the payment that was asked about.
 fn is_asked_only_about_one_payment(adapter: &Adapter) -> bool {
     let has_list = adapter.reconciliation_list.is_some()
@@ -376,6 +375,7 @@ fn is_asked_only_about_one_payment(adapter: &Adapter) -> bool {
         })
 }
 
+/// Reports the mistakes that involve several sections of an adapter file.
 fn report_cross_section_mistakes(adapter: &Adapter, top: &TomlSection<'_>) {
     let wrong = |what| top.report_error(&top.source_span(), what);
     let mut lists = adapter
@@ -406,8 +406,8 @@ fn report_cross_section_mistakes(adapter: &Adapter, top: &TomlSection<'_>) {
     }
     if adapter.main.fields.amount.is_none() && !is_asked_only_about_one_payment(adapter) {
         wrong(
-            "set `fields.amount`. It can be left out only if every lookup matches one payment's reference, key or \
-             stored id, and nothing is listed",
+            "`fields.amount` is missing. It can be left out only if every lookup matches one payment's reference, key \
+             or stored id, and nothing is listed",
         );
     }
     let main = &adapter.main;

@@ -3,6 +3,22 @@
 use provider::read_adapter;
 
 #[test]
+fn only_an_adapter_that_asks_about_one_payment_may_lack_the_amount() {
+    let adapter = |matched: &str, path: &str| {
+        read_adapter(&format!(
+            "name = 'x'\nbase_url = 'http://127.0.0.1'\namounts = 'minor'\ncurrency = 'EUR'
+            not_found = {{ status = 404, pointer = '/error', value = 'not_found' }}
+            fields = {{ ref = '/id', status = '/state' }}\nstatus = {{ succeeded = ['ok'] }}
+            [[lookup]]\nname = 'one'\nmatch = '{matched}'\npath = '{path}'\nanswer = 'one'\nconsistency = 'strong'"
+        ))
+    };
+    adapter("reference", "/status/{payment}").unwrap();
+    let mistakes = adapter("order", "/status/{order}").unwrap_err();
+    let mut mistakes = mistakes.iter().map(ToString::to_string);
+    assert!(mistakes.any(|mistake| mistake.contains("`fields.amount` is missing")));
+}
+
+#[test]
 fn all_mistakes_of_a_file_are_reported() {
     let text = r#"
 name = "x"
@@ -36,7 +52,6 @@ parameter = "after"
         "https",
         "line 4: `amounts`",
         "line 8: `fields.ref`",
-        "`fields.amount` is missing",
         "listed twice",
         "{customer} is not a known placeholder",
         "`lookup.match`",

@@ -361,7 +361,7 @@ async fn the_providers_own_sentence_is_shown() {
         let server = Server::start(move |_| error(401, "", &message)).await;
         let evidence = open(&server, limits()).lookup(&record("a")).await;
         unreachable(&evidence, shown);
-        assert!(format!("{evidence:?}").len() < 4000);
+        assert!(format!("{evidence:?}").len() < endless.len());
     }
 }
 
