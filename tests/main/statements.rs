@@ -216,7 +216,7 @@ async fn the_file_is_read_as_a_spreadsheet_saves_it_and_a_wrong_one_is_explained
             .run(&["resume", "--stated", "sheet.csv", "--json"])
     };
     let planned = state("\u{feff}Note;Charge;Payment\r\n\"a;b\"; tx_4 ;4\r\n;;5\r\n");
-    assert_eq!(Vec::from_iter(steps(&planned).into_keys()), [4]);
+    assert_eq!(steps(&planned).into_keys().collect::<Vec<_>>(), [4]);
     assert_says(&state("id,ref\n4,tx_4\n"), "the columns payment and charge");
     assert_says(&state("payment,charge\n4,\n"), "states nothing");
     assert_says(

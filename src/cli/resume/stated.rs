@@ -80,7 +80,7 @@ pub async fn resolve(
             .or_default()
             .push(NumberedStatement { number, statement });
     }
-    let ids = Vec::from_iter(by_record.keys().cloned());
+    let ids = by_record.keys().cloned().collect::<Vec<_>>();
     let records = session.read_records(&ids).await;
     for ((id, lines), record) in by_record.into_iter().zip(records) {
         if matches!(record, Err(RecordProcessingError::NoRecord(_))) {

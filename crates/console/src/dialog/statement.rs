@@ -77,10 +77,10 @@ impl StatementDialog {
                 return Effect::Export(vec![self.file(data, now)]).into();
             }
             Command::Guard(PlanDialogCommand::NextField) => {
-                self.cursor = (self.cursor + 1).min(last)
+                self.cursor = (self.cursor + 1).min(last);
             }
             Command::Guard(PlanDialogCommand::PreviousField) => {
-                self.cursor = self.cursor.saturating_sub(1)
+                self.cursor = self.cursor.saturating_sub(1);
             }
             _ => {}
         }

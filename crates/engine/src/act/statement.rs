@@ -134,7 +134,7 @@ impl OperatorSession {
         let links = provider.charge_fields_holding_our_ids();
         // Only the rows know in which of the provider's accounts the payment was made.
         let queries = match self.store.translate_to_provider_ids(&queries, &links).await {
-            Ok(queries) => Vec::from_iter(queries.into_iter().map(without_our_ids)),
+            Ok(queries) => queries.into_iter().map(without_our_ids).collect::<Vec<_>>(),
             Err(error) => {
                 for lookup in own {
                     lookup.checked.failure = Some(error.to_string());

@@ -89,11 +89,8 @@ impl<'a> PlanningJob<'a> {
         for (id, statement) in statements {
             session.set_statement(id, statement);
         }
-        Self::new(
-            session,
-            &Vec::from_iter(statements.keys().cloned()),
-            storage,
-        )
+        let ids: Vec<RecordId> = statements.keys().cloned().collect();
+        Self::new(session, &ids, storage)
     }
 
     /// Sets how many payments are looked up in one batch. With smaller batches a progress bar moves sooner, but the

@@ -12,6 +12,10 @@ use crate::time::Instant;
 /// without them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "independent facts in a stored format"
+)]
 pub struct ChargeDetails {
     /// The provider's id for the customer.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -21,7 +21,9 @@ impl ServiceError {
         if letters.chars().all(|letter| letter == '0') || PLACEHOLDERS.contains(&letters.as_str()) {
             return None;
         }
-        Some(Self(Vec::from_iter(stored.split_whitespace()).join(" ")))
+        Some(Self(
+            stored.split_whitespace().collect::<Vec<_>>().join(" "),
+        ))
     }
 
     pub fn as_str(&self) -> &str {

@@ -98,11 +98,11 @@ fn follow_decision(
 ) {
     let instruction = decision.step.instruction(detail, None);
     step.instruction = instruction.map(|own| own.text_including_command());
-    let next = match NextStep::choose(detail, decision, underway, None) {
-        // A ticket is support's, and the statement is the on-call engineer's.
-        NextStep::State => NextStep::Escalate,
-        other => other,
-    };
+    let mut next = NextStep::choose(detail, decision, underway, None);
+    // A ticket is support's, and the statement is the on-call engineer's.
+    if next == NextStep::State {
+        next = NextStep::Escalate;
+    }
     step.next = (next != NextStep::Nothing).then_some(next);
     let lacks_evidence = matches!(
         decision.step,

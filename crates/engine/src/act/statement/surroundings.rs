@@ -140,7 +140,7 @@ async fn read_open_payments(session: &OperatorSession) -> Result<Vec<OpenPayment
         .map(|record| (record.id.clone(), record))
         .collect();
     let names = store
-        .customer_details_of_records(&Vec::from_iter(records.values()))
+        .customer_details_of_records(&records.values().collect::<Vec<_>>())
         .await?;
     let open = records.into_values().zip(names);
     Ok(open
