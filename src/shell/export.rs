@@ -4,7 +4,7 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use console::effect::ExportFile;
+use console::effect::{ExportFile, STATED_SHEET};
 
 /// The file name suffix of the mailing list, which is the only export in which customers are not masked.
 pub const MAILING_LIST_SUFFIX: &str = "-customers.csv";
@@ -37,6 +37,12 @@ pub fn write_files_to_folder(folder: &Path, files: &[ExportFile]) -> Result<Stri
                 return Err(format!("{before}; {} cannot be written: {why}.", file.name));
             }
         }
+    }
+    if files.iter().all(|file| file.name.starts_with(STATED_SHEET)) {
+        return Ok(format!(
+            "{}. Only you can read it, and its keys are not masked.",
+            written_files_message(folder, &written)
+        ));
     }
     let has_addresses = files
         .iter()

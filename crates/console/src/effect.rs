@@ -140,6 +140,9 @@ impl ReviewSubject {
     }
 }
 
+/// How the name of an exported list of statements begins. Its keys have to stay readable.
+pub const STATED_SHEET: &str = "stated";
+
 /// A file to write to the current directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExportFile {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
-use crate::effect::{Effect, ExportFile};
+use crate::effect::{Effect, ExportFile, STATED_SHEET};
 use crate::keys::field::TextInputField;
 use crate::keys::keymap::{Command, PlanDialogCommand, RowCommand, SupportCaseCommand};
 use crate::notice::NoticeTopic;
@@ -127,7 +127,7 @@ impl StatementDialog {
         });
         let heads = "scope,key,payment,order,created,amount,currency,charge";
         // A masked key would name no record when the file is read.
-        let sheet = ExportSheet::new("stated", heads, rows);
+        let sheet = ExportSheet::new(STATED_SHEET, heads, rows);
         ExportFile {
             name: format!("{}-{}.csv", sheet.name, now.0.format("%Y%m%dT%H%M%SZ")),
             text: sheet.unmasked_csv(),
