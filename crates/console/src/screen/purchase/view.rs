@@ -132,6 +132,14 @@ fn summary_lines(
         lines.push(Line::new(StyleRole::Heading, "   Cause ").append_plain(why));
     }
     if seat == ConsoleUserRole::OnCall {
+        let error = data
+            .newest_known_record(id)
+            .and_then(|record| record.service_error.as_ref());
+        lines.extend(
+            error.map(|error| {
+                Line::new(StyleRole::Heading, "   Error ").append_plain(error.as_str())
+            }),
+        );
         lines.extend(record::in_progress_lines(data, id, width, now));
     }
     if page.why_no_customer_reply().is_none() {
