@@ -102,6 +102,7 @@ async fn a_stated_none_is_never_passed_on_as_a_fact() {
     assert_says(&ticket, "Stated, not confirmed: kim stated");
     let ticket = service.place.run(&[&words[..], &["--json"]].concat());
     assert_ne!(ticket.json()["confidence"], "high", "{ticket:?}");
+    assert_eq!(ticket.json()["next"], "hand_over", "{ticket:?}");
     assert!(!ticket.output.contains("not been charged"), "{ticket:?}");
 
     let again = service.place.run(&["resume", "payment", "5"]);

@@ -33,7 +33,7 @@ impl Snapshot {
         };
         Some(Remark::Other(format!(
             "{subject} marked as not charged on a person's word ({NOT_CONFIRMED}). To confirm that, load the provider's \
-             settlement report with unstuck reconcile."
+             settlement report with unstuck reconcile"
         )))
     }
 

@@ -240,6 +240,9 @@ fn look_up_warning(id: &RecordId, evidence: &Evidence) -> Option<String> {
             unanswered: Some(why),
             ..
         } => Some(format!("There may be other charges for {id}: {why}.")),
+        LookupOutcome::Unreachable { why, .. } if evidence.had_nothing_to_ask() => {
+            Some(format!("The provider cannot be asked about {id}: {why}."))
+        }
         LookupOutcome::Unreachable { why, .. } => {
             Some(format!("The provider did not answer about {id}: {why}."))
         }

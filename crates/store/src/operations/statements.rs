@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::postgres::PgStore;
 use crate::rows;
 use crate::sql::reading::SqlParameter;
+use guard::saved_plan::PlanId;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::evidence::{AppliedStatement, Statement};
@@ -48,6 +49,9 @@ impl StatementRow {
 
 impl From<StatementRow> for AppliedStatement {
     fn from(row: StatementRow) -> Self {
+        let plan = PlanId::parse_from_reason(&row.reason);
+        let reason = plan.map_or(&*row.reason, |plan| plan.strip_from_reason(&row.reason));
+        let reason = reason.to_owned();
         Self {
             is_covered_by_report: row.is_covered_by_report(),
             id: row.id,
@@ -55,7 +59,7 @@ impl From<StatementRow> for AppliedStatement {
             statement: row.charge.map_or(Statement::NoCharge, Statement::Charge),
             at: row.at,
             by: row.operator,
-            reason: row.reason,
+            reason,
         }
     }
 }

@@ -61,6 +61,16 @@ pub(super) fn recommend(
         decided = Some(decision.step);
     }
 
+    // The recovery table has no step for a finished row, and asking again would lead back here.
+    if step.next.is_none()
+        && Evidence::newest(key.evidence).is_some_and(Evidence::had_nothing_to_ask)
+    {
+        step.next = Some(NextStep::Escalate);
+        step.why = Some(
+            "The provider cannot be asked by any id that our rows have, so only its portal can tell.".to_owned(),
+        );
+    }
+
     // An empty response is no proof by itself, because a charge may still appear.
     let terms = key.guarantees(case, context);
     if key.found_nothing()

@@ -113,6 +113,7 @@ pub(super) fn judge_purchase(
     let (cause, story) = cause_and_story(ticket);
     let rows = labels::describe_purchase_rows(purchase).into_iter();
     let remarks = [
+        stated::remarks(ticket),
         proof::remarks(ticket),
         order::remarks(ticket),
         findings::remarks(ticket),
@@ -121,7 +122,6 @@ pub(super) fn judge_purchase(
         other_method::remarks(ticket),
         unattributed::remarks(ticket),
         caveats::remarks(ticket),
-        stated::remarks(ticket),
     ];
     let note = if ticket.verdict == DoubleChargeVerdict::ChargedOnce {
         note::find_bank_statement_note(evidence, purchase)
