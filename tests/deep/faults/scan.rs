@@ -13,6 +13,13 @@ const WAY: &[&str] = &[
     "crates/engine/src/act/worker.rs",
     "crates/engine/src/act/executor.rs",
     "crates/engine/src/act/session.rs",
+    "crates/engine/src/act/statement.rs",
+    "crates/store/src/operations/statements.rs",
+    "crates/engine/src/lookup/repeats.rs",
+    "crates/engine/src/lookup/request_keys.rs",
+    "crates/store/src/operations/reported_charges.rs",
+    "crates/store/src/operations/key_senders.rs",
+    "crates/provider/src/events/request_keys.rs",
     "crates/engine/src/group/",
     "crates/engine/src/lookup/missed_event.rs",
     "crates/store/src/audit/history.rs",
@@ -53,6 +60,31 @@ const WAY: &[&str] = &[
 
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
+    (
+        "crates/engine/src/act/statement.rs",
+        "read",
+        "reads the comparison's state and the open rows, which changes nothing",
+    ),
+    (
+        "crates/engine/src/lookup/repeats.rs",
+        "collect",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/engine/src/lookup/repeats.rs",
+        "listed",
+        "lists a customer's charges by requests that are steps",
+    ),
+    (
+        "crates/engine/src/lookup/repeats.rs",
+        "page",
+        "lists a period's charges by requests that are steps",
+    ),
+    (
+        "crates/engine/src/service_store.rs",
+        "failed_calls",
+        "a read for a ticket, which is no action",
+    ),
     (
         "crates/engine/src/group/backlog.rs",
         "open_payments_not_at_risk",
@@ -132,11 +164,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "crates/engine/src/group/applying.rs",
         "objection_to_resend",
         "has the CLI read an event before anything is stored",
-    ),
-    (
-        "crates/engine/src/group/planning.rs",
-        "find_repeat",
-        "lists a customer's charges before there is a plan",
     ),
     (
         "crates/engine/src/lookup/missed_event.rs",
@@ -474,13 +501,18 @@ fn opening(text: &str) -> usize {
     0
 }
 
-/// What a variable was last bound to before `at`; what is timed is what counts.
-fn bound<'c>(code: &'c str, at: usize, variable: &str) -> Option<&'c str> {
+/// Whether the value that a variable was last bound to before `at` leads on.
+fn binding_leads_on(code: &str, at: usize, variable: &str, followed: &BTreeSet<String>) -> bool {
     let binding = pattern(&format!(
         r"(?s)\blet (?:mut )?{variable}\b[^=;]*=\s*([^;]*)"
     ));
-    let last = binding.captures_iter(code.get(..at)?).last()?;
-    last.get(1).map(|value| value.as_str())
+    let bindings = binding.captures_iter(code.get(..at).unwrap_or(""));
+    let Some(last) = bindings.last() else {
+        return false;
+    };
+    // The value may name an earlier variable of the same name.
+    let start = last.get(0).map_or(0, |whole| whole.start());
+    leads_on(code, start, &last[1], followed)
 }
 
 /// Whether an expression is a step, a block whose own awaits are looked at, or a call that leads on.
@@ -504,9 +536,7 @@ fn leads_on(code: &str, at: usize, value: &str, followed: &BTreeSet<String>) -> 
     } else {
         ""
     };
-    followed.contains(name)
-        || (value == name
-            && bound(code, at, name).is_some_and(|to| leads_on(code, at, to, followed)))
+    followed.contains(name) || (value == name && binding_leads_on(code, at, name, followed))
 }
 
 /// Awaits of a file that a test cannot stop, as `file:line name`.
@@ -530,9 +560,7 @@ fn forgotten(source: &Source, followed: &BTreeSet<String>) -> Vec<String> {
             || listed
             || timed
             || followed.contains(name)
-            || (variable
-                && bound(code, hit.start(), name)
-                    .is_some_and(|to| leads_on(code, hit.start(), to, followed)));
+            || (variable && binding_leads_on(code, hit.start(), name, followed));
         if !fine {
             found.push(format!(
                 "{}:{} {name}",
@@ -617,6 +645,7 @@ fn an_await_that_is_forgotten_is_found() {
         "call(a, &b).await?;",
         "let asking = step(\"a\", \"\", d.e());\n asking.await.map_err(|e| e)?;",
         "let x = call(a);\n tokio::time::timeout(t, x).await;",
+        "let x = call(a);\n let x = x;\n x.await;",
         "tokio::time::timeout(t, async { 1 }).await;",
         "let w = async { 1 };\n tokio::time::timeout_at(t, w).await;",
     ] {
