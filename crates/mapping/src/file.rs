@@ -7,6 +7,8 @@ mod table;
 use std::collections::BTreeMap;
 
 use declared::TomlSection;
+use payments::undecided::UndecidedPart;
+use strum::VariantNames as _;
 
 use super::{Mapping, PlanCacheMode, Relation};
 
@@ -25,6 +27,11 @@ fn parse_mapping(file: &str, name: String, mut section: TomlSection<'_>) -> Mapp
         .read_string_list("not_confirmed")
         .map(toml::Spanned::into_inner)
         .unwrap_or_default();
+    let undecided = section.parse_string_list("undecided", |name| {
+        let parts = UndecidedPart::VARIANTS.join(", ");
+        name.parse::<UndecidedPart>()
+            .map_err(|_| format!("must list some of {parts}"))
+    });
     let ignored_tables = section
         .read_string_list("ignored_tables")
         .map(toml::Spanned::into_inner)
@@ -72,6 +79,7 @@ fn parse_mapping(file: &str, name: String, mut section: TomlSection<'_>) -> Mapp
         finish: None,
         plans,
         not_confirmed,
+        undecided: undecided.into_iter().collect(),
         ignored_tables,
         accepted_differences,
     };
@@ -81,6 +89,15 @@ fn parse_mapping(file: &str, name: String, mut section: TomlSection<'_>) -> Mapp
     mapping.finish = section
         .read_subtable("finish")
         .map(|finish| finish::parse_finish_config_section(&mapping, finish));
+    let first_line = mapping.tables.values().map(|table| table.line).min();
+    if let (Some(_), Some(part), Some(line)) =
+        (&mapping.finish, mapping.undecided.first(), first_line)
+    {
+        let what = format!(
+            "no payment can be finished while {part} is undecided. Correct that line if it is wrong, and take it out of `undecided`"
+        );
+        section.report_error_on_line(line, what);
+    }
     section.report_unknown_keys();
     mapping
 }

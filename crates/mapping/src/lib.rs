@@ -37,11 +37,12 @@ mod vet;
 pub mod working_set;
 pub mod zone;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use monitor::snapshot::DataWarning;
 use payments::terms::{PaidState, PaymentsAllowedPerOrder};
 use payments::time::Seconds;
+use payments::undecided::UndecidedPart;
 use strum::VariantArray as _;
 
 pub use catalog::{DatabaseTopology, read_table_columns};
@@ -64,6 +65,8 @@ pub struct Mapping {
     pub plans: PlanCacheMode,
     /// The column roles that `init` proposed and nobody has confirmed, such as `payments.provider_ref`.
     pub not_confirmed: Vec<String>,
+    /// The parts that the provider's charges speak against, and that nobody has decided.
+    pub undecided: BTreeSet<UndecidedPart>,
     /// The tables to ignore, because they look like idempotency key tables but have nothing to do with payments.
     pub ignored_tables: Vec<String>,
     /// The columns, as `TABLE.COLUMN`, in which a resume may differ from the service.
@@ -295,6 +298,17 @@ impl Mapping {
             Some("several") => PaymentsAllowedPerOrder::Several,
             Some(_) | None => PaymentsAllowedPerOrder::Once,
         }
+    }
+
+    /// Whether a table of this name is mapped, or is read by a mapped SELECT or expression.
+    pub fn reads_table(&self, name: &str) -> bool {
+        self.tables.values().any(|table| {
+            let mut sources = table.roles.values().map(|role| &role.source);
+            vet::sql_mentions_column(&table.from, name)
+                || sources.any(|source| {
+                    !matches!(source, ColumnRoleSource::One(_)) && source.reads_column(name)
+                })
+        })
     }
 
     /// Returns how long the service keeps its idempotency records, if the table mapping says that it removes them.

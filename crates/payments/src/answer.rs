@@ -51,6 +51,13 @@ impl<T> DatabaseQueryOutcome<T> {
         }
     }
 
+    pub fn value_mut(&mut self) -> Option<&mut T> {
+        match self {
+            Self::Known { value, .. } => Some(value),
+            Self::NotKnown { .. } | Self::Off { .. } => None,
+        }
+    }
+
     pub fn value(&self) -> Option<&T> {
         match self {
             Self::Known { value, .. } => Some(value),

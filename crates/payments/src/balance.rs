@@ -28,6 +28,7 @@ mod state;
 mod stored;
 mod sums;
 mod total;
+mod undecided;
 
 pub use charge_owner::ChargeOwner;
 pub use count::Charged;
@@ -150,8 +151,9 @@ impl Purchase {
             entries: &entries,
             now,
         };
-        let doubts = ledger.doubts();
-        let discrepancies = ledger.discrepancies(&count, &doubts);
+        let mut doubts = ledger.doubts();
+        let mut discrepancies = ledger.discrepancies(&count, &doubts);
+        doubts.extend(ledger.withhold_undecided(&mut discrepancies));
         let open_ends = ledger.open_ends();
         let refund_obstacle = ledger.refund_obstacle(&count, &doubts);
         let state = ledger.state(&discrepancies, &open_ends, &doubts);

@@ -52,6 +52,8 @@ pub enum FindingKind {
     RefundedStillOpen,
     /// The order has several charges that may be one purchase or several.
     SeveralCharges,
+    /// The rows and the charge differ only if a part of the mapping is right that nobody has decided.
+    Undecided,
 }
 
 impl FindingKind {
@@ -74,6 +76,7 @@ impl FindingKind {
             Self::NoOrder => "paid without a paid order",
             Self::RefundedStillOpen => "refunded and still open",
             Self::SeveralCharges => "with several charges that are not explained",
+            Self::Undecided => "that the undecided mapping cannot judge",
         }
     }
 
@@ -100,6 +103,7 @@ impl FindingKind {
             Self::UnknownId => "P5",
             Self::HoldExpiring | Self::HoldLeftBehind => "P6",
             Self::SeveralCharges => "P7",
+            Self::Undecided => "P8",
             Self::NoOrder => "I17",
         }
     }

@@ -24,6 +24,7 @@ pub mod refusal;
 pub mod resume;
 pub mod spelling;
 pub mod timeline;
+pub mod undecided;
 
 // What the provider shows
 pub mod evidence;

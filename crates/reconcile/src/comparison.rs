@@ -183,7 +183,7 @@ impl ChargeComparer<'_> {
             .first()
             .and_then(|first| NamedOrder::of_charge(first.index, databases));
         let charges = members.iter().map(|member| member.charge.charge.to_inner());
-        let balance = judge_without_rows(charges.collect(), named.as_ref(), self.now);
+        let balance = judge_without_rows(charges.collect(), named.as_ref(), databases, self.now);
         for (at, &ChargeWithoutRow { index, charge }) in members.iter().enumerate() {
             let waits =
                 self.is_within_grace(charge) || (self.unread_ids > 0 && charge.finding.is_none());

@@ -217,6 +217,7 @@ impl<'m> NamedOrder<'m> {
 pub(super) fn judge_without_rows(
     mut charges: Vec<ObservedCharge>,
     named: Option<&NamedOrder<'_>>,
+    databases: &[Option<DatabaseRowMatches>],
     now: Instant,
 ) -> Balance {
     let order = named.map(|named| named.order);
@@ -228,10 +229,15 @@ pub(super) fn judge_without_rows(
             None => StoredRow::of_charge(charge, OrderState::Missing, None),
         }));
     }
-    match named {
-        Some(named) => judge_listed(rows, charges, Some(&named.order.id), named.decisions, now),
-        None => judge_listed(rows, charges, None, &Decisions::default(), now),
+    if let Some(named) = named {
+        return judge_listed(rows, charges, Some(&named.order.id), named.decisions, now);
     }
+    // The charge may belong to any of the databases.
+    let mut decisions = Decisions::default();
+    for matches in databases.iter().flatten() {
+        decisions.undecided.extend(&matches.decisions.undecided);
+    }
+    judge_listed(rows, charges, None, &decisions, now)
 }
 
 fn judge_listed(

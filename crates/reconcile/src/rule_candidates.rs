@@ -162,7 +162,7 @@ fn double_charge(
     let is_in_doubt = (findings.iter()).any(|one| {
         matches!(
             one.kind,
-            FindingKind::UnknownId | FindingKind::SeveralCharges
+            FindingKind::UnknownId | FindingKind::SeveralCharges | FindingKind::Undecided
         )
     });
     let money = match too_much.iter().next() {

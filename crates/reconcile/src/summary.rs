@@ -1,4 +1,4 @@
-//! The summary of a comparison for the console and `check`, and the rules P1 to P7 that report its
+//! The summary of a comparison for the console and `check`, and the rules P1 to P8 that report its
 //! findings.
 
 use serde::{Deserialize, Serialize};
@@ -8,6 +8,7 @@ use crate::finding::ReconciliationFinding;
 use crate::rule::{RuleCheckCoverage, RuleMetadata, RuleReport, RuleState, Severity};
 use crate::webhooks::UndeliveredWebhooks;
 use payments::evidence::LookUpCalibrationResult;
+use payments::finding::FindingKind;
 use payments::ids::ProviderName;
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds, age, format_duration_for_prose};
@@ -206,7 +207,7 @@ pub enum PartialReconciliationPolicy {
 }
 
 /// The id, severity, sentence and advice on what to do next of each live reconciliation rule.
-const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 7] = [
+const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 8] = [
     (
         "P1",
         Severity::Critical,
@@ -254,6 +255,13 @@ const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 7] = [
         "Check the order's total with unstuck triage. Refund a charge that is too much, or \
          acknowledge the finding.",
     ),
+    (
+        "P8",
+        Severity::Unclear,
+        "No charge depends on a part of the mapping that is undecided.",
+        "Run unstuck init to decide it. Or correct the lines that `undecided` names in the \
+         configuration, and take them off that list.",
+    ),
 ];
 
 /// Whether `id` names one of the rules that report the findings of live reconciliation.
@@ -284,7 +292,12 @@ pub fn reconciliation_rule_reports(
         },
         state: reconciliation_rule_state(id, summaries, unfinished, now),
     };
-    LIVE_RECONCILIATION_RULES.into_iter().map(report).collect()
+    let mut reports: Vec<RuleReport> = LIVE_RECONCILIATION_RULES.into_iter().map(report).collect();
+    // Most mappings have no undecided part, so that rule is no check that could be said to hold.
+    reports.retain(|report| {
+        report.rule.id != FindingKind::Undecided.rule_id() || !report.violations().is_empty()
+    });
+    reports
 }
 
 fn reconciliation_rule_state(

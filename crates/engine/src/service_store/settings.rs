@@ -45,6 +45,17 @@ impl ServiceStore {
                 .any(|table| self.maps(table, "customer_id") || self.maps(table, "email"))
     }
 
+    /// Whether an e-mail address can be searched in the rows.
+    pub(crate) fn knows_addresses(&self) -> bool {
+        self.mapping.is_none()
+            || self.maps(Relation::Payments, "email")
+            || self.maps(Relation::Orders, "email")
+    }
+
+    pub(crate) fn knows_provider_accounts(&self) -> bool {
+        self.maps(Relation::Payments, "provider_account")
+    }
+
     /// Whether the rows give the idempotency key that the service sends to its provider.
     pub(crate) fn knows_provider_keys(&self) -> bool {
         self.mapping.is_none()

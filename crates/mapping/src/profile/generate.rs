@@ -18,7 +18,7 @@ use payments::terms::{
     ServiceRowWriteSupport, TableMappingVersion,
 };
 use payments::time::Seconds;
-use reconcile::rule::PAYMENT_VS_ORDER_RULE_IDS;
+use reconcile::rule::{PAYMENT_VS_ORDER_RULE_IDS, Severity};
 
 /// The parts of the table mapping that each monitored count, such as stuck records, needs.
 const MAPPING_NEEDED_PER_MONITORED_COUNT: &[(Signal, &str)] = &[
@@ -85,7 +85,12 @@ fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -
             .rules_off
             .retain(|(rule, _)| rule.id != reconcile::rule::LOOK_ALIKE_RULE_ID);
     }
+    let undecided = &schema.mapping.undecided;
     for file in &mut profile.rules {
+        let id = file.rule.id.as_str();
+        if undecided.iter().any(|part| part.rule_ids().contains(&id)) {
+            file.rule.severity = Severity::Unclear;
+        }
         file.proof = file
             .proof
             .as_ref()

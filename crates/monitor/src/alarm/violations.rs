@@ -36,6 +36,7 @@ const BUILT_IN_RULE_ALARM_TEXTS: &[(&str, &str, &str, &str)] = &[
     ("P5", "paid payment has an id that the provider does not know", "paid payments have ids that the provider does not know", ""),
     ("P6", "hold was left behind or expires within a day", "holds were left behind or expire within a day", ""),
     ("P7", "order has several charges that may be one purchase", "orders have several charges that may be one purchase", ""),
+    ("P8", "charge cannot be judged until unstuck init has decided the mapping", "charges cannot be judged until unstuck init has decided the mapping", ""),
 ];
 
 pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {

@@ -65,7 +65,7 @@ impl FindingKind {
     /// Returns the state of a purchase whose most urgent discrepancy is of this kind.
     pub fn state(self) -> State {
         match self {
-            Self::UnknownId | Self::SeveralCharges => State::NotKnown,
+            Self::UnknownId | Self::SeveralCharges | Self::Undecided => State::NotKnown,
             Self::Disputed | Self::ChargedBack => State::Disputed,
             Self::NotCharged | Self::HoldLapsed => State::NotCollected,
             Self::OtherAmount => State::OtherAmount,

@@ -250,7 +250,7 @@ impl Doubt {
 /// What a doubt undermines, the most serious first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DoubtKind {
-    /// The charges may be those of another database, so not even what was found counts.
+    /// The charges may be those of another database, or the mapping may misread the rows. Not even what was found counts.
     Foreign,
     /// The sources contradict each other, or some rows could not be read.
     Contradiction,

@@ -159,7 +159,7 @@ impl<'a> Ledger<'a> {
     }
 
     /// Returns the row that a message about an unrecorded charge names.
-    fn nearest_row(&self, entry: &Entry) -> Option<&'a Row> {
+    pub(super) fn nearest_row(&self, entry: &Entry) -> Option<&'a Row> {
         if let Some(own) = self.row(entry.row) {
             return Some(own);
         }

@@ -1,10 +1,13 @@
 //! What people have decided or were told about a purchase. A later answer must not go against it.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::ObservedCharge;
 use crate::finding::{FindingAcknowledgementKey, FindingKind, MoneyRule};
 use crate::ids::ProviderRef;
+use crate::undecided::UndecidedPart;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -15,6 +18,9 @@ pub struct Decisions {
     /// Whether some stored choices could not be read.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub are_incomplete: bool,
+    /// The parts of the mapping about which a person has yet to decide.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub undecided: BTreeSet<UndecidedPart>,
 }
 
 /// A charge to keep, as it is stored.
@@ -74,6 +80,7 @@ impl Decisions {
         self.keep.sort();
         self.keep.dedup();
         self.are_incomplete |= other.are_incomplete;
+        self.undecided.extend(other.undecided);
     }
 
     /// Returns the decisions that name one of some payments or charges.
@@ -96,6 +103,7 @@ impl Decisions {
             acknowledged: acknowledged.cloned().collect(),
             keep: keep.cloned().collect(),
             are_incomplete: self.are_incomplete,
+            undecided: self.undecided.clone(),
         }
     }
 

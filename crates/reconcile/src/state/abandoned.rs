@@ -13,7 +13,7 @@ use crate::summary::PartialReconciliationPolicy;
 use crate::tracked::{ChargePresenceAtProvider, TrackedCharge};
 use payments::balance::is_offline_payment_method;
 use payments::evidence::ChargeStatusClass;
-use payments::finding::FindingAcknowledgementKey;
+use payments::finding::{FindingAcknowledgementKey, FindingKind};
 use payments::ids::PaymentId;
 use payments::time::Instant;
 
@@ -81,8 +81,15 @@ impl ReconciliationState {
                 ChargeStatusClass::Failed | ChargeStatusClass::Open
             )
         };
+        // While the mapping may lack a table, a charge without a row is NOT KNOWN, and accuses no open payment.
+        let is_undecided = |one: &TrackedCharge| {
+            let kind = one.finding.as_ref().map(|finding| finding.kind);
+            one.purchase.is_none() && kind == Some(FindingKind::Undecided)
+        };
+        let may_lack_table = self.tracked.values().any(|one| is_undecided(one));
         let is_old_and_unattributed = |one: &TrackedCharge| {
-            one.purchase.is_none()
+            !may_lack_table
+                && one.purchase.is_none()
                 && one.finding.is_none()
                 && (one.has_unrefunded_amount() || one.may_still_take_money())
                 && one.made_at() < scope.comparison_window(now).from
@@ -141,7 +148,8 @@ impl ReconciliationState {
                 }
                 Some(_) => open.except.extend(payments),
                 None if one.presence == ChargePresenceAtProvider::UnknownId
-                    || one.is_acknowledged(acknowledged) => {}
+                    || one.is_acknowledged(acknowledged)
+                    || is_undecided(one) => {}
                 None => open
                     .unattributed
                     .extend(UnmatchedChargeAmountAndTime::from_charge(one).amount_and_day_keys()),

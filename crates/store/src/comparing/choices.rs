@@ -80,8 +80,12 @@ impl PgStore {
             .merge(self.own_choices(orders.map(OrderId::as_str)));
     }
 
+    /// Returns what this user has decided outside the database: charges to keep, and what the mapping leaves open.
     pub(crate) fn own_choices<'p>(&self, purchases: impl Iterator<Item = &'p str>) -> Decisions {
         let mut decisions = Decisions::default();
+        if let Some(mapping) = &self.options.mapping {
+            decisions.undecided.clone_from(&mapping.undecided);
+        }
         let Some(directory) = self
             .options
             .own_choices

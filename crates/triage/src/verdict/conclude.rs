@@ -97,7 +97,7 @@ pub(super) fn judge_purchase(
     purchase: &Purchase<'_>,
 ) -> PurchaseVerdict {
     let balance = &purchase.balance;
-    // If the charges may be another database's, not even those that were found count.
+    // If the charges may be another database's, or the mapping may be wrong, not even those that were found count.
     let mut doubts = balance.doubts.iter();
     if let Some(doubt) = doubts.find(|doubt| doubt.kind == DoubtKind::Foreign) {
         return PurchaseVerdict::not_known(doubt.why.clone());

@@ -112,7 +112,8 @@ fn explain(ticket: Ticket<'_, '_>, discrepancy: &Discrepancy) -> Option<Remark> 
         | FindingKind::HoldExpiring
         | FindingKind::NoOrder
         | FindingKind::RefundedStillOpen
-        | FindingKind::SeveralCharges => return None,
+        | FindingKind::SeveralCharges
+        | FindingKind::Undecided => return None,
     })
 }
 

@@ -1,0 +1,75 @@
+//! The parts of a mapping that accuse payments throughout their history, and that no person has decided yet.
+
+use serde::{Deserialize, Serialize};
+
+use crate::finding::FindingKind;
+
+/// An entry of `undecided` in the configuration. What rests on it is NOT KNOWN.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    strum::Display,
+    strum::EnumString,
+    strum::VariantNames,
+)]
+pub enum UndecidedPart {
+    /// Charges without a row may belong to another table, or to another application.
+    #[serde(rename = "payments.from")]
+    #[strum(serialize = "payments.from")]
+    Table,
+    /// A status that is in no state may mean paid.
+    #[serde(rename = "payments.status")]
+    #[strum(serialize = "payments.status")]
+    Status,
+    #[serde(rename = "payments.amount")]
+    #[strum(serialize = "payments.amount")]
+    Amount,
+    /// Payments with the same `order_id` may be separate purchases.
+    #[serde(rename = "payments.order_id")]
+    #[strum(serialize = "payments.order_id")]
+    Order,
+    #[serde(rename = "orders.paid")]
+    #[strum(serialize = "orders.paid")]
+    PaidOrder,
+}
+
+impl UndecidedPart {
+    /// Returns the part that would explain every finding of a kind by being wrong. For a charge that is not recorded,
+    /// that depends on its row.
+    pub fn behind(kind: FindingKind) -> Option<Self> {
+        match kind {
+            FindingKind::OtherAmount => Some(Self::Amount),
+            FindingKind::ChargedTwice | FindingKind::SeveralCharges => Some(Self::Order),
+            FindingKind::NoOrder => Some(Self::PaidOrder),
+            FindingKind::NotRecorded
+            | FindingKind::NotCharged
+            | FindingKind::Refunded
+            | FindingKind::RefundedStillOpen
+            | FindingKind::Disputed
+            | FindingKind::ChargedBack
+            | FindingKind::NotRefunded
+            | FindingKind::OtherCharge
+            | FindingKind::UnknownId
+            | FindingKind::HoldExpiring
+            | FindingKind::HoldLapsed
+            | FindingKind::HoldLeftBehind
+            | FindingKind::Undecided => None,
+        }
+    }
+
+    /// The built-in rules that judge rows by this part alone.
+    pub fn rule_ids(self) -> &'static [&'static str] {
+        match self {
+            Self::Order => &["I1", "I9"],
+            Self::PaidOrder => &["I17"],
+            Self::Table | Self::Status | Self::Amount => &[],
+        }
+    }
+}
