@@ -43,6 +43,13 @@ WITH paid AS (
   ) p
   WHERE lower($3::text) IN (lower(p.order_id), lower(p.id), lower(p.key), lower(p.provider_ref))
   ORDER BY p.created_at DESC, p.id LIMIT $2::bigint)
+-- if payments.reference
+  UNION ALL
+  -- The name under which the provider knows a payment is often the one that its customer knows.
+  (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
+  WHERE p.reference_raw = {$1 as payments.reference} AND p.order_id IS DISTINCT FROM $1::text
+  ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
+-- end
 -- if orders.code
   UNION ALL
   (SELECT p.scope, p.key, p.tenant, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p

@@ -16,6 +16,7 @@ pub mod locks;
 pub mod lookup_summary;
 pub mod outcomes;
 pub mod plans;
+mod priced;
 pub mod rates;
 pub mod readiness;
 pub mod remark;

@@ -1,7 +1,7 @@
-//! Finds the customers who have an e-mail address, and lists the charges of one customer.
+//! Finds the customers and the checkouts that have an e-mail address, and lists the charges of one customer.
 
 use payments::evidence::ObservedCharge;
-use payments::ids::ProviderAccount;
+use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
 
 use crate::adapter::template::{AllowedIdCharacters, percent_encoded};
@@ -20,6 +20,10 @@ pub(crate) const STRIPE_CUSTOMER_SEARCH_PATH: &str =
 /// Stripe's list finds an address only in the letter case in which it is stored.
 pub(crate) const STRIPE_CUSTOMER_LIST_PATH: &str = "/v1/customers?email={email}&limit=100";
 
+/// A guest who pays through Checkout or a Payment Link becomes no customer, and only the session has the address.
+pub(crate) const STRIPE_SESSION_LIST_PATH: &str =
+    "/v1/checkout/sessions?customer_details[email]={email}&limit=100";
+
 impl HttpProvider {
     /// Returns the ids of the customers who have this e-mail address. Only Stripe is asked.
     pub async fn find_customers(&self, address: &str) -> Result<Vec<String>, ListNotRead> {
@@ -28,32 +32,68 @@ impl HttpProvider {
         }
         // A quotation mark would change the search's query.
         if AllowedIdCharacters::Plain.accepts_value(address) {
-            match self
-                .read_customers(STRIPE_CUSTOMER_SEARCH_PATH, address)
-                .await
-            {
+            let search = self.read_ids(STRIPE_CUSTOMER_SEARCH_PATH, "email", address);
+            match search.await {
                 Err(ListNotRead::Failed) => {}
                 found @ (Ok(_) | Err(ListNotRead::Forbidden)) => return found,
             }
         }
-        self.read_customers(STRIPE_CUSTOMER_LIST_PATH, address)
+        self.list_ids(STRIPE_CUSTOMER_LIST_PATH, "email", address)
             .await
     }
 
-    async fn read_customers(&self, path: &str, address: &str) -> Result<Vec<String>, ListNotRead> {
+    /// Returns the ids of the Checkout Sessions in which this address was given, the newest first. Only Stripe is asked.
+    pub async fn find_checkouts(&self, address: &str) -> Result<Vec<ProviderRef>, ListNotRead> {
+        if !self.is_stripe() {
+            return Ok(Vec::new());
+        }
+        let ids = self.list_ids(STRIPE_SESSION_LIST_PATH, "customer_details.email", address);
+        Ok(ids.await?.into_iter().map(ProviderRef::new).collect())
+    }
+
+    /// Whether the provider's list by time shows the payers' addresses.
+    pub fn lists_addresses(&self) -> bool {
+        let mut objects = self.declared.objects.iter();
+        self.can_list_charges_by_time() && objects.any(|object| !object.fields.email.is_empty())
+    }
+
+    /// Asks a list that tells capitals from small letters: for the address as it was typed, and in small letters.
+    async fn list_ids(
+        &self,
+        path: &str,
+        field: &str,
+        address: &str,
+    ) -> Result<Vec<String>, ListNotRead> {
+        let mut ids = self.read_ids(path, field, address).await?;
+        let lower = address.to_lowercase();
+        if lower != address {
+            for id in self.read_ids(path, field, &lower).await? {
+                if !ids.contains(&id) {
+                    ids.push(id);
+                }
+            }
+        }
+        Ok(ids)
+    }
+
+    async fn read_ids(
+        &self,
+        path: &str,
+        field: &str,
+        address: &str,
+    ) -> Result<Vec<String>, ListNotRead> {
         let target = path.replace("{email}", &percent_encoded(address).to_string());
         let page = self.read_list_page(&target, None).await?;
-        let Some(Json::List(customers)) = page.value_at(&JsonPointer::from_dotted("data")) else {
+        let Some(Json::List(objects)) = page.value_at(&JsonPointer::from_dotted("data")) else {
             return Err(ListNotRead::Failed);
         };
         // The search also returns addresses that merely contain this one.
-        let has_address = |customer: &&Json| {
-            (customer.member_text("email"))
-                .is_some_and(|own| own.to_lowercase() == address.to_lowercase())
-        };
-        let own = customers.iter().filter(has_address);
+        let field = JsonPointer::from_dotted(field);
+        let own = objects.iter().filter(|object| {
+            matches!(object.value_at(&field), Some(Json::Text(own)) if own.to_lowercase() == address.to_lowercase())
+        });
         Ok(own
-            .filter_map(|customer| Some(customer.member_text("id")?.to_owned()))
+            .filter_map(|object| Some(object.member_text("id")?.to_owned()))
             .collect())
     }
 

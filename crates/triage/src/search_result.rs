@@ -47,7 +47,7 @@ impl SearchResult {
             SearchRemark::UntiedCharge { charge, .. } => {
                 (self.matches.iter()).all(|found| found.id.as_charge().as_ref() != Some(charge))
             }
-            SearchRemark::CustomersNotRead { .. } => true,
+            SearchRemark::CustomersNotRead { .. } | SearchRemark::NoAddresses => true,
         };
         let remarks = self.remarks.iter().filter(still_holds);
         remarks.take(MAX_REMARKS).cloned().collect()
@@ -94,12 +94,14 @@ pub enum SearchRemark {
         provider: ProviderName,
         why: String,
     },
+    /// Neither the mapping nor a provider has addresses.
+    NoAddresses,
 }
 
 impl SearchRemark {
     /// Whether the remark names something that the customer may be asking about.
     pub fn is_about_customer(&self) -> bool {
-        !matches!(self, Self::CustomersNotRead { .. })
+        !matches!(self, Self::CustomersNotRead { .. } | Self::NoAddresses)
     }
 }
 
@@ -126,6 +128,10 @@ impl fmt::Display for SearchRemark {
                     money.unwrap_or_default()
                 )
             }
+            Self::NoAddresses => f.write_str(
+                "No address can be searched here, because the mapping has no `email` and no provider lists one. Search \
+                 by the order number, or by the amount and the day.",
+            ),
             Self::CustomersNotRead { provider, why } => {
                 write!(
                     f,

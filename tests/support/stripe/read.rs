@@ -105,6 +105,7 @@ fn matches_filters(object: &Value, query: &Parameters) -> bool {
         "created[gte]" => created(object) >= value.parse::<i64>().unwrap(),
         "created[lte]" => created(object) <= value.parse::<i64>().unwrap(),
         "payment_intent" | "charge" | "email" => object[name] == value,
+        "customer_details[email]" => object["customer_details"]["email"] == value,
         "delivery_success" => (object["pending_webhooks"] == 0) == (value == "true"),
         "types[]" => query.values("types[]").any(|kind| object["type"] == kind),
         _ => true,

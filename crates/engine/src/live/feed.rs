@@ -169,7 +169,7 @@ impl ReconciliationFeed {
     }
 
     /// Adds each provider's reconciliation summary to a snapshot, and reports the mismatches as violations of the
-    /// built-in rules P1 to P7, which compare the provider's charges with our rows. The violations of I1 and I17 are
+    /// built-in rules P1 to P8, which compare the provider's charges with our rows. The violations of I1 and I17 are
     /// replaced by what the balance makes of them.
     pub(crate) fn add_results_to_snapshot(
         &self,
@@ -177,6 +177,7 @@ impl ReconciliationFeed {
         unfinished: PartialReconciliationPolicy,
     ) {
         snapshot.live = self.summaries();
+        snapshot.price_by_charges();
         let published: Vec<_> = (self.subscriptions.iter())
             .map(|one| (one.database, one.published.borrow()))
             .collect();

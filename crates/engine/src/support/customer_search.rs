@@ -3,6 +3,7 @@
 //! Many shops keep the address only at the provider, or in a table that is not mapped. Nothing about a customer is saved.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
@@ -16,7 +17,8 @@ use payments::evidence::ObservedCharge;
 use payments::names::PaymentDisplayInfo;
 use payments::policy::ChargeFilter;
 use payments::query::TimeWindow;
-use provider::{HttpProvider, ListNotRead};
+use payments::time::format_duration_for_prose;
+use provider::{ChargeListCursor, HttpProvider, ListNotRead};
 use reconcile::{DatabaseRowMatches, PaymentRow};
 use triage::candidates::{MatchedField, PaymentSearchMatch};
 use triage::search_result::{SearchRemark, SearchResult};
@@ -24,6 +26,9 @@ use triage::search_term::SearchTerm;
 
 /// The most customers of one address whose charges are listed. A checkout may create one for each purchase.
 pub const MAX_CUSTOMERS_PER_ADDRESS: usize = 10;
+
+/// The time for which charges are listed to find an address that nothing else has.
+const LISTING_TIME: Duration = Duration::from_secs(5);
 
 pub async fn search_term(
     store: &ServiceStore,
@@ -35,7 +40,11 @@ pub async fn search_term(
         return Ok(result);
     };
     for account in providers {
-        let listed = Box::pin(list_charges(store, account.provider(), address)).await;
+        let mut listed = Box::pin(list_charges(store, account.provider(), address)).await;
+        Box::pin(listed.add_checkouts(store, account.provider(), address)).await;
+        if result.matches.is_empty() && listed.charges.is_empty() {
+            Box::pin(listed.add_from_compared_period(store, account, address)).await;
+        }
         if let Some(why) = listed.gap {
             let provider = account.name().clone();
             result.add_remark(SearchRemark::CustomersNotRead { provider, why });
@@ -43,6 +52,10 @@ pub async fn search_term(
         if !listed.charges.is_empty() {
             result.add(Box::pin(match_charges(store, account, listed.charges)).await?);
         }
+    }
+    let mut providers = providers.iter().map(|account| account.provider());
+    if !store.knows_addresses() && !providers.any(HttpProvider::lists_addresses) {
+        result.add_remark(SearchRemark::NoAddresses);
     }
     Ok(result)
 }
@@ -52,6 +65,78 @@ struct ChargesOfAddress {
     charges: Vec<ObservedCharge>,
     /// Why there may be more.
     gap: Option<String>,
+}
+
+impl ChargesOfAddress {
+    /// Many keys may not read sessions, since their shops have none. Listing finds those charges too, so that is no gap.
+    async fn add_checkouts(
+        &mut self,
+        store: &ServiceStore,
+        provider: &HttpProvider,
+        address: &str,
+    ) {
+        let checkouts = provider.find_checkouts(address).await.unwrap_or_default();
+        for id in checkouts.iter().take(MAX_CUSTOMERS_PER_ADDRESS) {
+            calibrate_provider(store, provider).await;
+            match provider.inspect_charge(id, None).await {
+                Ok(Some(found)) => self.add(found.charge),
+                Ok(None) => {}
+                Err(why) => self.gap = Some(why),
+            }
+        }
+    }
+
+    fn add(&mut self, charge: ObservedCharge) {
+        self.charges
+            .retain(|known| !known.is_same_charge_as(&charge));
+        self.charges.push(charge);
+    }
+
+    /// Lists the period that live reconciliation compares, newest first, and keeps the charges with this address.
+    async fn add_from_compared_period(
+        &mut self,
+        store: &ServiceStore,
+        account: &ProviderAccountContext,
+        address: &str,
+    ) {
+        let provider = account.provider();
+        if !provider.lists_addresses() {
+            return;
+        }
+        calibrate_provider(store, provider).await;
+        let (elapsed, to, back) = (clock::stopwatch(), clock::now().0, account.scope.back);
+        let mut rest = Some(ChargeListCursor::from(TimeWindow {
+            from: back.before(to),
+            to,
+        }));
+        while let Some(cursor) = rest {
+            if elapsed() > LISTING_TIME {
+                self.gap = Some("there was only time for its newest charges".to_owned());
+                return;
+            }
+            let page = match Box::pin(provider.list_next_charge_pages(cursor.page_by_page())).await
+            {
+                Ok(page) => page,
+                Err(failure) => {
+                    self.gap = Some(failure.why);
+                    return;
+                }
+            };
+            for charge in page.charges {
+                let own = charge.details.email.as_deref();
+                if own.is_some_and(|own| own.to_lowercase() == address.to_lowercase()) {
+                    self.add(charge);
+                }
+            }
+            rest = page.rest;
+        }
+        if self.charges.is_empty() && !store.knows_addresses() {
+            self.gap.get_or_insert(format!(
+                "the mapping has no `email`, and only the charges of the last {} were listed",
+                format_duration_for_prose(back)
+            ));
+        }
+    }
 }
 
 async fn list_charges(

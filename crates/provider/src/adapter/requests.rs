@@ -53,6 +53,7 @@ impl Adapter {
                 crate::events::STRIPE_ENDPOINTS_PATH,
                 crate::customer::STRIPE_CUSTOMER_SEARCH_PATH,
                 crate::customer::STRIPE_CUSTOMER_LIST_PATH,
+                crate::customer::STRIPE_SESSION_LIST_PATH,
             ];
             requests.extend(paths.map(|path| format!("GET {path}")));
         }

@@ -13,9 +13,9 @@ const MAX_EMAIL_AND_CARD_TERMS: usize = 5;
 pub(super) fn extract_emails_and_card_digits(text: &str) -> (Vec<String>, String) {
     let (mut hints, mut rest, mut led) = (Vec::new(), String::new(), false);
     for piece in text.split_inclusive(char::is_whitespace) {
-        let word = piece
-            .trim_matches(|c: char| !c.is_alphanumeric() && !CARD_MASK_CHARACTERS.contains(&c))
-            .to_lowercase();
+        let typed = piece
+            .trim_matches(|c: char| !c.is_alphanumeric() && !CARD_MASK_CHARACTERS.contains(&c));
+        let word = typed.to_lowercase();
         let bare = word.trim_start_matches(|c| CARD_MASK_CHARACTERS.contains(&c) || c == '-');
         // A single x may be a letter of an id.
         let masked = word.starts_with(['*', '•', '…']) || word.starts_with("xx");
@@ -24,7 +24,10 @@ pub(super) fn extract_emails_and_card_digits(text: &str) -> (Vec<String>, String
         if is_four && (led || masked) {
             hints.push(digits.to_owned());
         } else {
-            hints.extend((word.contains('@') || (is_four && piece == text)).then(|| word.clone()));
+            // An address keeps its capitals, because Stripe's lists find it only as it is stored.
+            if word.contains('@') || (is_four && piece == text) {
+                hints.push(typed.to_owned());
+            }
             rest.push_str(piece);
         }
         let is_in = |words: &str| words.split(' ').any(|known| known == word);
