@@ -10,6 +10,7 @@ mod json;
 mod presets;
 mod responses;
 mod resume;
+mod review;
 mod row_security;
 mod search;
 mod setup;
@@ -27,11 +28,13 @@ use draft::ConfigDraft;
 use payments::environment::{Environment, LiveOrTestMode};
 use pgconnect::EnvVarReader;
 use resume::Timing;
+use review::Review;
 use setup::InitCommandContext;
+pub(super) use show::format_mapped_field_source;
 use tables::TableSearch;
 
-/// Inspects the database, tests the guessed table mapping on finished payments, asks what the data cannot tell, and
-/// writes the configuration.
+/// Drafts a mapping, shows it beside the provider's charges for a person to correct, sets up resuming, and writes the
+/// configuration.
 pub async fn run(
     args: &InitArgs,
     common: &CommonArgs,
@@ -60,10 +63,19 @@ pub async fn run(
         .is_interactive()
         .then_some(PromptInputReader { input: &mut input });
     let mut draft = Box::pin(search.find(&setup, settings, answers.as_mut(), out)).await?;
-    print_gaps(&draft, &search, out);
+    print_unconfigured_providers(&draft, out);
+    if let Some(answers) = &mut answers {
+        let mut review = Review::new(&mut search, &mut draft);
+        Box::pin(review.ask_for_required_roles(answers, out)).await?;
+    }
     Box::pin(add_environment(&mut draft, out)).await?;
     if let Err(failure) = draft.open_rehearsal_session().await {
         return Err(draft.save_unusable(failure));
+    }
+    let review = Review::new(&mut search, &mut draft);
+    match &mut answers {
+        Some(answers) => Box::pin(review.run(answers, out)).await?,
+        None => Box::pin(review.run_unattended(out)).await?,
     }
     let mut timing = Timing::Now;
     if let Some(answers) = &mut answers {
@@ -78,8 +90,7 @@ pub async fn run(
     Box::pin(summary::conclude(&setup, outcome, out)).await
 }
 
-/// Names what the draft lacks, and how to add it.
-fn print_gaps(draft: &ConfigDraft<'_>, search: &TableSearch<'_>, out: &mut Out<'_>) {
+fn print_unconfigured_providers(draft: &ConfigDraft<'_>, out: &mut Out<'_>) {
     for kind in
         provider_section::detected_but_unconfigured_providers(&draft.providers, &draft.found)
     {
@@ -87,24 +98,6 @@ fn print_gaps(draft: &ConfigDraft<'_>, search: &TableSearch<'_>, out: &mut Out<'
             "Some payments seem to go to {kind}. To look them up, the configuration needs \
              [providers.{kind}]."
         ));
-    }
-    if draft
-        .proposed_mapping()
-        .payments
-        .is_some_and(|payments| payments.field_mapping_for_role("succeeded").is_none())
-    {
-        out.print_line(
-            "Nothing shows which payments are paid. Add that to the payments section, for example \
-             as succeeded = [\"paid\"] or succeeded = { where = \"…\" }.",
-        );
-    }
-    if !draft.setup.is_interactive()
-        && draft.found.related.order.is_none()
-        && search.lacks_orders(&draft.found)
-    {
-        out.print_line(
-            "No table of orders was found. Without --yes, init asks for it before resuming.",
-        );
     }
 }
 

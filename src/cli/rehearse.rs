@@ -1,11 +1,15 @@
-//! `unstuck rehearse`: tries the set-up on payments that the service has finished itself. It only reads.
+//! `unstuck rehearse`: compares the mapping with the provider's charges, and tries the set-up on payments that the
+//! service has finished itself. It only reads.
 
+pub mod comparison;
 pub mod corrections;
 pub mod last_result;
 
 use std::sync::Arc;
 
 use clap::Args;
+use comparison::Comparison;
+use serde::Serialize;
 use serde_json::json;
 
 use super::connect;
@@ -28,12 +32,32 @@ pub struct RehearseArgs {
     pub json: bool,
 }
 
+#[derive(Serialize)]
+struct Output<'r> {
+    comparison: Option<Comparison>,
+    #[serde(flatten)]
+    report: &'r RehearsalReport,
+}
+
 pub async fn run(
     args: &RehearseArgs,
     settings: &Settings,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
+    let mut compared = None;
+    // No team has written a built-in mapping.
+    if let Some(mapping) = &settings.mapping {
+        out.show_activity("Comparing the mapping with the provider's charges");
+        compared = Box::pin(comparison::compare(settings, mapping, variable))
+            .await
+            .inspect_err(|why| out.print_error(&format!("The mapping was not compared: {why}")))
+            .ok();
+    }
+    if let (Some(compared), false) = (&compared, args.json) {
+        out.print(&compared.to_document());
+        out.print_line("");
+    }
     out.show_activity("Reading the payments that your service has finished");
     let rehearsed = Box::pin(rehearse_configuration(settings, variable, out)).await;
     let report = rehearsed
@@ -44,7 +68,10 @@ pub async fn run(
             ..RehearsalReport::default()
         });
     if args.json {
-        out.print_json(&json!(report));
+        out.print_json(&json!(Output {
+            comparison: compared,
+            report: &report,
+        }));
     }
     rehearsed?;
     let summary = last_result::save_rehearsal_result(&report, settings, variable, out);

@@ -3,9 +3,12 @@
 mod acquirer;
 mod again;
 mod by_values;
+mod comparison;
 mod dashboard;
 mod from_charges;
+mod keys;
 mod meaningless_names;
+mod missing_roles;
 pub(crate) mod recovery;
 mod resuming;
 mod shapes;

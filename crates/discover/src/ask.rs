@@ -3,6 +3,7 @@
 //! An answer is written into the proposal with the basis `Answered`. The rules then run again, and leave it alone.
 
 pub(crate) mod candidates;
+pub(crate) mod correction;
 pub(crate) mod earlier_run;
 
 use std::collections::BTreeSet;
@@ -88,7 +89,7 @@ impl Answers {
 }
 
 impl ProposedTableMapping {
-    /// Sets a role as a person has. Its statuses leave the states that were proposed for them.
+    /// Sets a role as a person has. Its statuses leave the other states.
     pub(crate) fn answer(&mut self, role: &'static str, source: ColumnRoleSource) {
         if let ColumnRoleSource::Many(statuses) = &source {
             self.unnamed.retain(|status| !statuses.contains(status));
@@ -96,7 +97,7 @@ impl ProposedTableMapping {
                 let ColumnRoleSource::Many(own) = &mut entry.source else {
                     return true;
                 };
-                own.retain(|status| entry.basis == Basis::Answered || !statuses.contains(status));
+                own.retain(|status| !statuses.contains(status));
                 !own.is_empty()
             });
         }

@@ -28,10 +28,10 @@ use rehearsal::changes::{ColumnChangeOnCompletion, InferredColumnChanges};
 use rehearsal::history::{PaymentHistorySample, PaymentOperationRowKind, SampledOperationOutcome};
 
 use crate::ask::Answers;
-use crate::sample::Sample;
 use crate::sample::catalogue::Table;
+use crate::sample::{Sample, row};
 use basis::{Basis, Candidate};
-use orders::{DiscoveredOrderTable, PaidOrderCounts, UnpaidOrders};
+use orders::{DiscoveredOrderTable, PaidOrderCounts};
 use payments::marks::PaidMark;
 use payments::methods::PaymentMethodColumn;
 use payments::{Payments, columns};
@@ -78,8 +78,8 @@ pub struct DiscoveredPaymentRelations {
     /// The adapter that the stored ids suggest, if no column names the provider.
     pub only_provider: Option<&'static str>,
     pub order: Option<DiscoveredOrderTable>,
-    /// It is set only if the service inserts the payment row after the customer has paid.
-    pub unpaid_orders: Option<UnpaidOrders>,
+    /// The payments' columns that some sampled rows lack, by their names in SQL.
+    pub(crate) columns_with_nulls: BTreeSet<String>,
 }
 
 /// How far the provider's charges and the rows have found each other.
@@ -147,6 +147,11 @@ impl DiscoveredDatabase {
         self.mode = payments.mode();
         let constant = columns::constant_currency(&payments);
         self.related.has_stripe_ids = payments.has_stripe_ids;
+        let columns = payments.table.columns.iter();
+        self.related.columns_with_nulls = columns
+            .filter(|column| row::texts(&payments.rows, &column.name).any(|text| text.is_none()))
+            .map(|column| column.written.clone())
+            .collect();
         self.proposal.payments = Some(payments.mapping);
         self.proposal.refunds = payments.refunds;
         self.paid_marks = payments.marks;
@@ -256,11 +261,10 @@ impl DiscoveredDatabase {
                 .unnamed
                 .retain(|word| status.seen.iter().any(|seen| seen.word == *word));
             if !relation.unnamed.is_empty() {
-                relation.set_field_mapping(
-                    "not_named",
-                    ColumnRoleSource::Many(relation.unnamed.clone()),
-                    Basis::Proven,
-                );
+                let known = relation.mapped_values("not_named").iter();
+                let words: BTreeSet<String> = known.chain(&relation.unnamed).cloned().collect();
+                let basis = relation.basis_of("not_named").unwrap_or(Basis::Proven);
+                relation.set_status_values("not_named", Vec::from_iter(words), basis);
             }
         }
     }

@@ -1,12 +1,15 @@
 //! Runs the rules of inference in their order. Each gets the sample and the results before it.
 
-use mapping::Relation;
+use mapping::{Mapping, Relation};
 use monitor::store_error::StoreError;
+use payments::evidence::ObservedCharge;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
 use crate::ask::Answers;
 use crate::infer::hidden_rows::HiddenRows;
+use crate::infer::payments::holders::{self, ChargesByTable};
+use crate::infer::payments::offers::{self, Offer, OfferedRole};
 use crate::infer::payments::table::{self, Choice};
 use crate::infer::payments::{
     Payments, columns, history::History, ids, marks, methods, other_rows, pairs, status,
@@ -21,6 +24,8 @@ const MAX_TRIED_TABLES: usize = 3;
 
 pub struct DatabaseInspector<'s> {
     pub(crate) reader: Reader<'s>,
+    /// The payments of the last proposal, with their sampled rows and charges.
+    payments: Option<Payments>,
 }
 
 impl<'s> DatabaseInspector<'s> {
@@ -28,7 +33,29 @@ impl<'s> DatabaseInspector<'s> {
     pub async fn open(store: &'s PgStore) -> Result<Self, StoreError> {
         let mut reader = Reader::open(store).await?;
         reader.sample.tables = reader.infer(ids::note_in_likely_tables).await;
-        Ok(Self { reader })
+        Ok(Self {
+            reader,
+            payments: None,
+        })
+    }
+
+    /// Returns the columns that could fill a role of the proposed payments, the best first.
+    pub async fn offers(&mut self, role: OfferedRole) -> Vec<Offer> {
+        let Some(payments) = &self.payments else {
+            return Vec::new();
+        };
+        let find = |sample: &_| offers::find(sample, payments, role);
+        self.reader.infer(find).await
+    }
+
+    /// Returns the charges that each table outside a mapping holds.
+    pub async fn other_holders(
+        &mut self,
+        mapping: &Mapping,
+        charges: &[&ObservedCharge],
+    ) -> ChargesByTable {
+        let find = |sample: &_| holders::find(sample, mapping, charges);
+        self.reader.infer(find).await
     }
 
     /// Lists some of the provider's charges, from which every later proposal starts.
@@ -52,6 +79,7 @@ impl<'s> DatabaseInspector<'s> {
         if let Some(mut payments) = payments {
             Box::pin(self.find_orders(&mut payments, answers, &mut found)).await;
             Box::pin(self.find_links(&mut payments, answers, &mut found)).await;
+            self.payments = Some(payments.clone());
             found.add_payments(payments, &self.reader.sample);
         }
         found.unread = self.reader.sample.unread.clone();
@@ -155,6 +183,8 @@ impl<'s> DatabaseInspector<'s> {
         found.related.methods = methods.column;
         payments.accept([], answers);
 
+        // A column that no row fills links no order, whatever its constraint says.
+        records::remove_if_never_set(&mut payments.mapping, "order_id", &payments.rows);
         let choose = |sample: &_| orders::reference::choose(sample, payments, &found.proposal);
         if !answers.declines("payments.order_id")
             && let Some(reference) = reader.infer(choose).await
@@ -170,8 +200,11 @@ impl<'s> DatabaseInspector<'s> {
         found.related.order = reader
             .infer(|sample| orders::describe(sample, payments))
             .await;
-        let unpaid = |sample: &_| orders::find_unpaid(sample, payments, found);
-        found.related.unpaid_orders = reader.infer(unpaid).await;
+        if !payments.mapping.has("created_at") {
+            let time = |sample: &_| offers::linked_time(sample, payments);
+            let time = reader.infer(time).await;
+            payments.accept(time, answers);
+        }
     }
 
     async fn find_links(

@@ -19,14 +19,16 @@ mod sample;
 pub mod write;
 
 pub use ask::candidates::OrderCandidate;
+pub use ask::correction::{Change, Correction, STATUS_LISTS};
 pub use ask::earlier_run::EarlierRun;
 pub use infer::basis::{Basis, Candidate};
 pub use infer::finish::proposal::{ColumnAnswer, OpenColumn, ProposedResumeWrites};
 pub use infer::hidden_rows::HiddenRows;
-pub use infer::orders::{DiscoveredOrderTable, PaidOrderCounts, UnpaidOrders};
+pub use infer::orders::{DiscoveredOrderTable, PaidOrderCounts};
 pub use infer::payments::known_providers::KNOWN_PROVIDERS;
 pub use infer::payments::marks::PaidMark;
 pub use infer::payments::methods::{PaymentMethodColumn, STRIPE};
+pub use infer::payments::offers::{Offer, OfferedRole};
 pub use infer::proposal::{
     ASSUMED_LEASE_DURATION, IDEMPOTENCY_KEY_SQL_FIELD, ProposedDatabaseMapping,
     ProposedFieldMapping, ProposedTableMapping,

@@ -2,6 +2,7 @@
 
 mod assemble;
 pub mod commented;
+mod correct;
 pub mod environment;
 pub mod finish;
 pub(crate) mod offered;
@@ -22,6 +23,7 @@ use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn, FurtherLinks};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
+pub use correct::{correct, set_undecided};
 use offered::Offered;
 pub use response_table::response_table_section;
 use revision::{Origin, Revision};

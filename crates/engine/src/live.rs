@@ -46,6 +46,7 @@ mod feed;
 mod judging;
 mod listing;
 mod recheck;
+pub mod sample;
 mod slices;
 mod steps;
 mod storage;

@@ -70,6 +70,8 @@ pub enum NamedQuery {
     BookedRefunds,
     /// Lists the paid payments in a time range.
     PaidRows,
+    /// Lists the payments that are set beside sampled charges, to show whether the mapping is right.
+    SampledRows,
     /// Computes a checksum of the paid payments in each of several periods.
     PaidChecksums,
     /// Reads the newest unfinished payments that store a provider's id.

@@ -24,6 +24,7 @@ pub use ::declared;
 mod events;
 mod http;
 mod inspect;
+mod sample;
 
 pub use adapter::address::validate_base_url as check_address;
 pub use adapter::file::parse_adapter_file as read_adapter;
@@ -40,6 +41,7 @@ pub use lookup::ask::{
 };
 pub use lookup::reply::{AttemptPeriodListing, LookUpReply};
 pub use payments::calibration::probe::InspectedCharge;
+pub use sample::{ChargeSample, SAMPLE_REACH};
 pub use transport::breaker::Outage;
 pub use transport::get_only::ProviderRequestLimits;
 pub use transport::secret_source::SecretSource;

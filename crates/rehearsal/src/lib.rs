@@ -10,8 +10,11 @@
 //! - [`changes`] finds the columns that the service sets when it finishes, and [`writes`] compares `[finish]` with them;
 //! - [`footprint`] finds the other tables that the service writes, which [`writes`] compares too;
 //! - [`report`] counts the results, and [`summary`] is what is kept of them.
+//!
+//! Before all that, [`comparison`] sets the mapping itself beside the provider's charges.
 
 pub mod changes;
+pub mod comparison;
 pub mod crash;
 mod example;
 pub mod footprint;

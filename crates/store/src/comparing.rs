@@ -3,5 +3,6 @@
 pub(crate) mod choices;
 pub(crate) mod live;
 pub(crate) mod live_state;
+pub mod sample;
 pub mod settlement;
 pub mod stored_items;

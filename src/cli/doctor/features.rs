@@ -51,6 +51,7 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_booked" => "live reconciliation of charges",
         "get_booked_refunds" => "live reconciliation of booked refunds",
         "get_paid_rows" | "get_paid_checksums" => "live reconciliation of paid payments",
+        "get_sampled_rows" => "comparing the mapping with the provider's charges",
         "get_open_rows" => "live reconciliation of open payments",
         "get_chargeless_rows" => "telling failed calls from abandoned checkouts",
         "get_rows_to_ask" => "live reconciliation without a list of charges",

@@ -1,6 +1,6 @@
 //! Asks a person what the rows do not prove. The default answer stands in brackets.
 //!
-//! The dashboard's questions come first. Whatever only a write depends on is asked after "Set up resuming now?".
+//! The mapping is corrected in `review`. Whatever only a write depends on is asked after "Set up resuming now?".
 
 pub mod finish;
 pub mod recovery;
@@ -8,8 +8,8 @@ mod tables;
 pub mod typed;
 
 pub use tables::{
-    ask_about_guesses, ask_before_resuming, ask_for_order_table, ask_for_paid_mark,
-    ask_for_payments_table,
+    OrderAnswer, ask_before_resuming, ask_for_orders, ask_for_payments_table, ask_for_time_zone,
+    ask_how_often_paid, confirm_records, currency_code,
 };
 
 use std::io::BufRead;
@@ -52,7 +52,7 @@ impl PromptInputReader<'_> {
 
     /// Lists the candidates, and asks until the answer is one of them, "none of these", or a text that `is_allowed` accepts.
     /// Returns `None` at the end of the input.
-    fn choose(
+    pub(super) fn choose(
         &mut self,
         question: &Question<'_>,
         is_allowed: impl Fn(&str) -> bool,
@@ -112,7 +112,7 @@ impl PromptInputReader<'_> {
     }
 
     /// Repeats the question until `parse` accepts the answer, and prints its objections.
-    fn ask_until_valid<T>(
+    pub(super) fn ask_until_valid<T>(
         &mut self,
         question: &str,
         proposed: &str,
@@ -163,14 +163,14 @@ const USER_INPUT_FOR_NONE: &str = "-";
 /// The prompt that follows a list of candidates.
 const BELOW_CANDIDATES: &str = "Your answer";
 
-struct Question<'q> {
-    text: &'q str,
-    candidates: &'q [Candidate],
+pub struct Question<'q> {
+    pub text: &'q str,
+    pub candidates: &'q [Candidate],
     /// What an empty line answers. Without it, that is "none of these".
-    default: Option<&'q str>,
+    pub default: Option<&'q str>,
 }
 
-enum Choice {
+pub enum Choice {
     Answer(String),
     None,
 }

@@ -1,5 +1,7 @@
 //! The configuration that `init` would write, as it stands during the search.
 
+use std::collections::BTreeSet;
+
 use super::setup::InitCommandContext;
 use crate::cli::out::Failure;
 use crate::cli::rehearse;
@@ -9,6 +11,7 @@ use engine::act::session::OperatorSession;
 use mapping::ColumnRoleSource;
 use monitor::store_error::StoreError;
 use payments::links::ChargeLinkColumn;
+use payments::undecided::UndecidedPart;
 use provider::Adapter;
 
 #[derive(Clone)]
@@ -24,9 +27,26 @@ pub struct ConfigDraft<'a> {
     pub reference: Option<ChargeLinkColumn>,
     /// The tables that, as the user has said, a resume need not write.
     pub ignored_tables: Vec<String>,
+    /// The list of that name in `base`.
+    pub undecided: BTreeSet<UndecidedPart>,
 }
 
 impl ConfigDraft<'_> {
+    pub fn set_undecided(&mut self, parts: BTreeSet<UndecidedPart>) -> Result<(), Failure> {
+        if parts != self.undecided {
+            self.base = write::set_undecided(&self.base, &self.schema, &parts)
+                .map_err(|why| self.setup.config_left_unchanged_failure(&why))?;
+            self.undecided = parts;
+        }
+        Ok(())
+    }
+
+    pub fn decide(&mut self, decided: &[UndecidedPart]) -> Result<(), Failure> {
+        let mut parts = self.undecided.clone();
+        parts.retain(|part| !decided.contains(part));
+        self.set_undecided(parts)
+    }
+
     pub fn proposed_mapping(&self) -> ProposedDatabaseMapping {
         let Self {
             found, providers, ..

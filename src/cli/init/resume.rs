@@ -136,7 +136,9 @@ pub async fn set_up(
     let (session, _) = rehearse::open_rehearsal_session(&settings, setup.variable).await?;
     if outcome.report.is_none() && !draft.providers.is_empty() {
         let report = Box::pin(rehearsal.build_report(&session)).await?;
-        rehearse::print_rehearsal_differences(&report, out);
+        if timing == Timing::Now && setup.may_set_up_resume() {
+            rehearse::print_rehearsal_differences(&report, out);
+        }
         outcome.report = Some(report);
     }
     for table in &session.server.unmapped_key_stores {

@@ -336,6 +336,12 @@ fn add_limits(page: &mut Document, mapping: &Mapping, outcome: &Outcome) {
             add("mark as not charged before the provider has forgotten the key");
         }
     }
+    for part in &mapping.undecided {
+        page.add_labelled_value(
+            "Undecided",
+            format!("{part}, so what depends on it is NOT KNOWN"),
+        );
+    }
     if !mapping.not_confirmed.is_empty() {
         page.add_labelled_value("Guess", mapping.not_confirmed.join(", "));
     }

@@ -1,15 +1,16 @@
-//! The first half of `init`: finds the tables from the provider's charges, and asks what they leave open.
+//! The first half of `init`: finds the tables from the provider's charges, and proposes them again after each answer.
 
 use config::settings::Settings;
 use discover::{
-    ChargeComparison, DatabaseInspector, DiscoveredDatabase, EarlierRun, provider_section, write,
+    ChargeComparison, Correction, DatabaseInspector, DiscoveredDatabase, EarlierRun,
+    provider_section, write,
 };
 use document::{Document, Text, Tone};
 use monitor::store_error::StoreError;
 use payments::ids::ProviderRef;
 use provider::{Adapter, HttpProvider, ProviderRequestLimits};
 
-use super::ask::{self, PromptInputReader};
+use super::ask::{self, Choice, PromptInputReader};
 use super::draft::ConfigDraft;
 use super::row_security;
 use super::setup::InitCommandContext;
@@ -19,13 +20,17 @@ use crate::cli::out::{Failure, Out};
 const CHARGES_THAT_NEED_ROWS: usize = 5;
 
 pub struct TableSearch<'a> {
-    inspector: DatabaseInspector<'a>,
-    earlier: EarlierRun<'a>,
+    pub inspector: DatabaseInspector<'a>,
+    earlier: EarlierRun,
 }
 
 impl<'a> TableSearch<'a> {
-    pub fn new(inspector: DatabaseInspector<'a>, earlier: EarlierRun<'a>) -> Self {
+    pub fn new(inspector: DatabaseInspector<'a>, earlier: EarlierRun) -> Self {
         Self { inspector, earlier }
+    }
+
+    pub fn has_earlier_mapping(&self) -> bool {
+        self.earlier.has_mapping()
     }
 
     /// Returns the draft of a configuration with the tables that the dashboard needs.
@@ -70,15 +75,20 @@ impl<'a> TableSearch<'a> {
             found = Box::pin(self.discover()).await;
         }
 
-        if let Some(answers) = &mut answers {
-            Box::pin(ask::ask_for_payments_table(
+        if let Some(answers) = answers
+            && found.proposal.payments.is_none()
+            && found.proposal.records.is_none()
+            && !found.tables.is_empty()
+            && let Some(Choice::Answer(table)) = Box::pin(ask::ask_for_payments_table(
                 &mut self.inspector,
-                &mut found,
+                &found,
                 answers,
                 out,
             ))
-            .await;
-            self.earlier.apply_to(&mut found);
+            .await
+        {
+            found.answer_payments_table(Some(&table));
+            Box::pin(self.revise(&mut found)).await;
         }
         if found.proposal.payments.is_none() && found.proposal.records.is_none() {
             return Err(no_table_failure(&found, adapter.as_ref()));
@@ -88,9 +98,6 @@ impl<'a> TableSearch<'a> {
             found.comparison = ChargeComparison::Failed(why);
         }
         out.print(&describe(&found, adapter.as_ref()));
-        if let Some(answers) = answers {
-            Box::pin(self.ask_for_dashboard(&mut found, answers, out)).await;
-        }
         found.settle();
         Ok(ConfigDraft {
             setup,
@@ -104,6 +111,9 @@ impl<'a> TableSearch<'a> {
             providers,
             reference: None,
             ignored_tables: Vec::new(),
+            undecided: (settings.mapping.as_ref())
+                .map(|mapping| mapping.undecided.clone())
+                .unwrap_or_default(),
         })
     }
 
@@ -125,50 +135,42 @@ impl<'a> TableSearch<'a> {
         self.earlier.apply_to(found);
     }
 
-    pub fn lacks_orders(&self, found: &DiscoveredDatabase) -> bool {
+    fn lacks_orders(&self, found: &DiscoveredDatabase) -> bool {
         found.lacks_order_table() && !self.earlier.has_orders()
     }
 
-    async fn ask_for_missing_orders(
+    /// Makes a person's corrections, and proposes again what follows from them. `answer` adds what only the proposal
+    /// can hold, such as a reference to the orders.
+    pub async fn correct(
         &mut self,
-        found: &mut DiscoveredDatabase,
-        answers: &mut PromptInputReader<'_>,
-        out: &mut Out<'_>,
-    ) {
-        if self.lacks_orders(found) {
-            Box::pin(ask::ask_for_order_table(
-                &mut self.inspector,
-                found,
-                answers,
-                out,
-            ))
-            .await;
+        draft: &mut ConfigDraft<'_>,
+        corrections: &[Correction],
+        answer: impl FnOnce(&mut DiscoveredDatabase),
+    ) -> Result<(), Failure> {
+        for correction in corrections {
+            draft.base = write::correct(&draft.base, &draft.schema, correction)
+                .map_err(|why| draft.setup.config_left_unchanged_failure(&why))?;
+            draft.found.correct(correction);
         }
+        answer(&mut draft.found);
+        self.read_file_again(draft);
+        Box::pin(self.revise(&mut draft.found)).await;
+        draft.found.settle();
+        Ok(())
     }
 
-    async fn ask_for_dashboard(
-        &mut self,
-        found: &mut DiscoveredDatabase,
-        answers: &mut PromptInputReader<'_>,
-        out: &mut Out<'_>,
-    ) {
-        let before = found.proposal.clone();
-        if found.lacks_paid_mark() {
-            ask::ask_for_paid_mark(found, answers, out);
-        }
-        if found.related.order.is_some() {
-            self.ask_for_missing_orders(found, answers, out).await;
-        }
-        Box::pin(ask::ask_about_guesses(
-            &mut self.inspector,
-            found,
-            answers,
-            out,
-        ))
-        .await;
-        if found.proposal != before || !found.declined.is_empty() {
-            Box::pin(self.revise(found)).await;
-        }
+    /// Takes the draft's text, which a person has edited, as the file of an earlier run.
+    pub async fn start_from_text(&mut self, draft: &mut ConfigDraft<'_>) {
+        self.read_file_again(draft);
+        draft.found = Box::pin(self.discover()).await;
+        draft.found.settle();
+    }
+
+    /// A text from which a whole table has just been taken may have no mapping until the proposal is merged into it.
+    pub fn read_file_again(&mut self, draft: &ConfigDraft<'_>) {
+        let settings = draft.setup.resolve_settings(&draft.base).ok();
+        let mapping = settings.and_then(|settings| settings.mapping);
+        self.earlier = EarlierRun::read(&draft.base, mapping.as_ref());
     }
 
     /// Asks about the parts of the mapping that only a resume depends on.
@@ -179,8 +181,11 @@ impl<'a> TableSearch<'a> {
         out: &mut Out<'_>,
     ) {
         let before = found.proposal.clone();
-        if found.related.order.is_none() {
-            self.ask_for_missing_orders(found, answers, out).await;
+        if self.lacks_orders(found) {
+            let answer = ask::ask_for_orders(&mut self.inspector, found, None, answers, out);
+            if let Some(answer) = Box::pin(answer).await {
+                answer.apply_to(found);
+            }
         }
         Box::pin(ask::ask_before_resuming(
             &mut self.inspector,
@@ -196,21 +201,16 @@ impl<'a> TableSearch<'a> {
     }
 }
 
-/// Says where the charges were found, what they showed, and what could not be read.
+/// Says what the charges have shown that no name says, and what could not be read.
 fn describe(found: &DiscoveredDatabase, adapter: Option<&Adapter>) -> Document {
     let mut page = Document::default();
-    if let Some(adapter) = adapter {
-        page.add_paragraph(describe_comparison(found, adapter));
+    if let Some(sentence) = adapter.and_then(|adapter| describe_comparison(found, adapter)) {
+        page.add_paragraph(sentence);
     }
     for sentence in &found.evidence {
         page.add_item("  ", sentence.as_str());
     }
-    if found.comparison.has_charges() && found.links.is_empty() {
-        page.add_item(
-            "  ",
-            "The charges name neither an order nor a payment, so one whose id was never stored cannot be matched to its order.",
-        );
-    } else if found.comparison.has_charges() {
+    if found.comparison.has_charges() && !found.links.is_empty() {
         page.details(|page| {
             page.add_item(
                 "  ",
@@ -224,29 +224,20 @@ fn describe(found: &DiscoveredDatabase, adapter: Option<&Adapter>) -> Document {
     page
 }
 
-fn describe_comparison(found: &DiscoveredDatabase, adapter: &Adapter) -> Text {
+/// Listed charges need no sentence, since the comparison of the mapping counts them.
+fn describe_comparison(found: &DiscoveredDatabase, adapter: &Adapter) -> Option<String> {
     let name = &adapter.name;
-    let payments = found.proposal.payments.as_ref();
-    let table = Text::strong(Tone::Plain, payments.map_or("", |payments| &payments.from));
     let why = match &found.comparison {
-        ChargeComparison::Listed {
-            found: found @ 1..,
-            listed,
-        } => {
-            return Text::from(format!(
-                "Found {found} of {listed} recent {name} charges in "
-            )) + table
-                + ".";
-        }
+        ChargeComparison::Listed { found: 1.., .. } => return None,
         ChargeComparison::Asked {
-            found: found @ 1..,
+            found: known @ 1..,
             asked,
         } => {
-            return Text::from(format!(
-                "{name} found {found} of {} recent paid payments of ",
-                asked.len()
-            )) + table
-                + ".";
+            let table = &found.proposal.payments.as_ref()?.from;
+            let asked = asked.len();
+            return Some(format!(
+                "{name} found {known} of {asked} recent paid payments of {table}."
+            ));
         }
         ChargeComparison::Asked { asked, .. } => {
             let reasons = asked
@@ -267,7 +258,7 @@ fn describe_comparison(found: &DiscoveredDatabase, adapter: &Adapter) -> Text {
             "no payment has a provider id yet".to_owned()
         }
     };
-    Text::from(format!(
+    Some(format!(
         "The mapping was not checked against {name}: {}.",
         why.trim_end_matches('.')
     ))

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use sqlx::ConnectOptions as _;
 
 use super::dashboard::summary_line;
-use super::recovery::{assert_has_lines, configuration, init_with_answers};
+use super::recovery::{accept_and_answer, assert_has_lines, configuration};
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
 use crate::support::http::{MockServer, Request, Response};
@@ -214,7 +214,7 @@ async fn fail_and_corrections_are_added_only_on_request() {
     );
     assert_eq!(configuration(&service.place), before);
 
-    init_with_answers(&service.place, &["", "-", "yes", "no"]);
+    accept_and_answer(&service.place, &["", "-", "yes", "no"]);
     let text = configuration(&service.place);
     assert!(
         text.contains(FAIL) && !text.contains("corrections ="),
@@ -276,17 +276,17 @@ async fn last_send_after_is_asked_once_and_stored_where_the_database_has_none() 
             .output
             .contains("needs [policy] last_send_after")
     );
-    init_with_answers(&service.place, &["", "-", ""]);
+    accept_and_answer(&service.place, &["", "-", ""]);
     install();
     assert_eq!(stored().await, None);
 
-    let answered = init_with_answers(&service.place, &["", "soon", "100d", "45m"]);
+    let answered = accept_and_answer(&service.place, &["", "soon", "100d", "45m"]);
     assert!(
         answered.output.contains("unstuck install --apply"),
         "{answered:?}"
     );
     assert_has_lines(&configuration(&service.place), r#"last_send_after = "45m""#);
-    let ran = init_with_answers(&service.place, &["", "1m"]);
+    let ran = accept_and_answer(&service.place, &["", "1m"]);
     assert!(
         !ran.output.contains("How long after its creation"),
         "{ran:?}"

@@ -79,10 +79,7 @@ async fn refunds_are_mapped_and_a_number_names_no_provider() {
     let (_database, place) =
         unmapped_shop(&shop("id int PRIMARY KEY", "gateway int NOT NULL", rows)).await;
     let ran = place.run(&["init", "--yes"]);
-    assert!(
-        ran.output.contains("No table of orders was found"),
-        "{ran:?}"
-    );
+    assert!(ran.output.contains("4  order      none"), "{ran:?}");
     let text = super::recovery::configuration(&place);
     assert_has_lines(
         &text,

@@ -2,7 +2,7 @@
 
 use engine::clock;
 
-use super::recovery::{assert_has_lines, configuration, init_with_answers};
+use super::recovery::{accept_and_answer, assert_has_lines, configuration};
 use super::shapes::{ORDERS, Shop};
 use crate::support::closed_port::with_closed_port;
 use crate::support::command::Ran;
@@ -33,11 +33,11 @@ fn write_log(shop: &Shop) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_dashboard_needs_two_answers_and_none_is_about_writing() {
+async fn the_dashboard_needs_three_answers_and_none_is_about_writing() {
     let shop = Shop::start(ORDERS).await;
-    let ran = init_with_answers(&shop.place, &["", "", "unused"]);
+    let ran = accept_and_answer(&shop.place, &["", "", "unused"]);
     let prompts = ran.output.lines().filter(|line| line.ends_with(']'));
-    assert_eq!((ran.code, prompts.count()), (0, 2), "{ran:?}");
+    assert_eq!((ran.code, prompts.count()), (0, 3), "{ran:?}");
     assert!(ran.output.contains("Set up resuming now?"), "{ran:?}");
     for (feature, expected) in [
         (
@@ -62,14 +62,14 @@ async fn only_a_source_that_can_be_read_is_kept() {
     let shop = Shop::start("").await;
     let log = write_log(&shop);
     let prometheus = with_closed_port("http://127.0.0.1:PORT");
-    let ran = init_with_answers(&shop.place, &["missing.log", &prometheus, "", &log]);
+    let ran = accept_and_answer(&shop.place, &["missing.log", &prometheus, "", &log]);
     assert_eq!(ran.output.matches("was not kept").count(), 2, "{ran:?}");
     assert!(ran.output.contains("2 were 409"), "{ran:?}");
     assert!(summary_line(&ran, "409 / 422").starts_with("ok"));
     let text = configuration(&shop.place);
     assert_has_lines(&text, &format!("[responses]\nfile = \"{log}\""));
     assert!(!text.contains("missing.log") && !text.contains("prometheus"));
-    assert!(!init_with_answers(&shop.place, &[]).output.contains(WHERE));
+    assert!(!accept_and_answer(&shop.place, &[]).output.contains(WHERE));
 
     std::fs::remove_file(log).unwrap();
     let ran = shop.place.run(&["init", "--yes"]);
@@ -81,7 +81,7 @@ async fn a_command_runs_only_after_a_yes() {
     let shop = Shop::start("").await;
     let log = write_log(&shop);
     let answers = ["/bin/touch ran", "", &format!("/bin/cat '{log}'"), "yes"];
-    let ran = init_with_answers(&shop.place, &answers);
+    let ran = accept_and_answer(&shop.place, &answers);
     assert!(!shop.place.path().join("ran").exists(), "{ran:?}");
     let expected = format!("command = [\"/bin/cat\", \"{log}\"]");
     assert_has_lines(&configuration(&shop.place), &expected);
@@ -94,7 +94,7 @@ async fn a_table_of_responses_is_mapped() {
         INSERT INTO hits (millis, status_code, seen) VALUES (409, 422, now() - interval '1 minute'), (409, 201, now() - interval '1 minute')",
     )
     .await;
-    let ran = init_with_answers(&shop.place, &["hits"]);
+    let ran = accept_and_answer(&shop.place, &["hits"]);
     assert!(ran.output.contains("0 were 409 and 1 were 422"), "{ran:?}");
     assert_eq!(summary_line(&ran, "409 / 422"), "ok 409 / 422 public.hits");
 }
@@ -103,7 +103,7 @@ async fn a_table_of_responses_is_mapped() {
 async fn none_is_remembered_and_later_is_not() {
     let shop = Shop::start("").await;
     for (answer, is_asked) in [("", true), ("none", true), ("", false)] {
-        let ran = init_with_answers(&shop.place, &[answer]);
+        let ran = accept_and_answer(&shop.place, &[answer]);
         assert_eq!(ran.output.contains(WHERE), is_asked, "{ran:?}");
     }
 }
@@ -120,8 +120,9 @@ async fn the_console_offers_init_on_a_database_that_it_does_not_know() {
     let mut terminal = place.console().start();
     terminal.wait_for("Run unstuck init now");
     terminal.raw(b"\r");
-    terminal.wait_for("holds the currency");
-    terminal.raw(b"IDR\r");
+    terminal.wait_for("without a currency");
+    terminal.wait_for("Enter accepts it");
+    terminal.raw(b"\r");
     terminal.wait_for("409 and 422");
     terminal.raw(b"\r");
     terminal.wait_for(r"Open the console\. \[Enter\]");

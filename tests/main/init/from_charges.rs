@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use sqlx::ConnectOptions as _;
 
+use super::comparison::assert_shows;
 use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
 use super::shapes::Shop;
 use crate::support::stripe::{intent, seconds_ago, with_fields};
@@ -48,8 +49,7 @@ async fn the_ledger_that_holds_the_charges_beats_an_empty_table_with_better_name
     let shop = plain_shop(&format!("{invoices}; {LEDGER}")).await;
     let ran = shop.place.run(&["init", "--yes"]);
     assert!(
-        ran.output
-            .contains("Found 12 of 12 recent stripe charges in public.account_entries."),
+        ran.output.contains("account_entries") && ran.output.contains("holds 12 of the charges"),
         "{ran:?}"
     );
     assert_has_lines(
@@ -88,15 +88,14 @@ async fn an_incident_that_has_most_of_the_charges_does_not_change_what_paid_is()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_open_status_whose_payments_were_all_charged_is_pointed_out() {
-    for (paid, is_pointed_out) in [(2, true), (9, false)] {
-        let pending = format!("UPDATE payments SET status = 'pending' WHERE id > {paid}");
-        let shop = plain_shop(&format!("{PAYMENTS}; {pending}")).await;
-        let ran = shop.place.run(&["init", "--yes"]);
-        let warning = "payments with the status pending were charged";
-        assert_eq!(ran.output.contains(warning), is_pointed_out, "{ran:?}");
-        assert_has_lines(&configuration(&shop.place), "open = [\"pending\"]");
-    }
+async fn an_open_status_whose_payments_of_one_day_were_all_charged_is_an_incident() {
+    let pending = "UPDATE payments SET status = 'pending' WHERE id > 2";
+    let shop = plain_shop(&format!("{PAYMENTS}; {pending}")).await;
+    assert_shows(
+        &shop.place.run(&["init", "--yes"]),
+        "pending 10 open 10 paid\n10 charges would raise an alarm",
+    );
+    assert_has_lines(&configuration(&shop.place), "open = [\"pending\"]");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -111,10 +110,10 @@ async fn a_log_with_several_rows_for_a_charge_is_not_the_payments() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_tables_that_fit_are_a_question() {
     let shop = plain_shop(&format!(
-        "{LEDGER}; CREATE TABLE card_book AS SELECT * FROM account_entries"
+        "{LEDGER}; CREATE TABLE card_book AS SELECT * FROM account_entries; ALTER TABLE card_book ADD PRIMARY KEY (id)"
     ))
     .await;
-    let ran = init_with_answers(&shop.place, &["account_entries"]);
+    let ran = init_with_answers(&shop.place, &["1", "account_entries", ""]);
     assert!(
         ran.output.contains("Which table holds the payments?"),
         "{ran:?}"
@@ -438,5 +437,6 @@ async fn a_rehearsal_does_not_list_the_weeks_since_its_oldest_payments() {
         shop.stripe.add(with_fields(between, &fields));
     }
     let busy = rehearse();
-    assert!(busy <= quiet, "{busy} requests after {quiet}");
+    // The comparison's sample reads a little of those charges. All of them would take ten pages.
+    assert!(busy <= quiet + 4, "{busy} requests after {quiet}");
 }

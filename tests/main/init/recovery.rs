@@ -73,9 +73,14 @@ pub(crate) fn init_with_answers(place: &Place, answers: &[&str]) -> Ran {
     child.wait_with_output().unwrap().into()
 }
 
-/// Leaves the source of the rates for later, agrees to set up resuming, and gives these answers.
+/// Accepts the comparison as it is, and then gives these answers.
+pub(crate) fn accept_and_answer(place: &Place, answers: &[&str]) -> Ran {
+    init_with_answers(place, &[&[""], answers].concat())
+}
+
+/// Accepts the comparison, leaves the source of the rates for later, agrees to set up resuming, and gives these answers.
 pub(crate) fn set_up_resuming(place: &Place, answers: &[&str]) -> Ran {
-    init_with_answers(place, &[&["", "yes"], answers].concat())
+    accept_and_answer(place, &[&["", "yes"], answers].concat())
 }
 
 #[track_caller]
@@ -155,18 +160,8 @@ async fn a_person_is_asked_what_rows_cannot_tell() {
     let place = place
         .with("UNSTUCK_PROVIDER_KEY", "read_only")
         .file("unstuck.toml", &section);
-    let answers = [
-        "several",
-        "90",
-        "90s",
-        "",
-        "yes",
-        "-",
-        "no",
-        "{charge}",
-        "top:{key}",
-    ];
-    let ran = init_with_answers(&place, &answers);
+    let answers = ["-", "several", "90", "90s", "no", "{charge}", "top:{key}"];
+    let ran = set_up_resuming(&place, &answers);
     assert_eq!(ran.code, 0, "{ran:?}");
     let text = configuration(&place);
     assert_has_lines(

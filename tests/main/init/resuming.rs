@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::dashboard::summary_line;
-use super::recovery::{assert_has_lines, configuration, init_with_answers, set_up_resuming};
+use super::recovery::{accept_and_answer, assert_has_lines, configuration, set_up_resuming};
 use super::shapes::Shop;
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::Place;
@@ -82,10 +82,11 @@ async fn a_decline_is_learned_although_its_record_names_no_payment() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_says_how_records_without_a_charge_end() {
     let Service { place, .. } = &started_resolved().await;
-    let dashboard = ["60s", ""];
+    let dashboard = [""];
     let resuming = [
         "yes",
         "-",
+        "60s",
         "yes",
         "5m",
         "bin/resume {ref}",
@@ -93,7 +94,7 @@ async fn a_person_says_how_records_without_a_charge_end() {
         "bin/resume {scope} '{key}'",
         "yes",
     ];
-    let ran = init_with_answers(place, &[&dashboard[..], &resuming].concat());
+    let ran = accept_and_answer(place, &[&dashboard[..], &resuming].concat());
     let text = configuration(place);
     assert_has_lines(
         &text,

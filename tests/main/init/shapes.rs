@@ -327,10 +327,9 @@ async fn the_states_come_from_the_status_column_that_a_person_chose() {
           status = CASE WHEN id <= 6 THEN 'confirmed' WHEN id = 7 THEN 'pending' ELSE 'cancelled' END",
     )
     .await;
-    let ran = init_with_answers(&shop.place, &["payment_status"]);
+    let ran = init_with_answers(&shop.place, &["2", "another column", "payment_status", ""]);
     assert!(
-        ran.output
-            .contains("Which column of bookings holds the status?"),
+        ran.output.contains("Which column holds the status?"),
         "{ran:?}"
     );
     let text = configuration(&shop.place);
@@ -339,7 +338,7 @@ async fn the_states_come_from_the_status_column_that_a_person_chose() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_columns_with_the_words_of_a_payment_are_a_question_unless_charges_decide() {
+async fn of_two_columns_with_the_words_of_a_payment_the_charges_or_a_person_choose() {
     let bookings = "ALTER TABLE payments RENAME TO bookings;
         ALTER TABLE bookings ADD payment_status text, ALTER status DROP DEFAULT, ALTER status SET NOT NULL;
         UPDATE bookings SET payment_status = CASE WHEN id <= 6 THEN 'paid' ELSE 'pending' END,
@@ -348,10 +347,9 @@ async fn two_columns_with_the_words_of_a_payment_are_a_question_unless_charges_d
     assert_has_lines(&init(&with_ids.place), "status = \"payment_status\"");
 
     let shop = Shop::start(&format!("{bookings}; ALTER TABLE bookings DROP stripe_id")).await;
-    let ran = init_with_answers(&shop.place, &["payment_status"]);
+    let ran = init_with_answers(&shop.place, &["2", "another column", "payment_status", ""]);
     assert!(
-        ran.output
-            .contains("Which column of bookings holds the status?"),
+        ran.output.contains("Which column holds the status?"),
         "{ran:?}"
     );
     assert_has_lines(
@@ -364,7 +362,7 @@ async fn two_columns_with_the_words_of_a_payment_are_a_question_unless_charges_d
 async fn only_the_id_of_a_stored_client_secret_is_used() {
     let shop = Shop::start("UPDATE payments SET stripe_id = stripe_id || '_secret_Yx1'").await;
     let ran = shop.place.run(&["init", "--yes"]);
-    assert!(ran.output.contains("Found 7 of 7"), "{ran:?}");
+    assert!(ran.output.contains("holds 7 of the charges"), "{ran:?}");
     assert!(!ran.output.contains("Yx1"), "{ran:?}");
 }
 
@@ -392,7 +390,7 @@ async fn a_person_is_asked_for_the_table_if_none_looks_like_payments() {
     .await;
     let ran = shop.place.run(&["init", "--yes"]);
     assert!(ran.complained.contains("without --yes"), "{ran:?}");
-    init_with_answers(&shop.place, &["card_log", "EUR"]);
+    init_with_answers(&shop.place, &["card_log", ""]);
     assert_has_lines(&configuration(&shop.place), "from = \"public.card_log\"");
 }
 

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
+use super::finds;
 use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
-use super::{finds, found};
 use crate::support::command::Place;
 use crate::support::shop_builder::unmapped_shop;
 use crate::support::stripe::{Stripe, intent};
@@ -235,28 +235,16 @@ async fn a_person_can_add_the_provider_whose_mode_shows_the_environment() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_unpaid_order_stands_in_for_its_payment_and_keeps_its_id_when_it_is_paid() {
-    let (database, place) = unmapped_shop(BAKERY).await;
-    let text = init(&place);
-    let roles = ["id", "status", "amount", "currency", "provider"];
-    let rows = select(&database, &text, &roles).await;
-    assert_eq!(
-        rows[3..],
-        [
-            json!(["order-4", "Settled", 1000, "EUR", "stripe"]),
-            json!(["order-5", "order_unpaid", 1490, "EUR", "stripe"]),
-            json!(["order-6", "order_cancelled", 1000, "EUR", "stripe"]),
-        ]
-    );
-    assert!(!text.contains(".finish"), "{text}");
+async fn an_unpaid_order_is_no_payment_and_is_still_found() {
+    let (_database, place) = unmapped_shop(BAKERY).await;
+    assert_has_lines(&init(&place), "from = \"public.payment\"");
+    assert_eq!(place.run(&["check"]).code, 0);
     let ran = place.run(&["triage", "BREAD5"]);
-    assert!(ran.output.contains("14.90"), "{ran:?}");
-}
-
-#[tokio::test]
-async fn an_order_without_a_payment_is_not_open_where_the_payment_row_comes_first() {
-    let tables = format!("{THEATRE}; DELETE FROM booking_payments WHERE id = 8");
-    assert_eq!(found(&tables).await.related.unpaid_orders, None);
+    let said = [ran.output.as_str(), &ran.complained].concat();
+    assert!(
+        said.contains("Order BREAD5 (Browsing) has no payment"),
+        "{ran:?}"
+    );
 }
 
 #[tokio::test]

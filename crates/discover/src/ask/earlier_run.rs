@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use mapping::{ColumnRoleSource, Mapping, Relation, RelationMapping};
+use payments::undecided::UndecidedPart;
 use rehearsal::footprint::table::names_table;
 use toml_edit::DocumentMut;
 
@@ -21,22 +22,22 @@ const ASSEMBLED_ROLES: &[&str] = &[
 ];
 
 #[derive(Debug, Clone, Default)]
-pub struct EarlierRun<'m> {
-    mapping: Option<&'m Mapping>,
+pub struct EarlierRun {
+    mapping: Option<Mapping>,
     /// The roles that are in the file and are still guesses.
     guesses: BTreeSet<String>,
     removed: BTreeSet<String>,
 }
 
-impl<'m> EarlierRun<'m> {
+impl EarlierRun {
     /// `mapping` is the one that `text` holds.
-    pub fn read(text: &str, mapping: Option<&'m Mapping>) -> Self {
+    pub fn read(text: &str, mapping: Option<&Mapping>) -> Self {
         mapping
             .and_then(|mapping| Self::compare(text, mapping))
             .unwrap_or_default()
     }
 
-    fn compare(text: &str, mapping: &'m Mapping) -> Option<Self> {
+    fn compare(text: &str, mapping: &Mapping) -> Option<Self> {
         let (offered, _) = Offered::split_off(text, &mapping.name);
         let document: DocumentMut = text.parse().ok()?;
         let tables = document.get("schemas")?.get(&mapping.name)?.get("tables")?;
@@ -61,7 +62,7 @@ impl<'m> EarlierRun<'m> {
             .iter()
             .filter(|role| offered.is_empty() || offered.is_untouched_guess(role, tables));
         Some(Self {
-            mapping: Some(mapping),
+            mapping: Some(mapping.clone()),
             guesses: guesses.cloned().collect(),
             removed,
         })
@@ -93,14 +94,14 @@ impl<'m> EarlierRun<'m> {
         self.settled_table(Relation::Orders).is_some()
     }
 
-    fn settled_table(&self, relation: Relation) -> Option<&'m RelationMapping> {
+    fn settled_table(&self, relation: Relation) -> Option<&RelationMapping> {
         if self
             .guesses
             .contains(&format!("{}.from", relation.as_str()))
         {
             return None;
         }
-        self.mapping?.tables.get(&relation)
+        self.mapping.as_ref()?.tables.get(&relation)
     }
 
     /// Lays the file over the proposal. Answers of this run stay.
@@ -176,6 +177,7 @@ impl<'m> EarlierRun<'m> {
     fn adopt_settings(&self, relation: Relation, proposed: &mut ProposedTableMapping) {
         let Some(written) = self
             .mapping
+            .as_ref()
             .and_then(|mapping| mapping.tables.get(&relation))
         else {
             return;
@@ -190,8 +192,13 @@ impl<'m> EarlierRun<'m> {
             let is_answered = proposed
                 .field_mapping_for_role(role)
                 .is_some_and(|entry| entry.basis == Basis::Answered);
+            // A status that was left undecided must not get back the state that its name suggests.
+            let is_undecided = self
+                .mapping
+                .as_ref()
+                .is_some_and(|mapping| mapping.undecided.contains(&UndecidedPart::Status));
             if is_answered
-                || *role == "not_named"
+                || (*role == "not_named" && !is_undecided)
                 || self
                     .guesses
                     .contains(&format!("{}.{role}", relation.as_str()))

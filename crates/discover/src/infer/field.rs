@@ -375,6 +375,12 @@ pub(crate) fn fields_holding(
     Ok(fields)
 }
 
+/// Whether a column is the start of a lease. Taken for the creation time, it would never be released by a resume.
+pub(crate) fn is_lock(table: &Table, column: &CatalogueColumn) -> bool {
+    best_scoring_column(&roles::LOCKED_AT_COLUMN_RULES, table, &[])
+        .is_some_and(|(lock, _)| lock == column)
+}
+
 /// Guesses which column holds a row's creation time when no column name makes that clear. It considers timestamp and
 /// date columns, and integer columns that hold a Unix time.
 pub(crate) fn fallback_creation_time(table: &Table) -> Option<(ColumnRoleSource, Basis)> {
@@ -389,7 +395,7 @@ pub(crate) fn fallback_creation_time(table: &Table) -> Option<(ColumnRoleSource,
                 ColumnTypeKind::Instant | ColumnTypeKind::LocalTime | ColumnTypeKind::Date
             )
         })
-        .filter(|column| !is_expiry(column))
+        .filter(|column| !is_expiry(column) && !is_lock(table, column))
         .min_by_key(|column| !column.required);
     let seconds = table.columns.iter().find(|column| {
         let name = name_meanings(&column.name);

@@ -71,10 +71,7 @@ pub(crate) fn find(
         return Ok(links);
     }
     let mut candidates = order_candidates(sample, payments, found)?;
-    // A row that is written after the charge cannot have been named in it.
-    if found.related.unpaid_orders.is_none() {
-        candidates.extend(payment_candidates(sample, payments)?);
-    }
+    candidates.extend(payment_candidates(sample, payments)?);
     for kind in LinkedIdKind::VARIANTS {
         let of_kind = candidates
             .iter()

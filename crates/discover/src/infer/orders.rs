@@ -10,12 +10,10 @@ use mapping::ColumnRoleSource;
 
 use super::basis::Basis::{self, Guess, Proven};
 use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn, ParentTable};
-use super::names::scoring::{ColumnProperty, best_scoring_column, column_properties};
-use super::names::{identity, roles};
+use super::names::identity;
+use super::names::scoring::{ColumnProperty, column_properties};
 use super::payments::Payments;
-use super::proposal::{ProposedTableMapping, UNFINISHED_STATES};
-use super::states::is_authorisation_hold_status;
-use super::{DiscoveredDatabase, payments::methods::STRIPE};
+use super::proposal::ProposedTableMapping;
 use crate::sample::catalogue::{CatalogueColumn, Table};
 use crate::sample::place::Place;
 use crate::sample::row::{self, Row};
@@ -50,19 +48,6 @@ pub struct DiscoveredOrderTable {
     pub(crate) paid_basis: Basis,
     /// The order's total, if the paid orders prove it.
     pub(crate) total: Option<OrderTotal>,
-    /// The statuses of orders that were cancelled or have expired.
-    pub(crate) ended: Vec<String>,
-    /// How many of the recent orders have no payment row.
-    pub(crate) without_payment: usize,
-}
-
-/// The orders that have no payment row yet. Each is used in place of its missing row.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct UnpaidOrders {
-    /// How many of the recent orders have no payment row.
-    pub count: usize,
-    /// The SQL of an order's total, for the alias `o`.
-    pub(crate) total: Option<String>,
 }
 
 /// How many of the sampled orders have a paid payment, and how many have several.
@@ -173,9 +158,8 @@ pub(crate) fn describe(
             reference::order_number_in_documents(&places, rows.len(), is_number);
     }
     let sampled = with_payments(sample, payments, &parent, &rows)?;
-    order.without_payment = sampled.iter().filter(|order| order.payments == 0).count();
     let states = states::find(parent.table, &sampled);
-    (order.status, order.paid, order.ended) = (states.status, states.paid, states.ended);
+    (order.status, order.paid) = (states.status, states.paid);
     let is_paid = match order.paid_condition() {
         Some(condition) => sample.test(parent.table, &rows, &condition)?,
         None => vec![true; rows.len()],
@@ -268,51 +252,6 @@ fn with_payments<'r>(
     Ok(sampled)
 }
 
-/// Finds out whether the service inserts a payment's row only after the provider has given a result. An authorised
-/// payment has a result, and waiting bank transfers are ignored because any shop may have them.
-pub(crate) fn find_unpaid(
-    sample: &Sample,
-    payments: &Payments,
-    found: &DiscoveredDatabase,
-) -> Sampled<Option<UnpaidOrders>> {
-    let (Some(order), Some(parent)) = (&found.related.order, parent(sample, payments)) else {
-        return Ok(None);
-    };
-    if !found.proposal.may_join_payments()
-        || order.without_payment == 0
-        || payments.rows.is_empty()
-        || !payments.mapping.has("succeeded")
-        || best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, &order.table, &[]).is_none()
-    {
-        return Ok(None);
-    }
-    let methods = found.related.methods.as_ref();
-    let others = methods.map(|methods| methods.methods_not_handled_by_provider(STRIPE));
-    let name_sql = methods.map_or("NULL", |methods| methods.name_sql());
-    let names = sample.evaluate(&payments.table, &payments.rows, name_sql)?;
-    let is_unfinished = payments.are_in(sample, UNFINISHED_STATES)?;
-    let mut rows = is_unfinished
-        .into_iter()
-        .zip(payments.values(sample, "status")?)
-        .zip(names);
-    let is_written_first = rows.any(|((is_unfinished, status), method)| {
-        is_unfinished
-            && !status.is_some_and(|status| is_authorisation_hold_status(&status))
-            && !others
-                .as_ref()
-                .zip(method)
-                .is_some_and(|(others, method)| others.contains(&method.as_str()))
-    });
-    if is_written_first {
-        return Ok(None);
-    }
-    let total = total::find_stand_in(sample, payments, order, &parent)?;
-    Ok(Some(UnpaidOrders {
-        count: order.without_payment,
-        total,
-    }))
-}
-
 impl DiscoveredOrderTable {
     fn new(table: &Table, target: &CatalogueColumn, hop: Option<ForeignKeyJoin>) -> Self {
         Self {
@@ -330,8 +269,6 @@ impl DiscoveredOrderTable {
             paid: None,
             paid_basis: Proven,
             total: None,
-            ended: Vec::new(),
-            without_payment: 0,
         }
     }
 

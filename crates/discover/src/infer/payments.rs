@@ -3,6 +3,7 @@
 pub(crate) mod columns;
 pub(crate) mod failure_reason;
 pub(crate) mod history;
+pub(crate) mod holders;
 pub(crate) mod ids;
 pub(crate) mod known_providers;
 pub(crate) mod marks;
@@ -10,6 +11,7 @@ pub(crate) mod methods;
 pub(crate) mod named_columns;
 pub(crate) mod named_table;
 pub(crate) mod notifications;
+pub(crate) mod offers;
 pub(crate) mod other_rows;
 pub(crate) mod pairs;
 pub(crate) mod refunds;
@@ -40,6 +42,7 @@ const ROWS_PER_RARE_STATUS: usize = 3;
 const MAX_RARE_STATUSES: usize = 6;
 
 /// One table as the payments: its sampled rows, their charges, and the claims that were accepted so far.
+#[derive(Clone)]
 pub(crate) struct Payments {
     pub table: Table,
     pub mapping: ProposedTableMapping,

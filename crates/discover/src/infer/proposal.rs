@@ -165,6 +165,19 @@ impl ProposedDatabaseMapping {
         relations.any(|relation| relation.field_mapping_for_role("provider_key").is_some())
     }
 
+    /// Takes a link as answered, together with the roles of the records that it names. They may have been found only for it.
+    pub fn confirm_idempotency_link(&mut self, link: ColumnRoleSource) {
+        if let (ColumnRoleSource::Parts(parts), Some(records)) = (&link, &mut self.records) {
+            let entries = records.entries.iter_mut();
+            for entry in entries.filter(|entry| parts.contains_key(entry.role)) {
+                entry.basis = Basis::Answered;
+            }
+        }
+        if let Some(payments) = &mut self.payments {
+            payments.set_field_mapping("record", link, Basis::Answered);
+        }
+    }
+
     /// Removes the link between payments and idempotency records, and unmaps the records' column that was guessed only
     /// for that link.
     pub fn remove_idempotency_link(&mut self) {

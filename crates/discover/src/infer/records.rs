@@ -84,6 +84,14 @@ pub(crate) fn find(
                 "{name} is left out, because its rows say nothing about these payments."
             ));
             search.records = None;
+        } else if !records.mapping.has("created_at") {
+            let name = &records.mapping.from;
+            search.evidence = Some(format!(
+                "{name} is left out, because nothing shows when its rows were made."
+            ));
+            own.remove_field_mapping(IDEMPOTENCY_KEY_SQL_FIELD);
+            own.remove_field_mapping("record");
+            search.records = None;
         }
     } else if let Some(records) = &mut search.records {
         answers.apply(Relation::IdempotencyKeys, &mut records.mapping);
@@ -111,9 +119,10 @@ fn find_table(
         .as_ref()
         .filter(is_separate)
         .map(|records| &records.mapping);
-    // A document that is there from the first write says nothing by its presence.
+    // A document that is there from the first write says nothing by its presence. Beside a lock, it is the reply.
     if !separate.is_some_and(|known| {
-        known.has("done") && (known.has("status") || known.has("response_code"))
+        let signs = ["status", "response_code", "locked_at", "lease_until"];
+        known.has("done") && signs.iter().any(|role| known.has(role))
     }) && let Some(store) = documents::find_store(sample, payments)?
     {
         return Ok(Some(store));
@@ -257,8 +266,8 @@ fn is_never_set(column: Option<&str>, rows: &[Row]) -> bool {
     })
 }
 
-fn remove_if_never_set(mapping: &mut ProposedTableMapping, role: &str, rows: &[Row]) {
-    if is_never_set(mapping.column(role), rows) {
+pub(crate) fn remove_if_never_set(mapping: &mut ProposedTableMapping, role: &str, rows: &[Row]) {
+    if is_never_set(mapping.column(role), rows) && mapping.basis_of(role) != Some(Basis::Answered) {
         mapping.remove_field_mapping(role);
     }
 }

@@ -5,22 +5,10 @@ use std::collections::HashMap;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::links::ChargeMetadataFields;
-use payments::query::TimeWindow;
-use payments::time::{Instant, Seconds};
-use provider::{ChargeListCursor, HttpProvider};
+use payments::time::Instant;
+use provider::HttpProvider;
 
 use super::{Missing, Request, Sampled};
-
-const DAY: u64 = 86_400;
-
-/// One page of charges is listed from each of these ages on, because the newest charges may be the incident.
-const LISTED_AGES: [Seconds; 4] = [
-    Seconds(0),
-    Seconds(DAY),
-    Seconds(7 * DAY),
-    Seconds(30 * DAY),
-];
-const OLDEST_LISTED_AGE: Seconds = Seconds(90 * DAY);
 
 #[derive(Debug, Clone)]
 pub(crate) struct SampledCharge {
@@ -105,47 +93,24 @@ pub(crate) struct Charges {
 
 impl Charges {
     pub async fn list(provider: &HttpProvider, now: Instant) -> Self {
+        let sample = Box::pin(provider.sample_charges(None, now)).await;
         let mut charges = Self {
             provider: Some(provider.name().to_string()),
+            list_failure: sample.failure.map(|failure| failure.why),
             ..Self::default()
         };
-        if !provider.can_list_charges_by_time() {
-            return charges;
-        }
-        for age in LISTED_AGES {
-            let times = charges.listed.iter();
-            let oldest = times.filter_map(|listed| listed.charge.created_at).min();
-            let window = TimeWindow {
-                from: OLDEST_LISTED_AGE.before(now),
-                to: oldest.unwrap_or(now).min(age.before(now)),
-            };
-            let cursor = ChargeListCursor::from(window).page_by_page();
-            let page = match Box::pin(provider.list_next_charge_pages(cursor)).await {
-                Ok(page) => page,
-                Err(failure) => {
-                    charges.list_failure = Some(failure.why);
-                    break;
-                }
-            };
-            for (charge, fields) in page.charges.into_iter().zip(page.fields) {
-                charges.add_listed(SampledCharge {
-                    charge,
-                    fields,
-                    account: None,
-                });
-            }
-            if page.rest.is_none() || !provider.can_filter_charge_list_by_time() {
-                break;
-            }
+        for listed in sample.charges {
+            charges.add_listed(SampledCharge {
+                charge: listed.charge,
+                fields: listed.fields,
+                account: None,
+            });
         }
         charges
     }
 
     /// An id that several charges share, such as that of their checkout, leads to the one that paid.
     fn add_listed(&mut self, listed: SampledCharge) {
-        if self.listed.iter().any(|known| known.id() == listed.id()) {
-            return;
-        }
         for id in listed.all_ids() {
             if listed.is_paid() || !self.positions.contains_key(id) {
                 self.positions.insert(id.to_owned(), self.listed.len());

@@ -87,6 +87,10 @@ impl Offered {
         self.0.remove(role);
     }
 
+    pub fn forget_all(&mut self, is_concerned: impl Fn(&str) -> bool) {
+        self.0.retain(|role, _| !is_concerned(role));
+    }
+
     /// Whether a role still has the value that was guessed for it.
     pub fn is_untouched_guess(&self, role: &str, tables: &Item) -> bool {
         self.0

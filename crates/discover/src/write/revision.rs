@@ -309,7 +309,7 @@ fn has_more_words(proposed: &Item, existing: &Item) -> bool {
 }
 
 /// Keeps the comments around the value.
-fn replace_value(existing: &mut Item, proposed: &Item) {
+pub(super) fn replace_value(existing: &mut Item, proposed: &Item) {
     if let Some((old, new)) = existing.as_value_mut().zip(proposed.as_value()) {
         let comments = old.decor().clone();
         old.clone_from(new);

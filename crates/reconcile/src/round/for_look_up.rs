@@ -1,4 +1,5 @@
-//! The steps of a round that a lookup runs on an empty state, to list the periods that it lacks.
+//! The steps of a round that others run on an empty state: a lookup to list the periods that it lacks, and the
+//! comparison of a mapping to judge its sample.
 
 use super::ReconciliationRound;
 use crate::charge_evidence::{ChargeQueryMethod, ProviderChargeCache};
@@ -13,6 +14,20 @@ use payments::time::Instant;
 const UNMATCHED_ID_SAMPLE_SIZE: usize = 3;
 
 impl ReconciliationRound<'_> {
+    /// Returns the ids whose charges have to be read before the judgement is complete.
+    pub fn ids_to_read(&self) -> Vec<ChargeId> {
+        self.state
+            .unread
+            .difference(&self.unreadable)
+            .cloned()
+            .collect()
+    }
+
+    /// Whether the rows of a payment method belong to this round's provider.
+    pub fn is_own_method(&self, method: &str) -> bool {
+        self.state.is_payment_method_of_provider(self.scope, method)
+    }
+
     /// Returns a few provider ids of paid rows for which the provider's list showed no charge.
     pub fn sample_charge_ids_missing_from_list(&self) -> Vec<ChargeId> {
         let unread = self.state.unread.iter();

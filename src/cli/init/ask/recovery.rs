@@ -41,7 +41,7 @@ fn confirm_payment_record_link(
     out: &mut Out<'_>,
 ) {
     let description = describe_record_payment_join(proposal);
-    let Some((payments, description)) = proposal.payments.as_mut().zip(description) else {
+    let Some((payments, description)) = proposal.payments.as_ref().zip(description) else {
         return;
     };
     let Some(source) = column_mapping_if_uncertain(payments, "record") else {
@@ -49,7 +49,7 @@ fn confirm_payment_record_link(
     };
     let question = format!("Is a payment linked to its idempotency record by {description}?");
     match answers.confirm(&question, "yes", out) {
-        Some(true) => payments.set_field_mapping("record", source, Basis::Answered),
+        Some(true) => proposal.confirm_idempotency_link(source),
         Some(false) => proposal.remove_idempotency_link(),
         None => {}
     }
@@ -122,18 +122,17 @@ fn ask_about_recovery_points(
     }
 }
 
-pub(super) fn ask_for_lease_duration(
-    records: &mut ProposedTableMapping,
+pub fn ask_for_lease_duration(
+    records: &ProposedTableMapping,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
-) {
+) -> Option<ColumnRoleSource> {
     let question = format!(
         "How long after {} may a retry take a record over, such as 60s? Without an answer, {ASSUMED_LEASE_DURATION} is assumed.",
         records.column("locked_at").unwrap_or_default()
     );
-    if let Some(lease) = answers.ask_optional(&question, USER_INPUT_FOR_NONE, out, parse_duration) {
-        records.set_field_mapping("lease", ColumnRoleSource::One(lease), Basis::Answered);
-    }
+    let lease = answers.ask_optional(&question, USER_INPUT_FOR_NONE, out, parse_duration)?;
+    Some(ColumnRoleSource::One(lease))
 }
 
 /// It has no default, because too short a time would let a payment end that can still be charged.

@@ -1,52 +1,25 @@
 //! The questions about tables and columns.
 
 use discover::{
-    Basis, Candidate, DatabaseInspector, DiscoveredDatabase, PaidMark, PaidOrderCounts,
-    ProposedDatabaseMapping, ProposedTableMapping, Table,
+    Basis, Candidate, DatabaseInspector, DiscoveredDatabase, OrderCandidate, PaidMark,
+    PaidOrderCounts, ProposedDatabaseMapping, ProposedTableMapping, Table,
 };
-use mapping::ColumnRoleSource;
+use mapping::{ColumnRoleSource, Relation};
 use rehearsal::footprint::table::names_table;
 
 use super::{Choice, PromptInputReader, Question, USER_INPUT_FOR_NONE, recovery};
 use crate::cli::init::show::format_mapped_field_source;
 use crate::cli::out::Out;
 
-/// The part of `init` that a question belongs to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
-    Dashboard,
-    Resume,
-}
-
-/// Each role with what its column holds, and the first stage that depends on it.
-const COLUMN_QUESTIONS: &[(&str, &str, Stage)] = &[
-    (
-        "order_id",
-        "the id of the payment's order",
-        Stage::Dashboard,
-    ),
-    ("amount", "the amount", Stage::Dashboard),
-    ("currency", "the currency", Stage::Dashboard),
-    ("status", "the status", Stage::Dashboard),
-    ("created_at", "the row's creation time", Stage::Dashboard),
-    ("key", "the idempotency key", Stage::Resume),
-    ("id", "the row's id", Stage::Resume),
-    ("provider", "the name of the provider", Stage::Resume),
-    ("provider_ref", "the provider's id", Stage::Resume),
-    (
-        "provider_key",
-        "the key sent to the provider",
-        Stage::Resume,
-    ),
-];
-
-const PAYMENT_STATES: [(&str, &str); 6] = [
-    ("created", "not sent to the provider yet"),
-    ("open", "waiting for the result"),
-    ("unknown", "the call timed out"),
-    ("succeeded", "paid"),
-    ("refunded", "paid and refunded"),
-    ("failed", "declined or cancelled"),
+/// The roles whose guesses are asked about before resuming, each with what its column holds.
+const COLUMN_QUESTIONS: &[(&str, &str)] = &[
+    ("order_id", "the id of the payment's order"),
+    ("key", "the idempotency key"),
+    ("id", "the row's id"),
+    ("provider", "the name of the provider"),
+    ("provider_ref", "the provider's id"),
+    ("provider_key", "the key sent to the provider"),
+    ("created_at", "the row's creation time"),
 ];
 
 fn table_named<'t>(found: &'t DiscoveredDatabase, name: &str) -> Option<&'t Table> {
@@ -56,33 +29,31 @@ fn table_named<'t>(found: &'t DiscoveredDatabase, name: &str) -> Option<&'t Tabl
         .find(|table| names_table(name, &table.written))
 }
 
-/// Asks which table holds the payments, if that is a guess or nothing was found at all.
+/// Returns the table that a person names for the payments, or `None` at the end of the input.
 pub async fn ask_for_payments_table(
     inspector: &mut DatabaseInspector<'_>,
-    found: &mut DiscoveredDatabase,
+    found: &DiscoveredDatabase,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
-) {
-    let guess = match &found.proposal.payments {
-        Some(payments) if payments.basis == Basis::Guess => Some(payments.from.as_str()),
-        None if found.proposal.records.is_none() && !found.tables.is_empty() => None,
-        Some(_) | None => return,
-    };
+) -> Option<Choice> {
     let question = Question {
         text: "Which table holds the payments? You can also type another table's name.",
         candidates: &inspector.payment_table_candidates(found).await,
-        default: guess,
+        default: found
+            .proposal
+            .payments
+            .as_ref()
+            .map(|own| own.from.as_str()),
     };
-    let table = match answers.choose(&question, |name| table_named(found, name).is_some(), out) {
-        Some(Choice::Answer(name)) => table_named(found, &name).map(|table| table.written.clone()),
-        Some(Choice::None) => None,
-        None => return,
+    let choice = answers.choose(&question, |name| table_named(found, name).is_some(), out)?;
+    let Choice::Answer(name) = choice else {
+        return Some(Choice::None);
     };
-    found.answer_payments_table(table.as_deref());
-    inspector.revise(found).await;
+    Some(Choice::Answer(table_named(found, &name)?.written.clone()))
 }
 
-pub fn ask_for_paid_mark(
+/// Asks what marks a payment as paid in a table without a status. Enter confirms no guess, since no rehearsal tests it.
+fn ask_for_paid_mark(
     found: &mut DiscoveredDatabase,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
@@ -99,31 +70,51 @@ pub fn ask_for_paid_mark(
         candidates: &marks.iter().map(PaidMark::candidate).collect::<Vec<_>>(),
         default: None,
     };
-    match answers.choose(&question, |_| false, out) {
-        Some(Choice::Answer(answer)) => {
-            if let Some(mark) = marks.iter().find(|mark| mark.candidate().answer == answer) {
-                mark.map(payments, Basis::Answered);
-            }
-        }
-        Some(Choice::None) => {
-            for state in ["succeeded", "open"] {
-                payments.remove_field_mapping(state);
-                found.declined.insert(format!("payments.{state}"));
-            }
-        }
-        None => {}
+    if let Some(Choice::Answer(answer)) = answers.choose(&question, |_| false, out)
+        && let Some(mark) = marks.iter().find(|mark| mark.candidate().answer == answer)
+    {
+        mark.map(payments, Basis::Answered);
     }
 }
 
-pub async fn ask_for_order_table(
+/// What a person has said about the orders.
+pub enum OrderAnswer {
+    Reference(OrderCandidate),
+    /// A column or an expression of the payments that names an order, which has no table.
+    Typed(String),
+    None,
+}
+
+impl OrderAnswer {
+    pub fn apply_to(self, found: &mut DiscoveredDatabase) {
+        match self {
+            Self::Reference(chosen) => found.answer_order_table(Some(&chosen)),
+            Self::None => found.answer_order_table(None),
+            Self::Typed(text) => {
+                let source = found.column_or_expression(text);
+                found.declined.insert("orders.from".to_owned());
+                found.confirm(Relation::Payments, "order_id", source);
+            }
+        }
+    }
+}
+
+/// Returns `None` at the end of the input, and if the person keeps `current`.
+pub async fn ask_for_orders(
     inspector: &mut DatabaseInspector<'_>,
-    found: &mut DiscoveredDatabase,
+    found: &DiscoveredDatabase,
+    current: Option<&str>,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
-) {
+) -> Option<OrderAnswer> {
     let mut references = inspector.order_candidates(found, None).await;
     let mut text = "Which table holds the orders, that is, the rows that wait for a payment? Customers and products are \
-        not orders. You can also type another table's name.".to_owned();
+        not orders. You can also type another table's name, or a column or SQL expression with the order's number.".to_owned();
+    let is_expression = |reply: &str| {
+        let payments = found.proposal.payments.as_ref();
+        let table = payments.and_then(|payments| found.table_for_mapping(payments));
+        reply.contains([' ', '(', '>']) || table.is_some_and(|table| table.column(reply).is_some())
+    };
     loop {
         let question = Question {
             text: &text,
@@ -131,21 +122,23 @@ pub async fn ask_for_order_table(
                 .iter()
                 .map(|reference| reference.candidate.clone())
                 .collect::<Vec<_>>(),
-            default: None,
+            default: current,
         };
-        let answer = match answers.choose(&question, |name| table_named(found, name).is_some(), out)
-        {
-            Some(Choice::Answer(answer)) => answer,
-            Some(Choice::None) => return found.answer_order_table(None),
-            None => return,
+        let is_allowed = |reply: &str| table_named(found, reply).is_some() || is_expression(reply);
+        let Choice::Answer(answer) = answers.choose(&question, is_allowed, out)? else {
+            return Some(OrderAnswer::None);
         };
-        let mut offered = references.iter();
-        if let Some(chosen) = offered.find(|reference| reference.candidate.answer == answer) {
-            return found.answer_order_table(Some(chosen));
+        if current == Some(&answer) {
+            return None;
         }
-        let of_table = inspector
-            .order_candidates(found, table_named(found, &answer))
-            .await;
+        let mut offered = references.iter();
+        if let Some(index) = offered.position(|reference| reference.candidate.answer == answer) {
+            return Some(OrderAnswer::Reference(references.swap_remove(index)));
+        }
+        let Some(table) = table_named(found, &answer) else {
+            return Some(OrderAnswer::Typed(answer));
+        };
+        let mut of_table = inspector.order_candidates(found, Some(table)).await;
         match of_table.as_slice() {
             [] => out.print_line(&format!(
                 "  No column of the payments holds ids of {answer}."
@@ -153,7 +146,7 @@ pub async fn ask_for_order_table(
             [only] => {
                 let Candidate { answer, evidence } = &only.candidate;
                 out.print_line(&format!("  {answer}  {evidence}"));
-                return found.answer_order_table(Some(only));
+                return of_table.pop().map(OrderAnswer::Reference);
             }
             _ => {
                 text = format!("Several columns hold ids of {answer}. Which one names the order?");
@@ -161,47 +154,6 @@ pub async fn ask_for_order_table(
             }
         }
     }
-}
-
-/// Asks about the guesses that the dashboard depends on, and replaces each with the answer.
-pub async fn ask_about_guesses(
-    inspector: &mut DatabaseInspector<'_>,
-    found: &mut DiscoveredDatabase,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) {
-    let mut before = found.proposal.clone();
-    confirm_records(found, answers, out);
-    ask_for_all_columns(inspector, found, Stage::Dashboard, answers, out).await;
-    // The states and the unit follow from the columns.
-    if found.proposal != before {
-        remember_removed_roles(found, before);
-        inspector.revise(found).await;
-        before = found.proposal.clone();
-    }
-    let lacks_currency = found.currency_column_or_expression().is_none()
-        && !found.declined.contains("payments.currency");
-    if let Some(payments) = &mut found.proposal.payments
-        && let Some(table) = table_of(&found.tables, payments)
-    {
-        let units = [
-            Candidate::new("minor", "such as cents"),
-            Candidate::new("major", "such as euros"),
-        ];
-        let question = "In which unit are the amounts?";
-        ask_for_setting(payments, "amount_unit", question, &units, answers, out);
-        if lacks_currency {
-            ask_for_currency(payments, answers, out);
-        }
-        ask_for_status_meanings(table, payments, answers, out);
-    }
-    ask_how_often_paid(found, Stage::Dashboard, answers, out);
-    if found.proposal.needs_lease_duration()
-        && let Some(records) = &mut found.proposal.records
-    {
-        recovery::ask_for_lease_duration(records, answers, out);
-    }
-    remember_removed_roles(found, before);
 }
 
 /// Asks about the guesses that the dashboard could do with.
@@ -212,39 +164,59 @@ pub async fn ask_before_resuming(
     out: &mut Out<'_>,
 ) {
     let before = found.proposal.clone();
-    ask_for_all_columns(inspector, found, Stage::Resume, answers, out).await;
-    if let Some(payments) = &mut found.proposal.payments
-        && payments.is_guess("currency")
-        && let Some(entry) = payments.field_mapping_for_role("currency")
-        && matches!(entry.source, ColumnRoleSource::Value(_))
-    {
-        ask_for_currency(payments, answers, out);
+    if found.lacks_paid_mark() {
+        ask_for_paid_mark(found, answers, out);
     }
-    ask_how_often_paid(found, Stage::Resume, answers, out);
+    if found
+        .proposal
+        .records
+        .as_ref()
+        .is_some_and(|records| records.basis == Basis::Guess)
+    {
+        confirm_records(found, answers, out);
+    }
+    ask_for_all_columns(inspector, found, answers, out).await;
+    let lacks_currency = found.currency_column_or_expression().is_none()
+        && !found.declined.contains("payments.currency");
+    if let Some(payments) = &mut found.proposal.payments {
+        if lacks_currency {
+            ask_for_currency(payments, answers, out);
+        }
+        if payments.is_guess("order_paid")
+            && let Some(times) = ask_how_often_paid(found.orders, "once", answers, out)
+        {
+            payments.set_field_mapping("order_paid", times, Basis::Answered);
+        }
+    }
+    if let Some(records) = &mut found.proposal.records
+        && records.is_guess("lease")
+        && let Some(lease) = recovery::ask_for_lease_duration(records, answers, out)
+    {
+        records.set_field_mapping("lease", lease, Basis::Answered);
+    }
     recovery::ask_before_resuming(&mut found.proposal, answers, out);
     remember_removed_roles(found, before);
 }
 
-fn ask_how_often_paid(
-    found: &mut DiscoveredDatabase,
-    stage: Stage,
+pub fn ask_how_often_paid(
+    PaidOrderCounts { several, paid }: PaidOrderCounts,
+    current: &str,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
-) {
-    let PaidOrderCounts { several, paid } = found.orders;
-    // A few such orders deserve their alarm. Many would fill the dashboard with false ones if they are renewals.
-    let is_common = several * 10 > paid;
-    let text = format!(
-        "{several} of {paid} paid orders have more than one paid payment. How often should an order be paid?"
-    );
-    let times = [
-        Candidate::new("once", "these are double payments"),
-        Candidate::new("several", "as with renewals, which raise no alarm"),
-    ];
-    if is_common == (stage == Stage::Dashboard)
-        && let Some(payments) = &mut found.proposal.payments
-    {
-        ask_for_setting(payments, "order_paid", &text, &times, answers, out);
+) -> Option<ColumnRoleSource> {
+    let question = Question {
+        text: &format!(
+            "{several} of {paid} paid orders have more than one paid payment. How often should an order be paid?"
+        ),
+        candidates: &[
+            Candidate::new("once", "these are double payments"),
+            Candidate::new("several", "as with renewals, which raise no alarm"),
+        ],
+        default: Some(current),
+    };
+    match answers.choose(&question, |_| false, out)? {
+        Choice::Answer(times) => Some(ColumnRoleSource::One(times)),
+        Choice::None => None,
     }
 }
 
@@ -276,7 +248,6 @@ fn table_of<'t>(tables: &'t [Table], relation: &ProposedTableMapping) -> Option<
 async fn ask_for_all_columns(
     inspector: &mut DatabaseInspector<'_>,
     found: &mut DiscoveredDatabase,
-    stage: Stage,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
@@ -287,22 +258,17 @@ async fn ask_for_all_columns(
     }
     for relation in relations {
         if let Some(table) = table_of(&found.tables, relation) {
-            ask_for_columns(inspector, table, relation, stage, answers, out).await;
+            ask_for_columns(inspector, table, relation, answers, out).await;
         }
     }
 }
 
-fn confirm_records(
+pub fn confirm_records(
     found: &mut DiscoveredDatabase,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
-    let Some(records) = found
-        .proposal
-        .records
-        .as_mut()
-        .filter(|records| records.basis == Basis::Guess)
-    else {
+    let Some(records) = &mut found.proposal.records else {
         return;
     };
     let key = records.column("key").unwrap_or(USER_INPUT_FOR_NONE);
@@ -333,32 +299,19 @@ async fn ask_for_columns(
     inspector: &mut DatabaseInspector<'_>,
     table: &Table,
     relation: &mut ProposedTableMapping,
-    stage: Stage,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
-    for (role, content, needed_by) in COLUMN_QUESTIONS {
+    for (role, content) in COLUMN_QUESTIONS {
         let Some(guess) = relation.field_mapping_for_role(role) else {
             continue;
         };
         if guess.basis != Basis::Guess || matches!(guess.source, ColumnRoleSource::Value(_)) {
             continue;
         }
-        let candidates = inspector.column_candidates(table, relation, role).await;
-        // A guess without a rival is good enough to read by. The states follow from the status, so that is settled first.
-        let has_choice = candidates.len() > 1 || *role == "status";
-        if stage
-            != if has_choice {
-                *needed_by
-            } else {
-                Stage::Resume
-            }
-        {
-            continue;
-        }
         let question = Question {
             text: &format!("Which column of {} holds {content}?", table.name),
-            candidates: &candidates,
+            candidates: &inspector.column_candidates(table, relation, role).await,
             default: Some(&format_mapped_field_source(&guess.source)),
         };
         apply(
@@ -367,37 +320,33 @@ async fn ask_for_columns(
             answers.choose(&question, |name| table.column(name).is_some(), out),
         );
     }
-    if stage == Stage::Dashboard {
-        let guess = relation.column("time_zone").unwrap_or_default();
-        let mut zones = vec![Candidate::new(guess, ""), Candidate::new("UTC", "")];
-        zones.dedup();
-        let text = format!(
-            "In which time zone are the times of {}? You can also type a name such as Europe/Berlin.",
-            table.written
-        );
-        ask_for_setting(relation, "time_zone", &text, &zones, answers, out);
+    if relation.is_guess("time_zone")
+        && let Some(zone) = ask_for_time_zone(relation, answers, out)
+    {
+        relation.set_field_mapping("time_zone", zone, Basis::Answered);
     }
 }
 
-/// "None of these" leaves the setting a guess, because it has a value either way.
-fn ask_for_setting(
-    relation: &mut ProposedTableMapping,
-    role: &'static str,
-    text: &str,
-    candidates: &[Candidate],
+/// "None of these" gives no answer, because the times have a zone either way.
+pub fn ask_for_time_zone(
+    relation: &ProposedTableMapping,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
-) {
+) -> Option<ColumnRoleSource> {
+    let current = relation.column("time_zone").unwrap_or("UTC");
+    let mut zones = vec![Candidate::new(current, ""), Candidate::new("UTC", "")];
+    zones.dedup();
     let question = Question {
-        text,
-        candidates,
-        default: relation.column(role),
+        text: &format!(
+            "In which time zone are the times of {}? You can also type a name such as Europe/Berlin.",
+            relation.from
+        ),
+        candidates: &zones,
+        default: Some(current),
     };
-    let is_zone = |name: &str| role == "time_zone" && name.contains('/');
-    if relation.is_guess(role)
-        && let choice @ Some(Choice::Answer(_)) = answers.choose(&question, is_zone, out)
-    {
-        apply(relation, role, choice);
+    match answers.choose(&question, |name| name.contains('/'), out)? {
+        Choice::Answer(zone) => Some(ColumnRoleSource::One(zone)),
+        Choice::None => None,
     }
 }
 
@@ -418,7 +367,7 @@ fn apply(relation: &mut ProposedTableMapping, role: &'static str, choice: Option
     }
 }
 
-/// Asks for the one currency of all rows. The charges may have suggested it.
+/// Asks for the one currency of all rows.
 fn ask_for_currency(
     payments: &mut ProposedTableMapping,
     answers: &mut PromptInputReader<'_>,
@@ -427,62 +376,16 @@ fn ask_for_currency(
     if payments.field_mapping_for_role("amount").is_none() {
         return;
     }
-    let guess = payments
-        .field_mapping_for_role("currency")
-        .map(|entry| format_mapped_field_source(&entry.source));
     let question = "No column holds the currency. Which one are all amounts in, such as EUR?";
-    let proposed = guess.as_deref().unwrap_or(USER_INPUT_FOR_NONE);
-    let answer = answers.ask_until_valid(question, proposed, out, |code| match code {
-        USER_INPUT_FOR_NONE => Ok(None),
-        _ if code.len() == 3 && code.chars().all(|c| c.is_ascii_alphabetic()) && code != "yes" => {
-            Ok(Some(ColumnRoleSource::Value(code.to_uppercase())))
-        }
-        _ => Err("Write a code of three letters, or - for none.".to_owned()),
+    let answer = answers.ask_optional(question, USER_INPUT_FOR_NONE, out, |reply| {
+        currency_code(reply).ok_or("Write a code of three letters, or - for none.".to_owned())
     });
-    match answer {
-        Some(Some(code)) => payments.set_field_mapping("currency", code, Basis::Answered),
-        Some(None) => drop(payments.remove_field_mapping("currency")),
-        None => {}
+    if let Some(code) = answer {
+        payments.set_field_mapping("currency", code, Basis::Answered);
     }
 }
 
-/// Asks for the meaning of each status value that was not recognised.
-fn ask_for_status_meanings(
-    table: &Table,
-    payments: &mut ProposedTableMapping,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) {
-    let Some(column) = payments
-        .column("status")
-        .and_then(|name| table.column(name))
-    else {
-        return;
-    };
-    let all: i64 = column.seen.iter().map(|seen| seen.rows).sum();
-    for word in payments.unnamed.clone() {
-        let count = column
-            .seen
-            .iter()
-            .find(|seen| seen.word == word)
-            .map_or(0, |seen| seen.rows);
-        let question = Question {
-            text: &format!("What does the status {word} mean? {count} of {all} payments have it."),
-            candidates: &PAYMENT_STATES.map(|(state, meaning)| Candidate::new(state, meaning)),
-            default: None,
-        };
-        let Some(Choice::Answer(answer)) = answers.choose(&question, |_| false, out) else {
-            continue;
-        };
-        payments.unnamed.retain(|other| *other != word);
-        for (state, _) in PAYMENT_STATES {
-            if state == answer {
-                let words = [payments.mapped_values(state), std::slice::from_ref(&word)].concat();
-                payments.set_status_values(state, words, Basis::Answered);
-            } else if payments.unnamed.is_empty() {
-                // The other lists were guesses only because this word might have belonged to them.
-                payments.prove(state);
-            }
-        }
-    }
+pub fn currency_code(reply: &str) -> Option<ColumnRoleSource> {
+    let is_code = reply.len() == 3 && reply.chars().all(|c| c.is_ascii_alphabetic());
+    (is_code && reply != "yes").then(|| ColumnRoleSource::Value(reply.to_uppercase()))
 }

@@ -2,6 +2,7 @@
 
 use engine::rehearse::Rehearsal;
 use monitor::store_error::StoreError;
+use payments::undecided::UndecidedPart;
 use rehearsal::look_up::{RehearsalInconclusiveReason, RehearsalVerdict};
 
 use crate::cli::init::draft::ConfigDraft;
@@ -12,6 +13,7 @@ pub enum Off {
     Postponed,
     NoProvider,
     NoPaidState,
+    Undecided(UndecidedPart),
     NoRow,
     NoExample,
     /// The database or the provider did not answer, so the rows may well prove everything.
@@ -33,6 +35,9 @@ impl Off {
     pub(super) fn for_any_finish(draft: &ConfigDraft<'_>) -> Option<Self> {
         if draft.providers.is_empty() {
             return Some(Self::NoProvider);
+        }
+        if let Some(part) = draft.undecided.first() {
+            return Some(Self::Undecided(*part));
         }
         let payments = draft.proposed_mapping().payments?;
         let paid = payments.field_mapping_for_role("succeeded");
@@ -74,6 +79,7 @@ impl Off {
             Self::Postponed => "you have not set it up yet".to_owned(),
             Self::NoProvider => "nothing can be looked up without a provider".to_owned(),
             Self::NoPaidState => "nothing shows which payments are paid".to_owned(),
+            Self::Undecided(part) => format!("{part} is undecided"),
             Self::NoRow => "a stuck payment has no row that could be updated".to_owned(),
             Self::NoExample => "no paid payment shows what your service writes".to_owned(),
             Self::NotKnown(why) => why.clone(),
@@ -96,7 +102,9 @@ impl Off {
         Some(match self {
             Self::Postponed => ("unstuck init", "when you want to set up resuming"),
             Self::NoProvider => ("unstuck init", "after you uncomment the provider section"),
-            Self::NoPaidState | Self::Unproven(_) => ("unstuck init", "it asks for that"),
+            Self::NoPaidState | Self::Undecided(_) | Self::Unproven(_) => {
+                ("unstuck init", "it asks for that")
+            }
             Self::NotKnown(_) => ("unstuck init", "to try again"),
             Self::NotCompared(_) => ("unstuck init", "once it can read them, or to dismiss them"),
             Self::NotChosen(_) => ("unstuck init --finish", "to turn resuming on"),

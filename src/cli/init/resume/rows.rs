@@ -121,7 +121,9 @@ async fn settle_other_tables(
     report
         .not_judged
         .retain(|subject| not_compared.iter().any(|table| subject.contains(table)));
-    print_doubts(&report, out);
+    if draft.setup.may_set_up_resume() {
+        print_doubts(&report, out);
+    }
     if let Some(answers) = answers
         && !tables
             .iter()
@@ -181,7 +183,7 @@ async fn rehearse(
         };
         next = trial.without_last_step();
     };
-    if let Some(mut report) = first_refusal {
+    if let Some(mut report) = first_refusal.filter(|_| draft.setup.may_set_up_resume()) {
         // Those of the lookups are printed with the configuration's own rehearsal.
         report
             .differences

@@ -24,8 +24,6 @@ const MIN_PAID_ORDER_COUNT: usize = 5;
 pub(crate) struct OrderStates {
     pub status: Option<CatalogueColumn>,
     pub paid: Option<ColumnRoleSource>,
-    /// The statuses of orders that were cancelled or have expired.
-    pub ended: Vec<String>,
 }
 
 pub(crate) fn find(table: &Table, orders: &[SampledOrder<'_>]) -> OrderStates {
@@ -36,12 +34,11 @@ pub(crate) fn find(table: &Table, orders: &[SampledOrder<'_>]) -> OrderStates {
         Some(_) | None => following_column(table, orders).or(named),
     };
     let counts = status.map(|status| count_orders(status, orders));
-    let (paid, ended) = classify_order_statuses(counts.unwrap_or_default());
+    let paid = paid_statuses(counts.unwrap_or_default());
     OrderStates {
         status: status.cloned(),
         paid: order_is_paid_condition(table)
             .or((!paid.is_empty()).then_some(ColumnRoleSource::Many(paid))),
-        ended,
     }
 }
 
@@ -49,7 +46,7 @@ pub(crate) fn find(table: &Table, orders: &[SampledOrder<'_>]) -> OrderStates {
 fn has_paid_statuses(column: &CatalogueColumn, orders: &[SampledOrder<'_>]) -> bool {
     let counts = count_orders(column, orders);
     let all = counts.len();
-    (1..all).contains(&classify_order_statuses(counts).0.len())
+    (1..all).contains(&paid_statuses(counts).len())
 }
 
 /// Returns the column whose values tell the orders with a paid payment from the others. Those that are named like a
@@ -115,25 +112,18 @@ fn count_orders(
 }
 
 /// Returns the statuses of paid orders and those of cancelled or expired ones.
-fn classify_order_statuses(
-    counts: BTreeMap<String, PaidAndUnpaidOrderCount>,
-) -> (Vec<String>, Vec<String>) {
+fn paid_statuses(counts: BTreeMap<String, PaidAndUnpaidOrderCount>) -> Vec<String> {
     let words: Vec<String> = counts.keys().cloned().collect();
     // A few stuck orders have paid payments too, and they may be the only ones with their status.
     let all_paid: usize = counts.values().map(|count| count.paid).sum();
     let least = MIN_PAID_ORDER_COUNT.min(all_paid.div_ceil(2)).max(2);
     let mut paid = Vec::new();
-    let mut ended = Vec::new();
     for ((word, count), state) in counts.into_iter().zip(classify_status_values(&words)) {
         let is_paid = match state {
-            Some(MappedPaymentState::Failed) => {
-                ended.push(word);
-                continue;
-            }
             Some(MappedPaymentState::Succeeded) => count.paid >= count.unpaid,
             Some(MappedPaymentState::Refunded) => true,
             // An order has its first status before it is paid, even if most keep it until they are shipped.
-            Some(MappedPaymentState::Created) => false,
+            Some(MappedPaymentState::Created | MappedPaymentState::Failed) => false,
             _ if word.eq_ignore_ascii_case("pending") || is_unpaid_order_status(&word) => false,
             Some(MappedPaymentState::Open | MappedPaymentState::Unknown) | None => {
                 count.paid >= least
@@ -144,7 +134,7 @@ fn classify_order_statuses(
             paid.push(word);
         }
     }
-    (paid, ended)
+    paid
 }
 
 /// Whether the name of an order status, such as `cart` or `awaiting_payment`, says that the order is not paid. Orders

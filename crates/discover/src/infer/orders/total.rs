@@ -4,13 +4,10 @@ use mapping::ColumnRoleSource;
 
 use super::{DiscoveredOrderTable, SampledOrder};
 use crate::infer::basis::Basis::Proven;
-use crate::infer::field::ParentTable;
 use crate::infer::names::split_name_into_words;
-use crate::infer::payments::Payments;
 use crate::infer::proposal::ProposedTableMapping;
 use crate::sample::catalogue::CatalogueColumn;
 use crate::sample::row::Row;
-use crate::sample::{Sample, Sampled};
 
 const ORDER_TOTAL_SAMPLE_SIZE: usize = 200;
 
@@ -121,41 +118,6 @@ impl OrderTotal {
 struct PaidOrder<'r> {
     row: &'r Row,
     amount: f64,
-}
-
-/// The SQL of an order's total in the unit of the payments, for the order with the alias `o`. It stands in for the
-/// amount of a payment that has no row yet, and has to equal four in five paid payments.
-pub(crate) fn find_stand_in(
-    sample: &Sample,
-    payments: &Payments,
-    order: &DiscoveredOrderTable,
-    parent: &ParentTable<'_>,
-) -> Sampled<Option<String>> {
-    let rows = parent.parents_of(sample, &payments.rows)?.into_iter();
-    let rows = rows
-        .zip(payments.values(sample, "amount")?)
-        .zip(payments.are_in(sample, &["succeeded"])?);
-    let paid: Vec<PaidOrder<'_>> = rows
-        .filter(|(_, is_paid)| *is_paid)
-        .filter_map(|((row, amount), _)| {
-            Some(PaidOrder {
-                row: row?,
-                amount: amount?.parse().ok()?,
-            })
-        })
-        .take(ORDER_TOTAL_SAMPLE_SIZE)
-        .collect();
-    let total = best_order_total(&price_columns(order), &paid);
-    Ok(total
-        .filter(|total| total.matches * 5 >= paid.len() * 4)
-        .map(|total| {
-            let sum = total.sum_sql("o");
-            match total.scale {
-                Scale::Same => sum,
-                Scale::MajorToMinor => format!("({sum}) * 100"),
-                Scale::MinorToMajor => format!("({sum}) / 100.0"),
-            }
-        }))
 }
 
 /// Finds the total that equals the sum of the paid payments in nearly all of the newest paid orders.

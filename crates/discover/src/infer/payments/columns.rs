@@ -12,6 +12,7 @@ use rehearsal::value::StoredTime;
 use super::Payments;
 use super::pairs::Pair;
 use crate::infer::basis::{Basis, Claim};
+use crate::infer::field;
 use crate::infer::names::lexicon::WordMeaning as S;
 use crate::infer::names::scoring::score_candidate_column;
 use crate::infer::names::{means_any, name_meanings, roles, split_name_into_words};
@@ -209,6 +210,7 @@ fn creation_time(payments: &Payments) -> Option<Claim> {
             || !is_always_set(place, payments)
             || role.is_some_and(|role| role != "created_at")
             || means_any(&column.name, &[S::Updated, S::Until])
+            || field::is_lock(&payments.table, column)
         {
             continue;
         }

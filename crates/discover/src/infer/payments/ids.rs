@@ -13,7 +13,9 @@ use crate::infer::field::{self, ForeignKeyJoin};
 use crate::infer::names::lexicon::WordMeaning as S;
 use crate::infer::names::scoring::{best_scoring_column, score_candidate_column};
 use crate::infer::names::{means_any, roles};
-use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, StripeIdColumn, Table};
+use crate::sample::catalogue::{
+    CatalogueColumn, ColumnTypeKind, StripeIdColumn, Table, quote_sql_literal,
+};
 use crate::sample::charges::{ChargeRequest, Charges, SampledCharge};
 use crate::sample::place::Place;
 use crate::sample::row::Row;
@@ -29,7 +31,7 @@ const CHECKOUT_SESSION_PREFIX: &str = "cs";
 const SECRET_MARK: &str = "_secret_";
 
 /// A shorter id may equal a row number by chance.
-const MIN_ID_LENGTH: usize = 6;
+pub(crate) const MIN_ID_LENGTH: usize = 6;
 
 /// The maximum number of places that are combined into one expression.
 pub(crate) const MAX_PLACES: usize = 3;
@@ -410,12 +412,16 @@ fn find_in_children(sample: &Sample, table: &Table) -> Sampled<StoredIds> {
         (!has_other_job).then(|| (child, parent.foreign_key_join()))
     });
     for (child, hop) in children.take(MAX_SEARCHED_TABLES) {
-        let mut places = IdPlace::all(child, sample.newest_rows(child)?, &sample.charges);
+        let rows = sample.newest_rows(child)?;
+        let mut places = IdPlace::all(child, rows, &sample.charges);
         // A table of refunds names the charges of a few payments, but never a checkout. One of credits may do that.
         if means_any(&child.name, &[S::Refund]) {
             places.retain(IdPlace::holds_only_checkouts);
         }
-        if let Some(sql) = newest_id_sql(child, &hop, &places) {
+        let entry = places
+            .first()
+            .and_then(|best| entry_condition(child, rows, best, &sample.charges));
+        if let Some(sql) = newest_id_sql(child, &hop, &places, entry) {
             return Ok(StoredIds {
                 claim: Some(Claim::new(
                     "provider_ref",
@@ -429,8 +435,42 @@ fn find_in_children(sample: &Sample, table: &Table) -> Sampled<StoredIds> {
     Ok(StoredIds::default())
 }
 
+/// In a table of keys and values, returns the condition on the row `c` that selects the entry with the charges' ids.
+fn entry_condition(
+    child: &Table,
+    rows: &[Row],
+    ids: &IdPlace,
+    charges: &Charges,
+) -> Option<String> {
+    let has_listed_id = |position: &usize| {
+        let id = ids.place.text(*position);
+        id.is_some_and(|id| charges.listed_charge(&id).is_some())
+    };
+    let with_ids: Vec<usize> = (0..rows.len()).filter(has_listed_id).collect();
+    let keys = Place::all(child, rows);
+    let mut keys = keys.iter().filter(|key| {
+        key.is_column()
+            && key.column.kind() == ColumnTypeKind::Text
+            && key.column != ids.place.column
+    });
+    keys.find_map(|key| {
+        let name = key.text(*with_ids.first()?)?;
+        let is_named = |position: &usize| key.text(*position).as_ref() == Some(&name);
+        // Other entries have values in the same place.
+        let is_entry = with_ids.len() > 1
+            && with_ids.iter().all(is_named)
+            && !ids.place.values.keys().all(is_named);
+        is_entry.then(|| format!("c.{} = {}", key.column.written, quote_sql_literal(&name)))
+    })
+}
+
 /// Returns the subquery for the id in a payment's newest child row that has one.
-fn newest_id_sql(child: &Table, hop: &ForeignKeyJoin, places: &[IdPlace]) -> Option<String> {
+fn newest_id_sql(
+    child: &Table,
+    hop: &ForeignKeyJoin,
+    places: &[IdPlace],
+    entry: Option<String>,
+) -> Option<String> {
     let best = places.first()?;
     let id = if let ColumnRoleSource::Sql(sql) = with_fallbacks(places)? {
         sql
@@ -440,7 +480,8 @@ fn newest_id_sql(child: &Table, hop: &ForeignKeyJoin, places: &[IdPlace]) -> Opt
     let has_id = if best.is_stripes() {
         looks_like_provider_id_sql(&format!("({id})"))
     } else {
-        format!("({id})::text <> ''")
+        let entry = entry.map(|condition| format!("{condition} AND "));
+        format!("{}({id})::text <> ''", entry.unwrap_or_default())
     };
     let newest = best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, child, &[])
         .map(|(column, _)| column)

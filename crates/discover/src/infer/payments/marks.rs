@@ -99,6 +99,11 @@ impl PaidMark {
         ]
     }
 
+    /// A condition that a person has written.
+    pub fn typed(condition: String) -> Self {
+        Self::new(condition.clone(), condition)
+    }
+
     pub(crate) fn every_row() -> Self {
         Self::new("every row is paid".to_owned(), EVERY_ROW.to_owned())
     }

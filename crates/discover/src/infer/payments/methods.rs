@@ -249,10 +249,6 @@ impl PaymentMethodColumn {
         &self.name_sql
     }
 
-    pub(crate) fn newest_provider_payment_method(&self) -> Option<&str> {
-        self.usual_value.as_deref()
-    }
-
     /// Returns the text that the names of this provider's payment methods contain.
     fn provider_keyword<'p>(&self, provider: &'p str) -> &'p str {
         match self.ids {

@@ -24,9 +24,6 @@ use crate::sample::{Sample, Sampled};
 /// The number of paid charges from which a status that no name explains is proven.
 const MIN_PAID_CHARGES: usize = 3;
 
-/// From this many paid charges on, an open status without any other charge is pointed out.
-const PAID_CHARGES_OF_A_SUSPECT_STATUS: usize = 10;
-
 /// The mapping with its states, and the column that they are values of.
 pub(crate) struct States {
     mapping: ProposedTableMapping,
@@ -239,7 +236,6 @@ struct Reading {
     /// Whether each row has recorded its charge by this reading.
     is_paid: Vec<bool>,
     fits: bool,
-    warnings: Vec<String>,
 }
 
 impl Reading {
@@ -285,7 +281,6 @@ impl Reading {
             .proven
             .extend(shown_states(&mapping, &column, &charges));
         named_columns::map_statuses(&mut mapping, &column, table);
-        doubt_open_status(&mut mapping, &charges);
 
         let recorded = [
             mapping.mapped_values("succeeded"),
@@ -299,7 +294,6 @@ impl Reading {
         let fits =
             History::new(pairs, &is_paid).is_recorded() && !calls_unpaid_rows_paid(pairs, &is_paid);
         Self {
-            warnings: warn_of_charged_open_statuses(&mapping, &charges),
             column,
             source,
             mapping,
@@ -359,7 +353,7 @@ impl Reading {
         States {
             mapping: self.mapping,
             column: Some(self.column),
-            evidence: evidence.into_iter().chain(self.warnings).collect(),
+            evidence: Vec::from_iter(evidence),
         }
     }
 }
@@ -390,6 +384,10 @@ struct ChargesOfStatus {
 }
 
 impl ChargesOfStatus {
+    fn are_refunded(self) -> bool {
+        self.refunded > 0 && self.paid + self.declined + self.unpaid == 0
+    }
+
     fn are_paid(self) -> bool {
         self.paid > (self.declined + self.unpaid) * 9
     }
@@ -435,7 +433,11 @@ fn shown_states(
     let is_default = |word: &str| default.as_deref() == Some(word);
     let of = |word: &str| charges.get(word).copied().unwrap_or_default();
     let mut words = column.known_values_with_default();
-    words.retain(|word| is_unclear(mapping, word));
+    // A service may mark a refund with a word that others use for a failure.
+    let failed = mapping.mapped_values("failed");
+    words.retain(|word| {
+        is_unclear(mapping, word) || (failed.contains(word) && of(word).are_refunded())
+    });
     let paid = words
         .iter()
         .filter(|word| !mapping.has("succeeded") && of(word).are_paid() && !may_mean_refunded(word))
@@ -446,7 +448,7 @@ fn shown_states(
         let count = of(word);
         let state = if Some(word) == paid {
             Succeeded
-        } else if count.refunded > 0 && count.paid + count.declined + count.unpaid == 0 {
+        } else if count.are_refunded() {
             Refunded
         } else if !mapping.unnamed.contains(word) {
             continue;
@@ -463,48 +465,6 @@ fn shown_states(
         shown.push((word.clone(), state));
     }
     shown
-}
-
-/// If no value is called paid, one that is called open and has only settled, paid charges is left to a person.
-fn doubt_open_status(
-    mapping: &mut ProposedTableMapping,
-    charges: &BTreeMap<&str, ChargesOfStatus>,
-) {
-    if mapping.has("succeeded") {
-        return;
-    }
-    let words = mapping.mapped_values("open").iter().cloned();
-    let (doubted, kept): (Vec<String>, Vec<String>) = words.partition(|word| {
-        let count = charges.get(word.as_str());
-        count.is_some_and(|count| count.settled >= MIN_PAID_CHARGES && count.are_paid())
-    });
-    if !doubted.is_empty() {
-        mapping.set_status_values("open", kept, Guess);
-        mapping.unnamed.extend(doubted);
-    }
-}
-
-/// Some services call a charge pending until it is paid out. Their rows look like those of a long incident, and only a
-/// person can tell the two apart.
-fn warn_of_charged_open_statuses(
-    mapping: &ProposedTableMapping,
-    charges: &BTreeMap<&str, ChargesOfStatus>,
-) -> Vec<String> {
-    if mapping.basis_of("open") == Some(Answered) {
-        return Vec::new();
-    }
-    let mut warnings = Vec::new();
-    for word in mapping.mapped_values("open") {
-        let count = charges.get(word.as_str()).copied().unwrap_or_default();
-        if count.paid >= PAID_CHARGES_OF_A_SUSPECT_STATUS && count.declined + count.unpaid == 0 {
-            warnings.push(format!(
-                "{} payments with the status {word} were charged, and count as stuck. If your service means paid by \
-                 that status, move it from `open` to `succeeded`.",
-                count.paid
-            ));
-        }
-    }
-    warnings
 }
 
 fn label(state: MappedPaymentState) -> &'static str {

@@ -88,8 +88,9 @@ fn map_documents(
         keys.iter()
             .find(|place| means_any(place.name(), meanings) && fits(place))
     };
+    // A status that an unfinished record lacks is part of the stored reply.
     let status = find(&[S::Status], &|place| {
-        place.values.values().all(Value::is_string)
+        place.values.len() == rows.len() && place.values.values().all(Value::is_string)
     })?;
     let is_http = |value: &Value| {
         value
@@ -162,7 +163,11 @@ fn map_states(records: &mut ProposedTableMapping, status: &Place) {
         ]
         .concat();
         let ended: Vec<String> = ended.iter().map(|word| quote_sql_literal(word)).collect();
-        let condition = format!("({}) NOT IN ({})", status.sql(), ended.join(", "));
+        let condition = format!(
+            "coalesce({}, '') NOT IN ({})",
+            status.sql(),
+            ended.join(", ")
+        );
         records.set_field_mapping("in_progress", ColumnRoleSource::Where(condition), Proven);
     }
 }

@@ -13,7 +13,7 @@ use crate::infer::basis::Basis::{Guess, Proven};
 use crate::infer::basis::Claim;
 use crate::infer::field;
 use crate::infer::payments::Payments;
-use crate::infer::proposal::ProposedTableMapping;
+use crate::infer::proposal::{IDEMPOTENCY_KEY_SQL_FIELD, ProposedTableMapping};
 use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use crate::sample::row::{self, Row};
 use crate::sample::{Sample, Sampled};
@@ -91,8 +91,44 @@ pub(super) fn time_claims(
             ColumnRoleSource::Sql(sql),
             measured.map_or(Guess, |_| Proven),
         ));
+    } else if let Some(sql) = payments.and_then(|linked| time_of_payment(table, records, linked)) {
+        claims.push(Claim::new("created_at", ColumnRoleSource::Sql(sql), Guess));
     }
     Ok(claims)
+}
+
+/// Returns the subquery for the creation time of the payment that a record `t` is linked with.
+fn time_of_payment(
+    table: &Table,
+    records: &ProposedTableMapping,
+    (payments, own): (&Payments, &ProposedTableMapping),
+) -> Option<String> {
+    let ColumnRoleSource::Parts(link) = &own.field_mapping_for_role("record")?.source else {
+        return None;
+    };
+    if own.has(IDEMPOTENCY_KEY_SQL_FIELD) {
+        return None;
+    }
+    let mut equations = Vec::new();
+    for (role, columns) in link {
+        let theirs = records.mapped_values(role);
+        if theirs.len() != columns.len() {
+            return None;
+        }
+        for (of_payment, of_record) in columns.iter().zip(theirs) {
+            let of_payment = &payments.table.column(of_payment)?.written;
+            equations.push(format!(
+                "p.{of_payment} = t.{}",
+                table.column(of_record)?.written
+            ));
+        }
+    }
+    Some(format!(
+        "(SELECT min(p.{}) FROM {} p WHERE {})",
+        own.quoted_column(&payments.table, "created_at")?,
+        payments.table.written,
+        equations.join(" AND ")
+    ))
 }
 
 fn numeric_expiry(

@@ -1,0 +1,319 @@
+//! Has live reconciliation judge a few pages of a provider's history, to show whether a mapping is right.
+//!
+//! It runs the steps of an ordinary round on an empty state, and saves nothing.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::databases::SlowDatabasePolicy;
+use super::slices::SliceQueue;
+use super::steps::{ListingUser, ReconciliationWorker, Stretch};
+use super::{Reconciler, ReconciliationRunMode};
+use crate::act::session::OperatorSession;
+use crate::clock;
+use crate::lookup::account::ProviderAccountContext;
+use crate::service_store::ServiceStore;
+use crate::watch::observer::{Observer, SnapshotDetailLevel};
+use crate::watch::sources::ExternalDataSources;
+use monitor::snapshot::Snapshot;
+use monitor::store_error::StoreError;
+use payments::ids::{PaymentId, ProviderAccount};
+use payments::query::TimeWindow;
+use payments::time::Instant;
+use provider::{ChargeSample, SAMPLE_REACH};
+use reconcile::{
+    ChargeListingPurpose, ChargePeriodToList, DatabaseRowMatches, ListedCharge, ListedPeriod,
+    ListingReach, ReconciliationFailure, ReconciliationRound, ReconciliationState,
+    ReconciliationStep, RowMatchStrength,
+};
+use rehearsal::comparison::{JudgedSample, SampledCharge, SampledFinding, SampledRow, Tie};
+use store::comparing::sample::{Accounts, RowSelection, RowWithStatus};
+
+/// The connected accounts with the newest payments that are sampled beside the key's own.
+const MAX_CONNECTED_ACCOUNTS: usize = 4;
+
+/// The most charges that are read by a stored id, because no list has shown them.
+const MAX_READS: usize = 200;
+
+/// The time that a provider without a list gets to answer about single rows.
+const ASKING_TIME: Duration = Duration::from_secs(10);
+
+/// Samples every provider that can list its charges. Without one, it reads only the newest rows.
+pub async fn judge_sample(session: &OperatorSession) -> Result<JudgedSample, StoreError> {
+    let now = clock::now().0;
+    let mut sample = JudgedSample::default();
+    for account in &session.providers {
+        if account.provider().can_list_charges_by_time() {
+            sample.providers.push(account.name().clone());
+            Box::pin(add_provider(&mut sample, &session.store, account, now)).await?;
+        }
+    }
+    if sample.charges.is_empty() {
+        let everything = RowSelection {
+            periods: &[TimeWindow {
+                from: Instant::UNIX_EPOCH,
+                to: now,
+            }],
+            accounts: Accounts::All,
+            named: Vec::new(),
+        };
+        for row in session.store.sampled_rows(everything).await? {
+            add_row(&mut sample, row);
+        }
+    }
+    Ok(sample)
+}
+
+/// Takes the snapshot that a first `check` would judge, in the time of one short round.
+pub async fn take_first_snapshot(session: &OperatorSession) -> Result<Snapshot, StoreError> {
+    let mut sources = ExternalDataSources::default();
+    if session.store.has_paid_status_mapping() {
+        for account in &session.providers {
+            let reconciler = Reconciler::new(Arc::clone(account), ReconciliationRunMode::Once);
+            let started = reconciler.with_round_time_limit(ASKING_TIME).start();
+            sources.live.subscriptions.extend(started);
+        }
+    }
+    let observer = Observer::new(Arc::clone(&session.store), sources);
+    Box::pin(observer.take_snapshot(SnapshotDetailLevel::Complete)).await
+}
+
+/// What one provider has listed, and the rows of those periods.
+#[derive(Default)]
+struct Reading {
+    charges: Vec<ListedCharge>,
+    ties: Vec<Tie>,
+    rows: Vec<RowWithStatus>,
+}
+
+struct Sampler<'s, 'r> {
+    store: &'s ServiceStore,
+    worker: ReconciliationWorker<'s>,
+    round: ReconciliationRound<'r>,
+    reading: Reading,
+    obstacle: Option<String>,
+}
+
+async fn add_provider(
+    sample: &mut JudgedSample,
+    store: &ServiceStore,
+    account: &ProviderAccountContext,
+    now: Instant,
+) -> Result<(), StoreError> {
+    let mut scope = account.scope.clone();
+    scope.back = SAMPLE_REACH;
+    let mut state = ReconciliationState::new(&scope);
+    let mut databases = account.databases();
+    databases.slow_databases = SlowDatabasePolicy::Await;
+    // The sample's pages are listed directly, so nothing is ever queued.
+    let (mut slices, _) = SliceQueue::new(account.provider());
+    let mut sampler = Sampler {
+        store,
+        worker: ReconciliationWorker {
+            account,
+            provider: account.provider(),
+            databases: &mut databases,
+            now,
+            slices: &mut slices,
+            stretch: Stretch::FIRST_OF_LOOKUP,
+            user: ListingUser::Lookup,
+        },
+        round: ReconciliationRound::begin(&mut state, &scope, now),
+        reading: Reading::default(),
+        obstacle: None,
+    };
+    Box::pin(sampler.run()).await?;
+    sampler.add_to(sample);
+    Ok(())
+}
+
+impl Sampler<'_, '_> {
+    async fn run(&mut self) -> Result<(), StoreError> {
+        self.step(ReconciliationStep::Calibrate).await;
+        for account in self.accounts().await? {
+            let (provider, now) = (self.worker.provider, self.worker.now);
+            let listed = Box::pin(provider.sample_charges(account.as_ref(), now)).await;
+            Box::pin(self.compare_listed(listed, account)).await?;
+        }
+        let mut reads = 0;
+        loop {
+            self.step(ReconciliationStep::Judge).await;
+            let ids = self.round.ids_to_read();
+            if ids.is_empty() {
+                break;
+            }
+            if reads >= MAX_READS || self.obstacle.is_some() {
+                let why = format!("{} stored ids match no listed charge", ids.len());
+                self.obstacle.get_or_insert(why);
+                break;
+            }
+            let ids: Vec<_> = ids.into_iter().take(MAX_READS - reads).collect();
+            reads += ids.len();
+            self.step(ReconciliationStep::Read(ids)).await;
+        }
+        // A reading can show that a stored id, such as that of a checkout, belongs to a listed charge.
+        if reads > 0 {
+            let mut charges = std::mem::take(&mut self.reading.charges);
+            self.reading.ties = ties_of(&self.match_rows(&mut charges).await?, charges.len());
+            self.reading.charges = charges;
+        }
+        Ok(())
+    }
+
+    /// A step that fails would make `check` say NOT KNOWN. The sample goes on, since it can still show why.
+    async fn step(&mut self, step: ReconciliationStep) {
+        if let Err(failure) = Box::pin(self.worker.run_step(step, &mut self.round)).await {
+            self.note(&failure);
+        }
+    }
+
+    fn note(&mut self, failure: &ReconciliationFailure) {
+        self.obstacle.get_or_insert_with(|| failure.to_string());
+    }
+
+    async fn accounts(&self) -> Result<Vec<Option<ProviderAccount>>, StoreError> {
+        if !self.store.knows_provider_accounts() {
+            return Ok(vec![None]);
+        }
+        let since = SAMPLE_REACH.before(self.worker.now);
+        let mut groups = self.store.payment_methods_and_accounts(since).await?;
+        groups.sort_by_key(|group| std::cmp::Reverse(group.newest));
+        let mut accounts = vec![None];
+        for group in groups {
+            if accounts.len() <= MAX_CONNECTED_ACCOUNTS && !accounts.contains(&group.account) {
+                accounts.push(group.account);
+            }
+        }
+        Ok(accounts)
+    }
+
+    async fn match_rows(
+        &mut self,
+        charges: &mut [ListedCharge],
+    ) -> Result<Vec<Option<DatabaseRowMatches>>, StoreError> {
+        self.round.add_known_aliases(charges);
+        let charges: Vec<_> = charges.iter().map(|listed| listed.charge.clone()).collect();
+        let databases = &mut self.worker.databases;
+        let matches = databases.rows_matching_charges(self.worker.provider, &charges);
+        let matches = Box::pin(matches).await;
+        match databases.first_failure() {
+            Some(failure) => Err(StoreError::CannotAnswer {
+                why: failure.to_string(),
+            }),
+            None => Ok(matches),
+        }
+    }
+
+    async fn compare_listed(
+        &mut self,
+        mut listed: ChargeSample,
+        account: Option<ProviderAccount>,
+    ) -> Result<(), StoreError> {
+        if let Some(failure) = listed.failure {
+            self.note(&failure.into());
+        }
+        let matches = self.match_rows(&mut listed.charges).await?;
+        let ties = ties_of(&matches, listed.charges.len());
+        let purpose = ChargeListingPurpose::Compare;
+        let page = listed.charges.clone();
+        let processed = self
+            .round
+            .process_charge_page(page, account.as_ref(), purpose, &matches);
+        if let Err(failure) = processed {
+            self.note(&failure);
+        }
+        let named = matches.iter().flatten().flat_map(|matches| &matches.rows);
+        let selection = RowSelection {
+            periods: &listed.periods,
+            accounts: account.as_ref().map_or(Accounts::Own, Accounts::Connected),
+            named: named.map(|hit| hit.row.payment.clone()).collect(),
+        };
+        let rows = self.store.sampled_rows(selection).await?;
+        for window in listed.periods {
+            let paid = rows
+                .iter()
+                .map(|sampled| &sampled.row)
+                .filter(|row| row.was_paid() && (window.from..window.to).contains(&row.created_at));
+            let listing = ChargePeriodToList {
+                window,
+                purpose,
+                reach: ListingReach::AllAccounts,
+                accounts: vec![account.clone()],
+            };
+            let found = ListedPeriod {
+                paid: vec![Some(paid.cloned().collect())],
+                ..ListedPeriod::default()
+            };
+            self.round.process_listed_period(&listing, found);
+        }
+        self.reading.charges.extend(listed.charges);
+        self.reading.ties.extend(ties);
+        self.reading.rows.extend(rows);
+        Ok(())
+    }
+
+    fn add_to(self, sample: &mut JudgedSample) {
+        let filter = &self.worker.account.scope.filter;
+        for (listed, tie) in self.reading.charges.into_iter().zip(self.reading.ties) {
+            if matches!(tie, Tie::Stored(_)) || filter.accepts(&listed.fields) {
+                let charge = listed.charge;
+                sample.charges.push(SampledCharge { charge, tie });
+            }
+        }
+        let findings = self.round.state().findings();
+        sample
+            .findings
+            .extend(findings.map(|finding| SampledFinding {
+                kind: finding.kind,
+                charge: finding.charge.clone(),
+                payment: finding.payment.clone(),
+                at: finding.at,
+            }));
+        let charged = sample.charges.iter().filter_map(SampledCharge::payment);
+        let accused = sample.findings.iter().flat_map(|finding| &finding.payment);
+        let concerned: BTreeSet<PaymentId> = charged.chain(accused).cloned().collect();
+        for sampled in self.reading.rows {
+            let row = &sampled.row;
+            // Its charge lies outside the sampled periods, and was read by its id.
+            let has_unlisted_charge =
+                row.was_paid() && row.provider_ref.is_some() && self.obstacle.is_none();
+            if concerned.contains(&row.payment)
+                || (self.round.is_own_method(&row.method) && !has_unlisted_charge)
+            {
+                add_row(sample, sampled);
+            }
+        }
+        sample.obstacle = sample.obstacle.take().or(self.obstacle);
+    }
+}
+
+/// Returns the strongest tie of each of `count` charges.
+fn ties_of(matches: &[Option<DatabaseRowMatches>], count: usize) -> Vec<Tie> {
+    let mut hits: Vec<_> = matches.iter().flatten().flat_map(|all| &all.rows).collect();
+    hits.sort_by_key(|hit| (hit.tie, hit.row.was_paid()));
+    let mut ties = vec![Tie::None; count];
+    for hit in hits {
+        let payment = hit.row.payment.clone();
+        if let Some(tie) = ties.get_mut(hit.charge) {
+            *tie = if hit.tie == RowMatchStrength::Stored {
+                Tie::Stored(payment)
+            } else {
+                Tie::Named(payment)
+            };
+        }
+    }
+    ties
+}
+
+fn add_row(sample: &mut JudgedSample, sampled: RowWithStatus) {
+    let row = SampledRow {
+        status: sampled.status,
+        state: sampled.row.state,
+        money: sampled.row.money,
+        created_at: sampled.row.created_at,
+        has_order: sampled.row.order.is_some(),
+        has_address: sampled.has_address,
+    };
+    sample.rows.insert(sampled.row.payment, row);
+}

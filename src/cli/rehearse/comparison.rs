@@ -1,0 +1,108 @@
+//! Compares a configuration's mapping with the provider's charges. `rehearse` begins with that, and `init` ends with it.
+
+mod page;
+
+use serde::Serialize;
+
+use super::open_rehearsal_session;
+use config::settings::Settings;
+use discover::DatabaseInspector;
+use engine::act::session::OperatorSession;
+use engine::live::sample::{judge_sample, take_first_snapshot};
+use mapping::{ColumnRoleSource, ColumnSourceWithConfigLine, Mapping, Relation};
+use monitor::alarm::{self, Level};
+use monitor::store_error::StoreError;
+pub use page::{Line, describe_cause, status_name};
+use payments::terms::PaidState;
+use pgconnect::EnvVarReader;
+use rehearsal::comparison::{JudgedSample, MappingComparison, Tie};
+
+#[derive(Debug, Clone, Serialize)]
+pub struct Comparison {
+    #[serde(skip)]
+    pub mapping: Mapping,
+    #[serde(flatten)]
+    pub sampled: MappingComparison,
+    /// It takes the place of the disagreements where no provider has listed a charge.
+    pub check: Option<FirstCheck>,
+}
+
+/// What a first run of `check` would say.
+#[derive(Debug, Clone, Serialize)]
+pub struct FirstCheck {
+    level: Level,
+    line: String,
+}
+
+pub async fn compare(
+    settings: &Settings,
+    mapping: &Mapping,
+    variable: EnvVarReader<'_>,
+) -> Result<Comparison, StoreError> {
+    let mut sample = JudgedSample::default();
+    if mapping.tables.contains_key(&Relation::Payments) {
+        let settings = with_paid_state(settings);
+        let (session, unusable) = open_rehearsal_session(&settings, variable).await?;
+        sample = Box::pin(judge_sample(&session)).await?;
+        sample.obstacle = sample.obstacle.or(unusable.into_iter().next());
+        Box::pin(add_other_tables(&mut sample, &session, mapping)).await?;
+        sample.leave_out_archived();
+    }
+    if mapping.paid_state() == PaidState::Unmapped {
+        sample.findings.clear();
+        sample.obstacle = Some("nothing marks a payment as paid".to_owned());
+    }
+    let mut check = None;
+    if sample.providers.is_empty() && sample.obstacle.is_none() {
+        check = Some(Box::pin(first_check(settings, variable)).await?);
+    }
+    Ok(Comparison {
+        mapping: mapping.clone(),
+        sampled: sample.summarise(),
+        check,
+    })
+}
+
+/// Charges are matched only with rows that can be paid. A person who has yet to name the paid status needs them most.
+fn with_paid_state(settings: &Settings) -> Settings {
+    let mut settings = settings.clone();
+    let tables = settings.mapping.as_mut().map(|mapping| &mut mapping.tables);
+    if let Some(payments) = tables.and_then(|tables| tables.get_mut(&Relation::Payments)) {
+        let never = ColumnSourceWithConfigLine {
+            source: ColumnRoleSource::Where("false".to_owned()),
+            line: payments.line,
+        };
+        payments
+            .roles
+            .entry("succeeded".to_owned())
+            .or_insert(never);
+    }
+    settings
+}
+
+async fn add_other_tables(
+    sample: &mut JudgedSample,
+    session: &OperatorSession,
+    mapping: &Mapping,
+) -> Result<(), StoreError> {
+    if sample.paid_charges().all(|paid| paid.tie != Tie::None) {
+        return Ok(());
+    }
+    let charges: Vec<_> = sample.paid_charges().map(|paid| &paid.charge).collect();
+    let mut inspector = Box::pin(DatabaseInspector::open(&session.store)).await?;
+    sample.other_tables = Box::pin(inspector.other_holders(mapping, &charges)).await;
+    Ok(())
+}
+
+async fn first_check(
+    settings: &Settings,
+    variable: EnvVarReader<'_>,
+) -> Result<FirstCheck, StoreError> {
+    let (session, _) = open_rehearsal_session(settings, variable).await?;
+    let snapshot = Box::pin(take_first_snapshot(&session)).await?;
+    let assessment = alarm::compute_alarms_for_snapshot(&snapshot, &settings.normals);
+    Ok(FirstCheck {
+        level: assessment.level,
+        line: alarm::check_command_status_line(&assessment, snapshot.db_now),
+    })
+}

@@ -1,0 +1,538 @@
+//! Words the comparison of a mapping, so that it fits a screen of 80 by 24.
+
+use super::Comparison;
+use crate::cli::init::format_mapped_field_source;
+use document::{Document, Text, Tone};
+use engine::clock;
+use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER, Relation, RelationMapping};
+use monitor::alarm::Level;
+use payments::record::PaymentRowState;
+use payments::time::{Instant, Seconds, age, format_duration_for_prose};
+use payments::undecided::UndecidedPart;
+use rehearsal::comparison::{Cause, Disagreement, Standing, StatusLine};
+
+const MAX_VALUE_WIDTH: usize = 24;
+const MAX_STATUSES: usize = 7;
+const MAX_GROUPS: usize = 4;
+const DATES_WITHOUT_YEAR: Seconds = Seconds(300 * 86_400);
+
+/// A numbered line of the comparison.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Line {
+    Payments,
+    Status,
+    Amount,
+    Order,
+    Address,
+    ChargeId,
+    Time,
+    Keys,
+}
+
+impl Line {
+    const ALL: [Self; 8] = [
+        Self::Payments,
+        Self::Status,
+        Self::Amount,
+        Self::Order,
+        Self::Address,
+        Self::ChargeId,
+        Self::Time,
+        Self::Keys,
+    ];
+
+    pub fn with_number(number: &str) -> Option<Self> {
+        let index = number.parse::<usize>().ok()?.checked_sub(1)?;
+        Self::ALL.get(index).copied()
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Payments => "payments",
+            Self::Status => "status",
+            Self::Amount => "amount",
+            Self::Order => "order",
+            Self::Address => "address",
+            Self::ChargeId => "charge id",
+            Self::Time => "time",
+            Self::Keys => "keys",
+        }
+    }
+
+    /// The roles that the line shows, as `not_confirmed` names them.
+    fn roles(self) -> &'static [&'static str] {
+        match self {
+            Self::Payments => &["payments.from"],
+            Self::Status => &["payments.status", "payments.succeeded", "payments.open"],
+            Self::Amount => &[
+                "payments.amount",
+                "payments.amount_unit",
+                "payments.currency",
+            ],
+            Self::Order => &["payments.order_id", "orders.from"],
+            Self::Address => &["payments.email"],
+            Self::ChargeId => &["payments.provider_ref"],
+            Self::Time => &["payments.created_at", "payments.time_zone"],
+            Self::Keys => &["idempotency_keys.from", "idempotency_keys.lease"],
+        }
+    }
+
+    /// The parts of the mapping that a correction of this line decides.
+    pub fn parts(self) -> &'static [UndecidedPart] {
+        match self {
+            Self::Payments => &[UndecidedPart::Table],
+            Self::Status => &[UndecidedPart::Status],
+            Self::Amount => &[UndecidedPart::Amount],
+            Self::Order => &[UndecidedPart::Order, UndecidedPart::PaidOrder],
+            Self::Address | Self::ChargeId | Self::Time | Self::Keys => &[],
+        }
+    }
+}
+
+/// What a line maps, and what the rows and charges say about that.
+struct Entry {
+    value: String,
+    evidence: Text,
+}
+
+impl Entry {
+    fn new(value: impl Into<String>, evidence: impl Into<Text>) -> Self {
+        Self {
+            value: value.into(),
+            evidence: evidence.into(),
+        }
+    }
+}
+
+impl Comparison {
+    pub fn to_document(&self) -> Document {
+        let now = clock::now().0;
+        let mut page = Document::default();
+        page.add_section(self.title(now));
+        let mut rows = Vec::new();
+        for (number, line) in (1..).zip(Line::ALL) {
+            let mut name = format!("{number}  {}", line.name());
+            for Entry { value, evidence } in self.entries(line, now) {
+                let mut value = Text::from(shorten(&value));
+                if !name.is_empty() && self.is_unsure(line) {
+                    value = value + Text::toned(Tone::Unknown, " ?");
+                }
+                rows.push(vec![std::mem::take(&mut name).into(), value, evidence]);
+            }
+        }
+        page.add_table(&["line", "mapped", "evidence"], rows);
+        page.add_blank_line();
+        self.add_result(&mut page, now);
+        page
+    }
+
+    fn title(&self, now: Instant) -> String {
+        let sampled = &self.sampled;
+        let subject = if self.has_charges() {
+            format!("{} charges at {}", sampled.charges, self.providers())
+        } else {
+            format!("its {} newest payments", sampled.rows)
+        };
+        match sampled.from.zip(sampled.to) {
+            Some((from, to)) => format!("Your mapping beside {subject}, {}", period(from, to, now)),
+            None => "Your mapping".to_owned(),
+        }
+    }
+
+    fn has_charges(&self) -> bool {
+        self.sampled.charges > 0
+    }
+
+    fn providers(&self) -> String {
+        let names = self.sampled.providers.iter().map(ToString::to_string);
+        names.collect::<Vec<_>>().join(" and ")
+    }
+
+    fn table(&self, relation: Relation) -> Option<&RelationMapping> {
+        self.mapping.tables.get(&relation)
+    }
+
+    fn role(&self, relation: Relation, role: &str) -> Option<String> {
+        let source = self.table(relation)?.column_role_source(role)?;
+        Some(format_mapped_field_source(source))
+    }
+
+    fn is_unsure(&self, line: Line) -> bool {
+        let mut guesses = self.mapping.not_confirmed.iter();
+        let mut doubted = self.sampled.doubts().filter_map(|group| group.cause.part());
+        let mut parts = line.parts().iter();
+        guesses.any(|role| line.roles().contains(&role.as_str()))
+            || doubted.any(|part| line.parts().contains(&part))
+            || parts.any(|part| self.mapping.undecided.contains(part))
+    }
+
+    fn entries(&self, line: Line, now: Instant) -> Vec<Entry> {
+        let Some(payments) = self.table(Relation::Payments) else {
+            return match line {
+                Line::Payments => vec![Entry::new("none", "")],
+                Line::Keys => vec![self.keys()],
+                Line::Status
+                | Line::Amount
+                | Line::Order
+                | Line::Address
+                | Line::ChargeId
+                | Line::Time => Vec::new(),
+            };
+        };
+        match line {
+            Line::Payments => self.tables(payments),
+            Line::Status => self.statuses(payments, now),
+            Line::Amount => vec![self.amount()],
+            Line::Order => vec![self.order()],
+            Line::Address => vec![self.address()],
+            Line::ChargeId => vec![self.charge_id()],
+            Line::Time => vec![self.time()],
+            Line::Keys => vec![self.keys()],
+        }
+    }
+
+    fn tables(&self, payments: &RelationMapping) -> Vec<Entry> {
+        let held = format!("holds {} of the charges", self.sampled.charges_with_row);
+        let held = if self.has_charges() {
+            held.as_str()
+        } else {
+            ""
+        };
+        let mut entries = vec![Entry::new(table_name(payments), held)];
+        for group in &self.sampled.disagreements {
+            if let Cause::OtherTable { table } = &group.cause {
+                let evidence = format!("holds {} more, and is not mapped", group.count);
+                entries.push(Entry::new(
+                    bare(table),
+                    Text::toned(Tone::Unknown, evidence),
+                ));
+            }
+        }
+        entries
+    }
+
+    fn statuses(&self, payments: &RelationMapping, now: Instant) -> Vec<Entry> {
+        let name = match (
+            payments.column_role_source("status"),
+            payments.column_role_source("succeeded"),
+        ) {
+            (Some(status), _) => format_mapped_field_source(status),
+            (None, Some(ColumnRoleSource::Where(all))) if all == "true" => {
+                "every row is paid".to_owned()
+            }
+            (None, Some(paid)) => format!("paid if {}", format_mapped_field_source(paid)),
+            (None, None) => "none".to_owned(),
+        };
+        let statuses = &self.sampled.statuses;
+        let last = if self.has_charges() {
+            format!("at {}", self.providers())
+        } else {
+            "age".to_owned()
+        };
+        let heads = if statuses.is_empty() {
+            "no row shows one yet".to_owned()
+        } else {
+            format!("rows  counts as  {last}")
+        };
+        let mut entries = vec![Entry::new(name, Text::faint(heads))];
+        // Those that need a look must not be cut off.
+        let mut shown: Vec<&StatusLine> = statuses.iter().collect();
+        if shown.len() > MAX_STATUSES {
+            shown.sort_by_key(|status| !self.is_questioned(status));
+            shown.truncate(MAX_STATUSES - 1);
+        }
+        let hidden = statuses.len() - shown.len();
+        entries.extend(shown.into_iter().map(|status| self.status(status, now)));
+        if hidden > 0 {
+            entries.push(Entry::new(format!("  and {hidden} more"), ""));
+        }
+        entries
+    }
+
+    /// Whether a status has no state, or one that its charges speak against.
+    pub fn is_questioned(&self, line: &StatusLine) -> bool {
+        let cause = Cause::Status {
+            status: line.status.clone(),
+            counts_as: line.counts_as,
+        };
+        line.counts_as == PaymentRowState::Unrecognised
+            || self.sampled.doubts().any(|group| group.cause == cause)
+    }
+
+    fn status(&self, line: &StatusLine, now: Instant) -> Entry {
+        let state = state_name(line.counts_as);
+        let state = match line.counts_as {
+            PaymentRowState::Unrecognised => Text::toned(Tone::Unknown, format!("{:11}", "?")),
+            _ if self.is_questioned(line) => {
+                Text::toned(Tone::Unknown, format!("{:11}", format!("{state} ?")))
+            }
+            PaymentRowState::Paid
+            | PaymentRowState::Refunded
+            | PaymentRowState::Unfinished
+            | PaymentRowState::Failed => Text::from(format!("{state:11}")),
+        };
+        let evidence = Text::from(format!("{:>4}  ", line.rows)) + state + self.shown_by(line, now);
+        Entry::new(format!("  {}", status_name(line)), evidence)
+    }
+
+    /// What the charges of a status show, or else how old its rows are.
+    pub fn shown_by(&self, line: &StatusLine, now: Instant) -> String {
+        if !self.has_charges() {
+            let [newest, oldest] =
+                [line.newest, line.oldest].map(|at| format_duration_for_prose(age(at, now)));
+            return if newest == oldest {
+                newest
+            } else {
+                format!("{newest} to {oldest}")
+            };
+        }
+        let counts = [
+            (line.paid, "paid"),
+            (line.refunded, "refunded"),
+            (line.pending, "pending"),
+            (line.declined, "declined"),
+            (line.no_charge, "none"),
+        ];
+        let counts = counts.iter().filter(|(count, _)| *count > 0);
+        let counts = counts.map(|(count, what)| format!("{count} {what}"));
+        counts.collect::<Vec<_>>().join(", ")
+    }
+
+    fn amount(&self) -> Entry {
+        let Some(amount) = self.role(Relation::Payments, "amount") else {
+            return Entry::new("none", "sums use the charges' amounts");
+        };
+        let currency = [Relation::Payments, Relation::Orders]
+            .into_iter()
+            .find_map(|relation| self.table(relation)?.column_role_source("currency"));
+        let mut facts = Vec::new();
+        let amounts = self.sampled.amounts;
+        if amounts.tried > 0 {
+            facts.push(format!("agrees in {} of {}", amounts.agreed, amounts.tried));
+        } else if let Some(unit) = self.role(Relation::Payments, "amount_unit") {
+            facts.push(format!("in {unit} units"));
+        }
+        match currency {
+            Some(ColumnRoleSource::Value(code)) => facts.push(format!("always {code}")),
+            Some(_) => {}
+            None => facts.push("without a currency".to_owned()),
+        }
+        Entry::new(amount, facts.join(", "))
+    }
+
+    fn order(&self) -> Entry {
+        let Some(order) = self.role(Relation::Payments, "order_id") else {
+            return Entry::new("none", "no order is seen to be paid twice");
+        };
+        let set = self.of_rows(self.sampled.rows_with_order);
+        match self.table(Relation::Orders) {
+            Some(orders) => {
+                Entry::new(table_name(orders), format!("by {}, {set}", shorten(&order)))
+            }
+            None => Entry::new(order, set),
+        }
+    }
+
+    fn of_rows(&self, count: usize) -> String {
+        format!("set in {count} of {}", self.sampled.rows)
+    }
+
+    fn address(&self) -> Entry {
+        if let Some(own) = self.role(Relation::Payments, "email") {
+            return Entry::new(own, self.of_rows(self.sampled.rows_with_address));
+        }
+        if let Some(of_order) = self.role(Relation::Orders, "email") {
+            return Entry::new(of_order, "of the order");
+        }
+        match self.sampled.charges_with_address {
+            0 => Entry::new("none", "tickets cannot search by address"),
+            count => {
+                let (provider, all) = (self.providers(), self.sampled.charges);
+                Entry::new("none", format!("{provider} has it for {count} of {all}"))
+            }
+        }
+    }
+
+    fn charge_id(&self) -> Entry {
+        let id = self.role(Relation::Payments, "provider_ref");
+        let id = id.unwrap_or_else(|| "none".to_owned());
+        if !self.has_charges() {
+            return Entry::new(id, "");
+        }
+        let (stored, linked) = (self.sampled.charges_stored, self.sampled.charges_linked);
+        Entry::new(id, format!("has {stored}; {linked} carry an id of yours"))
+    }
+
+    fn time(&self) -> Entry {
+        let time = self.role(Relation::Payments, "created_at");
+        let mut facts = Vec::from_iter(self.role(Relation::Payments, "time_zone"));
+        let times = self.sampled.times;
+        if times.tried > 0 {
+            facts.push(format!(
+                "within an hour in {} of {}",
+                times.agreed, times.tried
+            ));
+        }
+        Entry::new(time.unwrap_or_default(), facts.join(", "))
+    }
+
+    fn keys(&self) -> Entry {
+        let Some(keys) = self.table(Relation::IdempotencyKeys) else {
+            return Entry::new("none", "");
+        };
+        let role = |name| self.role(Relation::IdempotencyKeys, name);
+        if keys.from == KEYS_IN_PAYMENTS_TABLE_MARKER {
+            return Entry::new(role("key").unwrap_or_default(), "on the payments");
+        }
+        let lease = match ["lease_until", "locked_at", "lease"].map(role) {
+            [Some(until), ..] => format!("lease in {until}"),
+            [None, Some(since), Some(length)] => format!("lease of {length} from {since}"),
+            [None, ..] => "no lease".to_owned(),
+        };
+        Entry::new(table_name(keys), lease)
+    }
+
+    fn add_result(&self, page: &mut Document, now: Instant) {
+        if let Some(check) = &self.check {
+            let tone = match check.level {
+                Level::Ok => Tone::Good,
+                Level::Caution => Tone::Caution,
+                Level::NotKnown => Tone::Unknown,
+                Level::Critical => Tone::Critical,
+            };
+            let lead = Text::toned(tone, format!("{} ", check.level.line_marker()));
+            return page.add_item(lead, format!("check would say {}", check.line));
+        }
+        if let Some(why) = &self.sampled.obstacle {
+            let why = why.trim_end_matches('.');
+            let text = format!("With this mapping, the charges cannot be compared: {why}.");
+            return page.add_item(Text::toned(Tone::Unknown, " ? "), text);
+        }
+        let groups = self.sampled.disagreements.iter();
+        let (undecided, alarms): (Vec<_>, Vec<_>) =
+            groups.partition(|group| group.standing == Standing::Undecided);
+        let all = self.sampled.charges;
+        if alarms.is_empty() && undecided.is_empty() {
+            let (tone, sign, text) = match all {
+                0 => (
+                    Tone::Unknown,
+                    " ? ",
+                    "There is no paid charge to compare yet.".to_owned(),
+                ),
+                _ => (
+                    Tone::Good,
+                    "ok ",
+                    format!("With this mapping, none of the {all} charges would raise an alarm."),
+                ),
+            };
+            return page.add_item(Text::toned(tone, sign), text);
+        }
+        if !alarms.is_empty() {
+            let text = format!(
+                "With this mapping, {} would raise an alarm.",
+                count(&alarms)
+            );
+            page.add_item(Text::toned(Tone::Critical, "!! "), text);
+            add_groups(page, &alarms, now);
+        }
+        if !undecided.is_empty() {
+            let text = format!(
+                "Until you decide the lines with a ?, {} will be NOT KNOWN.",
+                count(&undecided)
+            );
+            page.add_item(Text::toned(Tone::Unknown, " ? "), text);
+            add_groups(page, &undecided, now);
+        }
+    }
+}
+
+fn count(groups: &[&Disagreement]) -> String {
+    match groups.iter().map(|group| group.count).sum() {
+        1 => "1 charge".to_owned(),
+        count => format!("{count} charges"),
+    }
+}
+
+fn add_groups(page: &mut Document, groups: &[&Disagreement], now: Instant) {
+    let mut rows = Vec::new();
+    for group in groups.iter().take(MAX_GROUPS) {
+        let mut when = Text::from(period(group.from, group.to, now));
+        if group.standing == Standing::Doubtful {
+            when = when + Text::toned(Tone::Unknown, " ?");
+        }
+        let what = format!("{:>5}  {}", group.count, describe_cause(&group.cause));
+        rows.push(vec![what.into(), when]);
+    }
+    if let Some(rest @ [_, ..]) = groups.get(MAX_GROUPS..) {
+        let others: usize = rest.iter().map(|group| group.count).sum();
+        rows.push(vec![format!("{others:>5}  others").into(), "".into()]);
+    }
+    page.add_table(&["charges", "period"], rows);
+}
+
+/// A phrase that follows a number of charges.
+pub fn describe_cause(cause: &Cause) -> String {
+    match cause {
+        Cause::Status {
+            status: Some(status),
+            ..
+        } => format!("with the status {}", shorten(status)),
+        Cause::Status { counts_as, .. } => format!("whose row is {}", state_name(*counts_as)),
+        Cause::OtherTable { table } => format!("in {}", shorten(bare(table))),
+        Cause::NoRow => "without a row".to_owned(),
+        Cause::Finding { kind } => kind.label().to_owned(),
+    }
+}
+
+/// The status, or where there is none, what its rows count as.
+pub fn status_name(line: &StatusLine) -> &str {
+    line.status.as_deref().unwrap_or(state_name(line.counts_as))
+}
+
+fn state_name(state: PaymentRowState) -> &'static str {
+    match state {
+        PaymentRowState::Paid => "paid",
+        PaymentRowState::Refunded => "refunded",
+        PaymentRowState::Unfinished => "open",
+        PaymentRowState::Failed => "failed",
+        PaymentRowState::Unrecognised => "in no state",
+    }
+}
+
+fn table_name(table: &RelationMapping) -> &str {
+    if table.from.trim_start().to_lowercase().starts_with("select") {
+        return "a SELECT";
+    }
+    bare(&table.from)
+}
+
+fn bare(table: &str) -> &str {
+    table.strip_prefix("public.").unwrap_or(table)
+}
+
+/// The file has the whole text.
+fn shorten(text: &str) -> String {
+    let text = text.replace('\n', " ");
+    if text.chars().count() <= MAX_VALUE_WIDTH {
+        return text;
+    }
+    let start: String = text.chars().take(MAX_VALUE_WIDTH - 3).collect();
+    format!("{start}...")
+}
+
+/// Times are in UTC, and are given only within one day.
+fn period(from: Instant, to: Instant, now: Instant) -> String {
+    let day = |at: Instant| match at.date_naive() {
+        date if date == now.date_naive() => "today".to_owned(),
+        _ if age(at, now) < DATES_WITHOUT_YEAR => at.format("%-d %B").to_string(),
+        _ => at.format("%-d %B %Y").to_string(),
+    };
+    if from.date_naive() != to.date_naive() {
+        return format!("{} to {}", day(from), day(to));
+    }
+    let [start, end] = [from, to].map(|at| at.format("%H:%M").to_string());
+    if start == end {
+        return format!("{}, {start}", day(from));
+    }
+    format!("{}, {start} to {end}", day(from))
+}

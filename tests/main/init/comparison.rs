@@ -1,0 +1,293 @@
+//! `init` shows its draft beside the charges, a person corrects it there, and what nobody decides is NOT KNOWN.
+
+use std::os::unix::fs::PermissionsExt as _;
+
+use serde_json::{Value, json};
+
+use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
+use super::shapes::Shop;
+use crate::support::command::Ran;
+use crate::support::stripe::{intent, seconds_ago};
+
+/// Thirty sales of a week, five hours apart. Sales 31 and 32 are today's incident: charged, and still pending.
+const SOLD: &str = "CREATE TEMP VIEW sold AS SELECT n, 'pi_Sale' || n AS charge, 1000 + 7 * n AS cents,
+    now() - CASE WHEN n <= 30 THEN interval '5 hours' * (31 - n) ELSE interval '30 minutes' * (33 - n) END AS at
+    FROM generate_series(1, 32) n";
+
+/// Returns the table `payments`, in which the sales of the week have the status `paid`.
+pub(super) fn payments(paid: &str) -> String {
+    format!(
+        "CREATE TABLE payments (id int PRIMARY KEY, status text NOT NULL, amount_cents int NOT NULL, currency text NOT NULL,
+          stripe_id text, created_at timestamptz NOT NULL);
+        INSERT INTO payments SELECT n, CASE WHEN n > 30 THEN 'pending' ELSE {paid} END, cents, 'EUR', charge, at FROM sold"
+    )
+}
+
+/// Paying writes `in_transit`, and the payout four days later `paid`.
+fn money_in_transit() -> String {
+    payments("CASE WHEN n > 12 THEN 'in_transit' ELSE 'paid' END")
+}
+
+/// Every fifth sale is a sponsorship, which has a table of its own.
+fn two_tables() -> String {
+    payments("'paid'")
+        + "; CREATE TABLE sponsorships AS SELECT id, amount_cents AS cents, stripe_id, created_at FROM payments WHERE id % 5 = 0;
+        DELETE FROM payments WHERE id % 5 = 0"
+}
+
+pub(super) async fn week_of_sales(tables: &str) -> Shop {
+    let shop = Shop::without_charges(&format!("{SOLD}; {tables}")).await;
+    for number in 1..=32 {
+        let mut charge = intent(&format!("Sale{number}"), 1000 + 7 * number, "succeeded");
+        let age = match number {
+            ..=30 => 5 * 3_600 * (31 - number),
+            _ => 1_800 * (33 - number),
+        };
+        charge["created"] = json!(seconds_ago(age));
+        charge["metadata"] = json!({});
+        charge["latest_charge"]["billing_details"] =
+            json!({ "email": format!("Payer{number}@example.org") });
+        shop.stripe.add(charge);
+    }
+    shop
+}
+
+/// The findings of `check`, as the number of each kind.
+pub(super) fn findings(shop: &Shop) -> Value {
+    let said = shop.place.run(&["check", "--json"]).json();
+    let mut counts = json!({});
+    for finding in said["live_reconciliation"][0]["findings"]
+        .as_array()
+        .unwrap()
+    {
+        let count = &mut counts[finding["kind"].as_str().unwrap()];
+        *count = json!(count.as_i64().unwrap_or(0) + 1);
+    }
+    counts
+}
+
+#[track_caller]
+pub(super) fn assert_shows(ran: &Ran, expected: &str) {
+    let said = ran.output.split_whitespace().collect::<Vec<_>>().join(" ");
+    for line in expected.lines().map(str::trim) {
+        assert!(
+            said.contains(line),
+            "no\n{line}\nin\n{}{}",
+            ran.output,
+            ran.complained
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_right_mapping_shows_only_the_incident_and_fits_a_screen() {
+    let shop = week_of_sales(&payments("'paid'")).await;
+    let mut terminal = shop.place.in_terminal(&["init"]).start();
+    terminal.wait_for(
+        r"(?s)Your mapping beside 32 charges at stripe.*paid +30  paid +30 paid.*agrees in 32 of 32.*2 charges would raise an alarm.*2  with the status pending.*Enter accepts it",
+    );
+    terminal.raw(b"\r\r\r");
+    terminal.wait_for("Wrote unstuck.toml");
+    assert!(!configuration(&shop.place).contains("undecided"));
+    assert_eq!(findings(&shop), json!({ "not_recorded": 2 }));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_doubtful_status_stays_not_known_while_the_incident_raises_its_alarm() {
+    let shop = week_of_sales(&money_in_transit()).await;
+    let ran = shop.init_with_finish(1);
+    assert_shows(
+        &ran,
+        "2 charges would raise an alarm
+        18 charges will be NOT KNOWN
+        18 with the status in_transit
+        off resume payments.status is undecided",
+    );
+    let text = configuration(&shop.place);
+    assert_has_lines(
+        &text,
+        "undecided = [\"payments.status\"]\nopen = [\"pending\"]\nnot_named = [\"in_transit\"]",
+    );
+    assert_eq!(init(&shop.place), text);
+
+    let found = findings(&shop);
+    assert_eq!(found["not_recorded"], 2, "{found}");
+    assert!(found["undecided"].as_i64() > Some(10), "{found}");
+    assert_eq!(shop.verdict("pi_Sale25"), "not_known");
+    assert_eq!(shop.verdict("pi_Sale32"), "paid_not_recorded");
+
+    // A later run asks, and the answer ends the doubt.
+    init_with_answers(&shop.place, &["", "succeeded", ""]);
+    let text = configuration(&shop.place);
+    assert_has_lines(&text, "succeeded = [\"paid\", \"in_transit\"]");
+    assert!(
+        !text.contains("undecided =") && !text.contains("not_named ="),
+        "{text}"
+    );
+    assert_eq!(findings(&shop), json!({ "not_recorded": 2 }));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_status_is_corrected_by_its_number() {
+    let shop = week_of_sales(&money_in_transit()).await;
+    let ran = init_with_answers(&shop.place, &["9", "2", "in_transit", "succeeded", ""]);
+    assert_shows(
+        &ran,
+        "in_transit 18 open ? 18 paid
+        20 charges would raise an alarm
+        Type the number of a line
+        in_transit 18 paid 18 paid
+        this mapping, 2 charges would raise an alarm",
+    );
+    assert_eq!(findings(&shop), json!({ "not_recorded": 2 }));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn enter_decides_no_doubt_but_an_accepted_one_raises_its_alarms() {
+    for (answer, is_undecided) in [("", true), ("open", false)] {
+        let shop = week_of_sales(&money_in_transit()).await;
+        init_with_answers(&shop.place, &["", answer, "", ""]);
+        let text = init(&shop.place);
+        assert_eq!(text.contains("undecided ="), is_undecided, "{text}");
+        assert_eq!(findings(&shop)["not_recorded"] == 2, is_undecided);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_second_table_is_named_and_joined_in_the_editor() {
+    let shop = week_of_sales(&two_tables()).await;
+    let ran = shop.place.run(&["init", "--yes"]);
+    assert_shows(&ran, "sponsorships holds 6 more, and is not mapped");
+    assert_eq!(findings(&shop)["not_recorded"], 2);
+    assert_eq!(shop.verdict("pi_Sale30"), "not_known");
+
+    // The first edit has a mistake, and the second goes on with that text.
+    let union = "SELECT id, status, amount_cents, currency, stripe_id, created_at FROM payments \
+        UNION ALL SELECT id, 'paid', cents, 'EUR', stripe_id, created_at FROM sponsors";
+    let editor = shop.place.path().join("editor");
+    let script = format!(
+        "#!/bin/sh\nsed -i -e 's/FROM sponsors\"/FROM sponsorships\"/' -e '/^undecided/d' \
+         -e \"s/^from = .public.payments./from = \\\"{union}\\\"/\" \"$1\"\n"
+    );
+    std::fs::write(&editor, script).unwrap();
+    std::fs::set_permissions(&editor, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let Shop { place, .. } = &shop;
+    let place = place.copy().with("EDITOR", editor.to_str().unwrap());
+    let ran = init_with_answers(&place, &["e", "e", ""]);
+    assert_shows(
+        &ran,
+        "The mapping is unchanged. Type e to go on with your text.
+        a SELECT holds 32 of the charges",
+    );
+    assert!(configuration(&place).contains("FROM sponsorships"));
+    assert!(!configuration(&place).contains("undecided ="));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn amounts_net_of_fees_are_doubted_and_corrected_with_an_expression() {
+    let net = "; ALTER TABLE payments ADD fee int DEFAULT 30; UPDATE payments SET amount_cents = amount_cents - 30";
+    let shop = week_of_sales(&(payments("'paid'") + net)).await;
+    assert_has_lines(&init(&shop.place), "undecided = [\"payments.amount\"]");
+    assert_eq!(findings(&shop)["other_amount"], Value::Null);
+
+    let answers = [
+        "3",
+        "amount_cents + fees",
+        "",
+        "",
+        "3",
+        "amount_cents + fee",
+        "minor",
+        "",
+        "",
+    ];
+    let ran = init_with_answers(&shop.place, &answers);
+    assert_shows(
+        &ran,
+        "agrees in 0 of 32\nThe mapping is unchanged.\nagrees in 32 of 32",
+    );
+    assert_eq!(findings(&shop), json!({ "not_recorded": 2 }));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rehearse_begins_with_the_comparison_of_any_mapping() {
+    let shop = week_of_sales(&money_in_transit()).await;
+    init(&shop.place);
+    shop.edit("undecided = [\"payments.status\"]", "");
+    shop.edit("not_named = [\"in_transit\"]", "failed = [\"in_transit\"]");
+    let ran = shop.place.run(&["rehearse"]);
+    assert!(
+        ran.output.trim_start().starts_with("Your mapping beside"),
+        "{ran:?}"
+    );
+    let said = shop.place.run(&["rehearse", "--json"]).json();
+    let group = &said["comparison"]["disagreements"][0];
+    assert_eq!(
+        json!([
+            group["status"],
+            group["counts_as"],
+            group["standing"],
+            group["count"]
+        ]),
+        json!(["in_transit", "failed", "doubtful", 18])
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn without_a_provider_the_statuses_have_their_ages_and_check_is_quoted() {
+    let shop = week_of_sales(&payments("'paid'")).await;
+    std::fs::remove_file(shop.place.path().join("unstuck.toml")).unwrap();
+    assert_shows(
+        &shop.place.run(&["init", "--yes"]),
+        "beside its 32 newest payments
+        pending 2 open 30 min to
+        check would say CRITICAL: 2 payments stuck",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_payment_is_finished_while_a_part_is_undecided() {
+    let shop = week_of_sales(&money_in_transit()).await;
+    let text = init(&shop.place);
+    let (schema, _) = text
+        .split_once("[schemas.")
+        .unwrap()
+        .1
+        .split_once(']')
+        .unwrap();
+    let finish = format!("{text}\n[schemas.{schema}.finish]\ncommand = [\"true\"]\n");
+    std::fs::write(shop.place.path().join("unstuck.toml"), finish).unwrap();
+    let ran = shop.place.run(&["resume", "--all"]);
+    assert!(
+        ran.complained.contains("payments.status is undecided"),
+        "{ran:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_table_of_refunds_that_the_provider_never_made_is_not_mapped() {
+    let refunds = "CREATE TABLE refunds (id serial PRIMARY KEY, payment_id int NOT NULL REFERENCES payments,
+          amount_cents int NOT NULL, created_at timestamptz NOT NULL);
+        INSERT INTO refunds (payment_id, amount_cents, created_at) SELECT id, 30, created_at FROM payments WHERE id <= 30";
+    let shop = week_of_sales(&format!("{}; {refunds}", payments("'paid'"))).await;
+    let ran = shop.place.run(&["init", "--yes"]);
+    assert_shows(
+        &ran,
+        "Refunds are not mapped. public.refunds seemed to hold them",
+    );
+    let text = configuration(&shop.place);
+    assert!(!text.contains("tables.refunds"), "{text}");
+    assert_eq!(init(&shop.place), text);
+    assert_eq!(findings(&shop), json!({ "not_recorded": 2 }));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn charges_of_an_undecided_table_accuse_no_abandoned_checkout() {
+    let abandoned = "DELETE FROM payments WHERE id > 30;
+        INSERT INTO payments SELECT 100 + id, 'pending', cents, 'EUR', NULL, created_at - interval '1 hour' FROM sponsorships;
+        INSERT INTO sponsorships SELECT n, cents, charge, at FROM sold WHERE n > 30";
+    let shop = week_of_sales(&format!("{}; {abandoned}", two_tables())).await;
+    init(&shop.place);
+    let said = shop.place.run(&["check", "--json"]).json();
+    assert_eq!(said["level"], "not_known", "{}", said["line"]);
+}
