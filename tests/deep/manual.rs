@@ -70,6 +70,9 @@ async fn every_command_of_the_pages_runs() {
     let report = format!("{ROOT}/tests/fixtures/reports/stripe-monday-tuesday.csv");
     let (place, empty, commands) = (DemoFolder::new(), tempfile::tempdir().unwrap(), commands());
     assert!(commands.len() >= 18, "{commands:?}");
+    let export =
+        "ref,type,amount_minor,currency,at,order\ntx_1,charge,500,EUR,2026-01-05T10:00:00Z,4401\n";
+    fs::write(team.folder.path().join("export.csv"), export).unwrap();
     let opened = Regex::new("1 Overview|DATABASES").unwrap();
     for line in commands {
         let here = line
