@@ -86,7 +86,9 @@ BEGIN
       THEN pg_catalog.format('Lookup %s shows that this payment has no charge, and a statement does not overrule that.', e.id)
     WHEN p_charge ->> 'provider_key' <> '' AND p_charge ->> 'provider_key' <> t.provider_key
       THEN pg_catalog.format('Charge %s was made with another provider key.', ref)
-    WHEN (coalesce(p_charge ->> 'created_at', p_charge ->> 'paid_at')::timestamptz >= t.first_use - interval '5 minutes') IS NOT TRUE
+    -- A charge without a time may name its payment instead.
+    WHEN coalesce(coalesce(p_charge ->> 'created_at', p_charge ->> 'paid_at')::timestamptz >= t.first_use - interval '5 minutes',
+        p_charge ->> 'reference' = t.payment_id) IS NOT TRUE
       THEN pg_catalog.format('Charge %s is not known to have been made after this payment began.', ref)
   END;
 END

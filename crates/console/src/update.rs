@@ -321,10 +321,13 @@ fn on_action_or_look_up_response(
         _ => return UiRequests::none(),
     };
     if plan.active_bulk_run_number().is_some() {
-        if plan.resume_dialog().is_some() {
+        if let Some(dialog) = plan.resume_dialog() {
             let typed = |name| plan.steps.form.field_text(name).trim().to_owned();
-            (model.last_reason, model.last_ticket) =
-                (typed(FieldName::Reason), typed(FieldName::Ticket));
+            model.last_ticket = typed(FieldName::Ticket);
+            // A statement's reason says where it comes from, which fits no other plan.
+            if !dialog.is_stated() {
+                model.last_reason = typed(FieldName::Reason);
+            }
         }
         let out = plan.on_response(&model.data, msg, now);
         let requests = &mut model.data.retry_requests;

@@ -179,9 +179,13 @@ impl Facts<'_> {
     fn made_at_another_time(&self, charge: &ObservedCharge) -> Option<StepRefusal> {
         let name = &charge.provider_ref;
         let Some(made_at) = charge.created_at.or(charge.details.paid_at) else {
+            // A charge that names this payment was made for no older one.
+            if charge.reference.is_some() && charge.reference == self.detail.record.payment {
+                return None;
+            }
             return Some(StepRefusal::new(
                 format!("It is NOT KNOWN when {name} was made, so it may be an older purchase's."),
-                "Map `created` under [fields] in the provider's adapter, or escalate the record.",
+                "Map `created` or `reference` under [fields] in the provider's adapter, or escalate the record.",
             ));
         };
         let period = self.detail.charge_period(self.policy, &self.guarantees);

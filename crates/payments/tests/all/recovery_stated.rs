@@ -115,6 +115,21 @@ fn any_request() -> impl Strategy<Value = Option<NamedStep>> {
     proptest::option::of(select(steps.map(NamedStep::Uncharged).to_vec()))
 }
 
+#[test]
+fn an_undated_charge_is_adopted_if_it_names_the_payment() {
+    let detail = stuck_record_detail();
+    let mut checked = CheckedStatement::new(Statement::Charge(ProviderRef::new(STATED_ID)));
+    checked.charge = Some(ObservedCharge {
+        created_at: None,
+        reference: detail.record.payment.clone(),
+        ..charge_of_sample_payment(STATED_ID, ChargeStatusClass::Succeeded)
+    });
+    let mut lookup = Answer::CannotBeAsked.lookup();
+    lookup.add_statement(checked);
+    let step = decide(&detail, lookup, None);
+    assert!(step.marks_paid(), "{step:?}");
+}
+
 proptest! {
     #[test]
     fn a_stated_charge_is_adopted_only_if_nothing_speaks_against_it(
