@@ -3,10 +3,11 @@
 -- It is failed_call if the provider has no money for it, but nobody has abandoned it. Such a payment has an unknown outcome.
 -- $3 jsonb is the result of live reconciliation (`HarmlessOpenPaymentCriteria`), or JSON null. A payment with
 -- unknown outcome is set aside only by an acknowledgement, and one whose record still blocks its client never is.
--- Without a comparison, only a hold is set aside, and only where an interrupted capture would have left an open record.
+-- Without a comparison of listed charges, a hold is set aside where an interrupted capture would have left an open record.
   CASE
 -- if idempotency_keys.in_progress, payments.record
-    WHEN (SELECT $3::jsonb -> 'methods') IS NULL AND NOT p.is_unknown AND p.provider_ref IS NULL AND
+    WHEN (SELECT coalesce($3::jsonb -> 'methods', '{}') = '{}') AND NOT p.is_unknown AND p.provider_ref IS NULL
+      AND ((SELECT $3::jsonb -> 'except') ? p.id) IS NOT TRUE AND
     {says_hold}
     THEN CASE WHEN NOT
     {has_open_record}
