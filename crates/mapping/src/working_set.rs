@@ -139,10 +139,7 @@ impl Schema {
     /// Asks the planner which searches read a whole large table. Citus cannot read its shards by a list of keys.
     pub async fn find_unindexed_searches(&mut self, reading: &mut impl Database) {
         let mut large = RELATIONS.to_vec();
-        large.retain(|relation| {
-            self.catalog_entry_for_relation(*relation)
-                .is_some_and(|table| table.may_be_large)
-        });
+        large.retain(|relation| self.may_be_large(*relation));
         if large.is_empty() || self.is_citus_coordinator() {
             return;
         }
@@ -161,6 +158,18 @@ impl Schema {
                 }
             }
         }
+    }
+
+    fn may_be_large(&self, relation: Relation) -> bool {
+        let table = self.catalog_entry_for_relation(relation);
+        table.is_some_and(|table| table.may_be_large)
+    }
+
+    /// Whether every mapped table is known to have only some thousand rows. The size of a SELECT is not known.
+    pub fn is_small(&self) -> bool {
+        self.catalog_entry_for_relation(Relation::Payments)
+            .is_some()
+            && !RELATIONS.iter().any(|table| self.may_be_large(*table))
     }
 
     pub fn has_unindexed_search(&self) -> bool {

@@ -1,12 +1,13 @@
 //! Lists a few pages of charges of different ages, because the newest charges may all belong to an incident.
 
+use payments::evidence::ObservedCharge;
+use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
 use reconcile::{ListFailure, ListedCharge};
 
 use crate::ChargeListCursor;
 use crate::http::HttpProvider;
-use payments::ids::ProviderAccount;
 
 const DAY: u64 = 86_400;
 
@@ -54,7 +55,11 @@ impl HttpProvider {
                     break;
                 }
             };
-            let times: Vec<Instant> = page.charges.iter().filter_map(|c| c.made_at()).collect();
+            let times: Vec<Instant> = page
+                .charges
+                .iter()
+                .filter_map(ObservedCharge::made_at)
+                .collect();
             sample.periods.extend(match page.rest {
                 Some(_) => period_of_page(&times, wanted),
                 None => Some(wanted),

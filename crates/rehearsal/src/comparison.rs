@@ -16,7 +16,7 @@ use crate::report::Score;
 pub use disagreement::{Cause, Disagreement, Standing};
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::finding::FindingKind;
-use payments::ids::{PaymentId, ProviderName, ProviderRef};
+use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::money::Money;
 use payments::record::PaymentRowState;
 use payments::time::{Instant, Seconds};
@@ -46,7 +46,7 @@ pub struct SampledRow {
     pub state: PaymentRowState,
     pub money: Option<Money>,
     pub created_at: Instant,
-    pub has_order: bool,
+    pub order: Option<OrderId>,
     pub has_address: bool,
 }
 
@@ -54,6 +54,8 @@ pub struct SampledRow {
 pub struct SampledCharge {
     pub charge: ObservedCharge,
     pub tie: Tie,
+    /// The rows besides that of `tie` which store its id, such as the lines of a cart, or a refund.
+    pub also_stored_by: Vec<PaymentId>,
 }
 
 /// How a charge leads to its row.
@@ -85,10 +87,13 @@ pub struct MappingComparison {
     pub rows: usize,
     pub charges_with_row: usize,
     pub charges_stored: usize,
+    pub charges_in_several_rows: usize,
     /// The charges that carry an id of their row or order, and can so be found if theirs is lost.
     pub charges_linked: usize,
     pub charges_with_address: usize,
     pub rows_with_order: usize,
+    /// The orders that have several paid rows. Many of them show that these are subscriptions or products.
+    pub orders_paid_again: usize,
     pub rows_with_address: usize,
     pub statuses: Vec<StatusLine>,
     pub amounts: Score,
@@ -109,6 +114,10 @@ impl SampledCharge {
             Tie::Stored(payment) | Tie::Named(payment) => Some(payment),
             Tie::None => None,
         }
+    }
+
+    pub fn payments(&self) -> impl Iterator<Item = &PaymentId> {
+        self.payment().into_iter().chain(&self.also_stored_by)
     }
 
     fn has_amount_of(&self, money: &Money) -> bool {
@@ -164,11 +173,13 @@ impl JudgedSample {
             rows: self.rows.len(),
             charges_with_row: count(|sampled| sampled.tie != Tie::None),
             charges_stored: count(|sampled| matches!(sampled.tie, Tie::Stored(_))),
+            charges_in_several_rows: count(|sampled| !sampled.also_stored_by.is_empty()),
             charges_linked: count(|sampled| {
                 sampled.charge.order.is_some() || sampled.charge.reference.is_some()
             }),
             charges_with_address: count(|sampled| sampled.charge.details.email.is_some()),
-            rows_with_order: self.rows.values().filter(|row| row.has_order).count(),
+            rows_with_order: self.rows.values().filter(|row| row.order.is_some()).count(),
+            orders_paid_again: self.orders_paid_again(),
             rows_with_address: self.rows.values().filter(|row| row.has_address).count(),
             amounts: self.score(|sampled, row| Some(sampled.has_amount_of(row.money.as_ref()?))),
             times: self.score(|sampled, row| {
@@ -179,6 +190,16 @@ impl JudgedSample {
             statuses,
             obstacle: self.obstacle.clone(),
         }
+    }
+
+    fn orders_paid_again(&self) -> usize {
+        let mut paid: BTreeMap<&OrderId, usize> = BTreeMap::new();
+        for row in self.rows.values() {
+            if let (PaymentRowState::Paid, Some(order)) = (row.state, &row.order) {
+                *paid.entry(order).or_default() += 1;
+            }
+        }
+        paid.values().filter(|rows| **rows > 1).count()
     }
 
     /// Counts the paid charges that agree with their rows. `agrees` returns `None` where there is nothing to compare.

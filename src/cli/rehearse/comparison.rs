@@ -8,13 +8,16 @@ use super::open_rehearsal_session;
 use config::settings::Settings;
 use discover::DatabaseInspector;
 use engine::act::session::OperatorSession;
-use engine::live::sample::{judge_sample, take_first_snapshot};
+use engine::live::sample::{check_rules_of_small_tables, judge_sample, take_first_snapshot};
 use mapping::{ColumnRoleSource, ColumnSourceWithConfigLine, Mapping, Relation};
 use monitor::alarm::{self, Level};
 use monitor::store_error::StoreError;
 pub use page::{Line, describe_cause, status_name};
+use payments::finding::MoneyRule;
 use payments::terms::PaidState;
+use payments::time::Instant;
 use pgconnect::EnvVarReader;
+use reconcile::rule::{RuleReport, Severity};
 use rehearsal::comparison::{JudgedSample, MappingComparison, Tie};
 
 #[derive(Debug, Clone, Serialize)]
@@ -25,6 +28,36 @@ pub struct Comparison {
     pub sampled: MappingComparison,
     /// It takes the place of the disagreements where no provider has listed a charge.
     pub check: Option<FirstCheck>,
+    pub violated_rules: Vec<ViolatedRule>,
+}
+
+/// A critical rule about the rows alone, which would raise an alarm on the dashboard.
+#[derive(Debug, Clone, Serialize)]
+pub struct ViolatedRule {
+    id: String,
+    sentence: String,
+    count: usize,
+    from: Option<Instant>,
+    to: Option<Instant>,
+}
+
+impl ViolatedRule {
+    /// The charges decide about a rule on money, so its violations are among the disagreements.
+    fn of_report(report: &RuleReport, sample: &JudgedSample) -> Option<Self> {
+        let (rule, violations) = (&report.rule, report.violations());
+        let is_decided = !sample.providers.is_empty() && MoneyRule::with_id(&rule.id).is_some();
+        if violations.is_empty() || is_decided || rule.severity != Severity::Critical {
+            return None;
+        }
+        let times = violations.iter().filter_map(|violation| violation.at);
+        Some(Self {
+            id: rule.id.clone(),
+            sentence: rule.sentence.clone(),
+            count: violations.len(),
+            from: times.clone().min(),
+            to: times.max(),
+        })
+    }
 }
 
 /// What a first run of `check` would say.
@@ -40,6 +73,7 @@ pub async fn compare(
     variable: EnvVarReader<'_>,
 ) -> Result<Comparison, StoreError> {
     let mut sample = JudgedSample::default();
+    let mut rules = Vec::new();
     if mapping.tables.contains_key(&Relation::Payments) {
         let settings = with_paid_state(settings);
         let (session, unusable) = open_rehearsal_session(&settings, variable).await?;
@@ -47,9 +81,11 @@ pub async fn compare(
         sample.obstacle = sample.obstacle.or(unusable.into_iter().next());
         Box::pin(add_other_tables(&mut sample, &session, mapping)).await?;
         sample.leave_out_archived();
+        rules = Box::pin(check_rules_of_small_tables(&session)).await?;
     }
     if mapping.paid_state() == PaidState::Unmapped {
         sample.findings.clear();
+        rules.clear();
         sample.obstacle = Some("nothing marks a payment as paid".to_owned());
     }
     let mut check = None;
@@ -60,6 +96,10 @@ pub async fn compare(
         mapping: mapping.clone(),
         sampled: sample.summarise(),
         check,
+        violated_rules: rules
+            .iter()
+            .filter_map(|report| ViolatedRule::of_report(report, &sample))
+            .collect(),
     })
 }
 

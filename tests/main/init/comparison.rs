@@ -291,3 +291,22 @@ async fn charges_of_an_undecided_table_accuse_no_abandoned_checkout() {
     let said = shop.place.run(&["check", "--json"]).json();
     assert_eq!(said["level"], "not_known", "{}", said["line"]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rows_that_are_no_payments_show_as_a_violated_rule_and_are_left_out() {
+    let refunds = "ALTER TABLE payments ADD kind text NOT NULL DEFAULT 'sale';
+        INSERT INTO payments SELECT 100 + id, status, amount_cents, currency, stripe_id, created_at, 'copy' FROM payments WHERE id IN (3, 9, 20)";
+    let shop = week_of_sales(&format!("{}; {refunds}", payments("'paid'"))).await;
+    let ran = init_with_answers(&shop.place, &["1", "", "t.kind = 'sale'", ""]);
+    assert_shows(
+        &ran,
+        "3 of them in more than one row
+        paid 33 paid 33 paid
+        Rule I4 is violated 3 times
+        only if t.kind = 'sale'
+        paid 30 paid 30 paid",
+    );
+    assert_eq!(ran.output.matches("Rule I4").count(), 1, "{ran:?}");
+    let only = "only = { where = \"t.kind = 'sale'\" }";
+    assert_has_lines(&init(&shop.place), only);
+}

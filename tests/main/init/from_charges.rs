@@ -113,7 +113,7 @@ async fn two_tables_that_fit_are_a_question() {
         "{LEDGER}; CREATE TABLE card_book AS SELECT * FROM account_entries; ALTER TABLE card_book ADD PRIMARY KEY (id)"
     ))
     .await;
-    let ran = init_with_answers(&shop.place, &["1", "account_entries", ""]);
+    let ran = init_with_answers(&shop.place, &["1", "account_entries", "", ""]);
     assert!(
         ran.output.contains("Which table holds the payments?"),
         "{ran:?}"

@@ -154,14 +154,15 @@ async fn a_ticket_and_a_purchase_end_on_the_reply_and_the_next_step() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_checks_of_the_set_up_begin_with_their_verdict() {
     let (_shop, place) = incident().await;
-    for (command, verdict) in [
-        ("rehearse", r"\d+ of \d+ of your own payments"),
-        (
-            "doctor",
-            r"(!!| !| \?|ok)  (\d+ checks: |No check found a problem)",
-        ),
-    ] {
+    let code = |command| {
         let piped = tokio::task::block_in_place(|| place.run(&[command]));
-        one_screen(&place, command, piped.code.try_into().unwrap(), verdict);
-    }
+        piped.code.try_into().unwrap()
+    };
+    let verdict = r"(!!| !| \?|ok)  (\d+ checks: |No check found a problem)";
+    one_screen(&place, "doctor", code("doctor"), verdict);
+
+    // The comparison takes one screen, and the rehearsal's verdict begins the next.
+    let pty = in_terminal(&place, "rehearse", 2 * 23, code("rehearse"));
+    shows(&pty, r"\A\s*Your mapping beside \d+ charges");
+    shows(&pty, r"^\d+ of \d+ of your own payments");
 }

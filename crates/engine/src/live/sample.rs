@@ -22,6 +22,7 @@ use payments::ids::{PaymentId, ProviderAccount};
 use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::{ChargeSample, SAMPLE_REACH};
+use reconcile::rule::RuleReport;
 use reconcile::{
     ChargeListingPurpose, ChargePeriodToList, DatabaseRowMatches, ListedCharge, ListedPeriod,
     ListingReach, ReconciliationFailure, ReconciliationRound, ReconciliationState,
@@ -79,12 +80,31 @@ pub async fn take_first_snapshot(session: &OperatorSession) -> Result<Snapshot, 
     Box::pin(observer.take_snapshot(SnapshotDetailLevel::Complete)).await
 }
 
+/// Checks the rules about rows on all rows, as a console does in the background. That is too much work on large tables.
+pub async fn check_rules_of_small_tables(
+    session: &OperatorSession,
+) -> Result<Vec<RuleReport>, StoreError> {
+    if !session.store.has_only_small_tables() {
+        return Ok(Vec::new());
+    }
+    let observer = Observer::new(Arc::clone(&session.store), ExternalDataSources::default());
+    let snapshot = Box::pin(observer.take_snapshot(SnapshotDetailLevel::AllViolations)).await?;
+    Ok(snapshot.rules)
+}
+
 /// What one provider has listed, and the rows of those periods.
 #[derive(Default)]
 struct Reading {
     charges: Vec<ListedCharge>,
-    ties: Vec<Tie>,
+    ties: Vec<Ties>,
     rows: Vec<RowWithStatus>,
+}
+
+/// The strongest tie of a charge, and the further rows that store its id.
+#[derive(Clone)]
+struct Ties {
+    tie: Tie,
+    also_stored_by: Vec<PaymentId>,
 }
 
 struct Sampler<'s, 'r> {
@@ -194,7 +214,7 @@ impl Sampler<'_, '_> {
     ) -> Result<Vec<Option<DatabaseRowMatches>>, StoreError> {
         self.round.add_known_aliases(charges);
         let charges: Vec<_> = charges.iter().map(|listed| listed.charge.clone()).collect();
-        let databases = &mut self.worker.databases;
+        let databases = &mut *self.worker.databases;
         let matches = databases.rows_matching_charges(self.worker.provider, &charges);
         let matches = Box::pin(matches).await;
         match databases.first_failure() {
@@ -255,10 +275,13 @@ impl Sampler<'_, '_> {
 
     fn add_to(self, sample: &mut JudgedSample) {
         let filter = &self.worker.account.scope.filter;
-        for (listed, tie) in self.reading.charges.into_iter().zip(self.reading.ties) {
-            if matches!(tie, Tie::Stored(_)) || filter.accepts(&listed.fields) {
-                let charge = listed.charge;
-                sample.charges.push(SampledCharge { charge, tie });
+        for (listed, ties) in self.reading.charges.into_iter().zip(self.reading.ties) {
+            if matches!(ties.tie, Tie::Stored(_)) || filter.accepts(&listed.fields) {
+                sample.charges.push(SampledCharge {
+                    charge: listed.charge,
+                    tie: ties.tie,
+                    also_stored_by: ties.also_stored_by,
+                });
             }
         }
         let findings = self.round.state().findings();
@@ -270,7 +293,7 @@ impl Sampler<'_, '_> {
                 payment: finding.payment.clone(),
                 at: finding.at,
             }));
-        let charged = sample.charges.iter().filter_map(SampledCharge::payment);
+        let charged = sample.charges.iter().flat_map(SampledCharge::payments);
         let accused = sample.findings.iter().flat_map(|finding| &finding.payment);
         let concerned: BTreeSet<PaymentId> = charged.chain(accused).cloned().collect();
         for sampled in self.reading.rows {
@@ -288,22 +311,31 @@ impl Sampler<'_, '_> {
     }
 }
 
-/// Returns the strongest tie of each of `count` charges.
-fn ties_of(matches: &[Option<DatabaseRowMatches>], count: usize) -> Vec<Tie> {
+/// Returns the ties of each of `count` charges.
+fn ties_of(matches: &[Option<DatabaseRowMatches>], count: usize) -> Vec<Ties> {
     let mut hits: Vec<_> = matches.iter().flatten().flat_map(|all| &all.rows).collect();
     hits.sort_by_key(|hit| (hit.tie, hit.row.was_paid()));
-    let mut ties = vec![Tie::None; count];
+    let untied = Ties {
+        tie: Tie::None,
+        also_stored_by: Vec::new(),
+    };
+    let mut all = vec![untied; count];
     for hit in hits {
+        let Some(ties) = all.get_mut(hit.charge) else {
+            continue;
+        };
         let payment = hit.row.payment.clone();
-        if let Some(tie) = ties.get_mut(hit.charge) {
-            *tie = if hit.tie == RowMatchStrength::Stored {
-                Tie::Stored(payment)
-            } else {
-                Tie::Named(payment)
-            };
+        let stronger = if hit.tie == RowMatchStrength::Stored {
+            Tie::Stored(payment.clone())
+        } else {
+            Tie::Named(payment.clone())
+        };
+        if let Tie::Stored(other) = std::mem::replace(&mut ties.tie, stronger) {
+            ties.also_stored_by.push(other);
         }
+        ties.also_stored_by.retain(|other| *other != payment);
     }
-    ties
+    all
 }
 
 fn add_row(sample: &mut JudgedSample, sampled: RowWithStatus) {
@@ -312,7 +344,7 @@ fn add_row(sample: &mut JudgedSample, sampled: RowWithStatus) {
         state: sampled.row.state,
         money: sampled.row.money,
         created_at: sampled.row.created_at,
-        has_order: sampled.row.order.is_some(),
+        order: sampled.row.order,
         has_address: sampled.has_address,
     };
     sample.rows.insert(sampled.row.payment, row);

@@ -60,7 +60,7 @@ impl Shown {
 pub(super) fn count(sample: &JudgedSample) -> Vec<StatusLine> {
     let mut shown: BTreeMap<&PaymentId, Shown> = BTreeMap::new();
     for sampled in &sample.charges {
-        if let Some(payment) = sampled.payment() {
+        for payment in sampled.payments() {
             let best = shown.entry(payment).or_insert(Shown::NoCharge);
             *best = Shown::of(sampled).max(*best);
         }

@@ -32,7 +32,7 @@ fn add(sample: &mut JudgedSample, number: usize, letter: char, at: Instant) {
             state,
             money: None,
             created_at: at,
-            has_order: false,
+            order: None,
             has_address: false,
         };
         sample.rows.insert(payment.clone(), row);
@@ -43,7 +43,11 @@ fn add(sample: &mut JudgedSample, number: usize, letter: char, at: Instant) {
     let mut charge = ObservedCharge::with_id_only(id.clone(), ChargeStatusClass::Succeeded);
     charge.created_at = Some(at);
     let tie = payment.clone().map_or(Tie::None, Tie::Stored);
-    sample.charges.push(SampledCharge { charge, tie });
+    sample.charges.push(SampledCharge {
+        charge,
+        tie,
+        also_stored_by: Vec::new(),
+    });
     if letter == 't' {
         let table = sample.other_tables.entry("invoices".to_owned());
         table.or_default().insert(id.clone());

@@ -31,7 +31,7 @@ pub(super) fn describe_missing_sources(case: &SupportCase) -> Vec<String> {
         ),
         (
             case.webhooks.is_none(),
-            "the provider's events. They would show what the provider reported by webhook",
+            "the webhooks that our service stored. They would show what the provider reported to it",
         ),
         (
             case.settlements.is_none(),

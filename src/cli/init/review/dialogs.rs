@@ -34,6 +34,12 @@ const STATES: [(&str, &str, PaymentRowState); 6] = [
 const OTHER_COLUMN: &str = "another column";
 const CONDITION: &str = "a condition";
 const KEEP: &str = "keep";
+const ALL_ROWS: &str = "all";
+
+const WHICH_PAYMENTS: &str = "Which of its rows are payments through the provider? Type all, or an SQL condition on \
+    the row t that leaves out others, such as refunds, gifts or cash.";
+const WHICH_RECORDS: &str = "Which records belong to requests that charge? A payment must have only one. Type all, or an \
+    SQL condition on the row t that leaves out others, such as those of refunds or authorisations.";
 
 pub struct Dialog<'a, 's, 'd, 'i, 'w> {
     pub search: &'a mut TableSearch<'s>,
@@ -57,14 +63,20 @@ impl Dialog<'_, '_, '_, '_, '_> {
             return Ok(None);
         }
         match line {
-            Line::Payments => Box::pin(self.correct_table()).await?,
+            Line::Payments => {
+                Box::pin(self.correct_table()).await?;
+                Box::pin(self.correct_rows(Relation::Payments, WHICH_PAYMENTS)).await?;
+            }
             Line::Status => return Box::pin(self.correct_status()).await,
             Line::Amount => Box::pin(self.correct_amount()).await?,
             Line::Order => Box::pin(self.correct_order()).await?,
             Line::Address => Box::pin(self.correct_role(OfferedRole::Address)).await?,
             Line::ChargeId => Box::pin(self.correct_role(OfferedRole::ChargeId)).await?,
             Line::Time => Box::pin(self.correct_time()).await?,
-            Line::Keys => Box::pin(self.correct_keys()).await?,
+            Line::Keys => {
+                Box::pin(self.correct_keys()).await?;
+                Box::pin(self.correct_rows(Relation::IdempotencyKeys, WHICH_RECORDS)).await?;
+            }
         }
         Ok(None)
     }
@@ -135,6 +147,33 @@ impl Dialog<'_, '_, '_, '_, '_> {
             found.answer_payments_table(Some(&table));
         });
         Box::pin(corrected).await
+    }
+
+    /// Many tables also hold rows of other kinds, which only the person can tell apart.
+    async fn correct_rows(&mut self, relation: Relation, question: &str) -> Result<(), Failure> {
+        if self.current(relation, "created_at").is_none() {
+            return Ok(());
+        }
+        let default = match self.current(relation, "only") {
+            Some(ColumnRoleSource::Where(condition)) => condition,
+            Some(_) | None => ALL_ROWS.to_owned(),
+        };
+        let parse = |reply: &str| Ok(reply.to_owned());
+        let change = match self
+            .answers
+            .ask_until_valid(question, &default, self.out, parse)
+        {
+            None => return Ok(()),
+            Some(answer) if answer == default => return Ok(()),
+            Some(answer) if answer == ALL_ROWS => Change::Remove,
+            Some(condition) => Change::Set(ColumnRoleSource::Where(condition)),
+        };
+        let correction = Correction {
+            relation,
+            role: "only",
+            change,
+        };
+        self.apply(&[correction]).await
     }
 
     /// Returns `None` if the role stays as it is.

@@ -14,6 +14,7 @@ use rehearsal::comparison::{Cause, Disagreement, Standing, StatusLine};
 const MAX_VALUE_WIDTH: usize = 24;
 const MAX_STATUSES: usize = 7;
 const MAX_GROUPS: usize = 4;
+const MAX_RULES: usize = 3;
 const DATES_WITHOUT_YEAR: Seconds = Seconds(300 * 86_400);
 
 /// A numbered line of the comparison.
@@ -123,6 +124,7 @@ impl Comparison {
         page.add_table(&["line", "mapped", "evidence"], rows);
         page.add_blank_line();
         self.add_result(&mut page, now);
+        self.add_violated_rules(&mut page, now);
         page
     }
 
@@ -199,6 +201,13 @@ impl Comparison {
             ""
         };
         let mut entries = vec![Entry::new(table_name(payments), held)];
+        if let Some(condition) = self.role(Relation::Payments, "only") {
+            entries.push(Entry::new("  only if", shorten(&condition)));
+        }
+        if let shared @ 1.. = self.sampled.charges_in_several_rows {
+            let evidence = format!("{shared} of them in more than one row");
+            entries.push(Entry::new("", Text::toned(Tone::Unknown, evidence)));
+        }
         for group in &self.sampled.disagreements {
             if let Cause::OtherTable { table } = &group.cause {
                 let evidence = format!("holds {} more, and is not mapped", group.count);
@@ -324,12 +333,13 @@ impl Comparison {
         let Some(order) = self.role(Relation::Payments, "order_id") else {
             return Entry::new("none", "no order is seen to be paid twice");
         };
-        let set = self.of_rows(self.sampled.rows_with_order);
+        let mut evidence = self.of_rows(self.sampled.rows_with_order);
+        if let again @ 1.. = self.sampled.orders_paid_again {
+            evidence = format!("{evidence}; {again} paid more than once");
+        }
         match self.table(Relation::Orders) {
-            Some(orders) => {
-                Entry::new(table_name(orders), format!("by {}, {set}", shorten(&order)))
-            }
-            None => Entry::new(order, set),
+            Some(orders) => Entry::new(table_name(orders), evidence),
+            None => Entry::new(order, evidence),
         }
     }
 
@@ -392,6 +402,22 @@ impl Comparison {
         Entry::new(table_name(keys), lease)
     }
 
+    fn add_violated_rules(&self, page: &mut Document, now: Instant) {
+        for rule in self.violated_rules.iter().take(MAX_RULES) {
+            let times = match rule.count {
+                1 => "once".to_owned(),
+                count => format!("{count} times"),
+            };
+            let when = match rule.from.zip(rule.to) {
+                Some((from, to)) => format!(", {}", period(from, to, now)),
+                None => String::new(),
+            };
+            let (id, sentence) = (&rule.id, &rule.sentence);
+            let text = format!("Rule {id} is violated {times}{when}: {sentence}");
+            page.add_item(Text::toned(Tone::Critical, "!! "), text);
+        }
+    }
+
     fn add_result(&self, page: &mut Document, now: Instant) {
         if let Some(check) = &self.check {
             let tone = match check.level {
@@ -422,7 +448,7 @@ impl Comparison {
                 _ => (
                     Tone::Good,
                     "ok ",
-                    format!("With this mapping, none of the {all} charges would raise an alarm."),
+                    format!("With this mapping, all {all} charges agree with their rows."),
                 ),
             };
             return page.add_item(Text::toned(tone, sign), text);

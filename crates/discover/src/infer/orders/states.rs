@@ -111,7 +111,6 @@ fn count_orders(
     counts
 }
 
-/// Returns the statuses of paid orders and those of cancelled or expired ones.
 fn paid_statuses(counts: BTreeMap<String, PaidAndUnpaidOrderCount>) -> Vec<String> {
     let words: Vec<String> = counts.keys().cloned().collect();
     // A few stuck orders have paid payments too, and they may be the only ones with their status.
@@ -180,7 +179,7 @@ mod tests {
                 PaidAndUnpaidOrderCount { paid, unpaid: 0 },
             )
         });
-        assert_eq!(classify_order_statuses(counts.into()).0, ["verschickt"]);
+        assert_eq!(paid_statuses(counts.into()), ["verschickt"]);
     }
 
     #[test]

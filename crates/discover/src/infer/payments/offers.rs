@@ -20,6 +20,9 @@ use crate::sample::{Sample, Sampled};
 
 const MAX_OFFERS: usize = 6;
 
+/// A shorter number is more likely an amount or an authorisation code than a provider's id.
+const MIN_NUMERIC_ID_DIGITS: usize = 7;
+
 /// The number of agreeing charges from which a linked time is taken without a question.
 const MIN_PROVING_CHARGES: usize = 3;
 
@@ -67,7 +70,13 @@ impl OfferedRole {
                 text.trim().len() == 3 && text.trim().chars().all(|c| c.is_ascii_alphabetic())
             }),
             Self::Address => place.texts().any(|text| is_address(&text)),
-            Self::ChargeId => !column.is_time() && distinct * 2 > place.values.len(),
+            Self::ChargeId => {
+                let has_letters = place.texts().any(|text| text.contains(char::is_alphabetic));
+                let is_long = place
+                    .texts()
+                    .all(|text| text.len() >= MIN_NUMERIC_ID_DIGITS);
+                !column.is_time() && distinct * 2 > place.values.len() && (has_letters || is_long)
+            }
             Self::Time => place.is_column() && column.is_time() && place.values.len() == rows,
         }
     }

@@ -145,6 +145,12 @@ impl PgStore {
             .is_some_and(|(_, bound)| bound.schema.scans_for_charges())
     }
 
+    /// Whether the tables are so small that reading all of their rows costs nothing.
+    pub fn has_only_small_tables(&self) -> bool {
+        self.cached_database_inspection()
+            .is_some_and(|(_, bound)| bound.schema.is_small())
+    }
+
     pub(crate) fn working_set(&self) -> Option<Arc<WorkingSet>> {
         let scan = lock_ignoring_poison(&self.shared_state).scans.current();
         Some(Arc::clone(&scan.ok()?.keys))
