@@ -136,6 +136,12 @@ impl ServiceStore {
         let Some(mut case) = self.read_case_rows(id).await? else {
             return Ok(None);
         };
+        self.add_failed_calls(&mut case).await;
+        Ok(Some(case))
+    }
+
+    /// Without a comparison at hand, this reads the newest payments of the whole shop.
+    pub(crate) async fn add_failed_calls(&self, case: &mut SupportCase) {
         let mut open = case.open_payments_without_id();
         // If the other rows cannot be read, each of these may be a failed call.
         if !open.is_empty()
@@ -143,11 +149,13 @@ impl ServiceStore {
         {
             open.retain(|payment| failed.contains(payment));
         }
-        case.failed_calls = open;
-        Ok(Some(case))
+        case.failed_calls.extend(open);
     }
 
-    async fn read_case_rows(&self, id: &RecordId) -> Result<Option<Box<SupportCase>>, StoreError> {
+    pub(crate) async fn read_case_rows(
+        &self,
+        id: &RecordId,
+    ) -> Result<Option<Box<SupportCase>>, StoreError> {
         self.store
             .read_support_case(id, |id| self.learned.of(id))
             .await

@@ -168,6 +168,7 @@ pub(super) async fn find_and_triage_case(
         )
         .await;
     }
+    inquiry.add_failed_calls(&store).await;
     if args.lookup {
         inquiry.case.payer =
             Some(Box::pin(list_charges_of_payer(&store, &providers, &inquiry)).await);
@@ -205,7 +206,7 @@ async fn read_support_case_for_records(
     ids: &[RecordId],
     what: &str,
 ) -> Result<(SupportCaseData, RecordId), TriageSearchError> {
-    let read = SupportCaseData::read_for_idempotency_records(store, ids).await?;
+    let read = SupportCaseData::read_without_failed_calls(store, ids).await?;
     let (Some(mut inquiry), Some(id)) = (read, ids.first().cloned()) else {
         return Err(TriageSearchError::NotKnown(format!(
             "{what:?} was found, but is not linked to a payment. Search by the order or the \

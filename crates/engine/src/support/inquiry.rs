@@ -8,7 +8,7 @@ use crate::lookup::{LookupRequest, has_adapter};
 use crate::service_store::ServiceStore;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
-use payments::evidence::{Evidence, LookupOutcome};
+use payments::evidence::{Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{Operator, OrderId, ProviderName, ProviderRef, RecordId};
 use payments::next_step::Underway;
 use payments::policy::OperatorContext;
@@ -46,9 +46,34 @@ impl SupportCaseData {
         store: &ServiceStore,
         ids: &[RecordId],
     ) -> Result<Option<Self>, StoreError> {
+        let mut read = Box::pin(Self::read_without_failed_calls(store, ids)).await?;
+        if let Some(inquiry) = &mut read {
+            inquiry.add_failed_calls(store).await;
+        }
+        Ok(read)
+    }
+
+    /// Finds out which open payments are failed calls. That is costly, and matters only where no lookup has found money.
+    pub async fn add_failed_calls(&mut self, store: &ServiceStore) {
+        let has_money = |key: &SupportCaseIdempotencyKey| {
+            let mut charges = key.asked.iter().flat_map(Evidence::charges);
+            charges.any(ObservedCharge::holds_money)
+        };
+        if self.keys.iter().all(has_money) {
+            let open = self.case.open_payments_without_id();
+            return self.case.failed_calls.extend(open);
+        }
+        Box::pin(store.add_failed_calls(&mut self.case)).await;
+    }
+
+    /// The caller has to call [`Self::add_failed_calls`] before it asks for the verdict, best after its lookups.
+    pub async fn read_without_failed_calls(
+        store: &ServiceStore,
+        ids: &[RecordId],
+    ) -> Result<Option<Self>, StoreError> {
         let mut case: Option<SupportCase> = None;
         for id in ids {
-            match (store.load_support_case(id).await?, &mut case) {
+            match (store.read_case_rows(id).await?, &mut case) {
                 (Some(more), Some(case)) => case.merge_other_orders_case(*more),
                 (Some(first), none) => *none = Some(*first),
                 (None, _) => {}
