@@ -66,7 +66,7 @@ impl MockStore {
                 };
                 let found = match self.exactly {
                     _ if paid => self.paid.clone(),
-                    Some(only) if only != text => vec![],
+                    Some(only) if !only.eq_ignore_ascii_case(&text) => vec![],
                     Some(_) | None => self.found.clone(),
                 };
                 self.asked.push(text);
