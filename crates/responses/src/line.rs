@@ -1,8 +1,9 @@
-//! Parses one line of an access log: combined, logfmt, JSON, or the default of uvicorn or morgan.
+//! Parses one line of an access log: combined, logfmt, JSON, that of AWS's load balancer, or the default of uvicorn or morgan.
 
 mod combined;
 mod fields;
 mod json;
+mod load_balancer;
 mod logfmt;
 mod time;
 mod untimed;
@@ -132,6 +133,7 @@ impl AccessLogParser {
         let parsed = match self.format {
             AccessLogFormat::Auto => {
                 let detected = json::parse_json_line(text, self)
+                    .or_else(|| load_balancer::parse_line(text))
                     .or_else(|| combined::parse_combined_line(text, self.zone))
                     .or_else(|| untimed::parse_uvicorn_or_morgan_line(text, self.zone))
                     .or_else(|| logfmt::parse_logfmt_line(text, self))

@@ -160,7 +160,9 @@ impl PrometheusClient {
         if let Some(error) = envelope.error {
             return Err(QueryError::Rejected(self.sanitize_server_text(&error)));
         }
-        if let Some(warning) = envelope.warnings.first() {
+        // Prometheus 2 also lists its remarks about the query there, which say nothing about the data.
+        let mut warnings = envelope.warnings.iter();
+        if let Some(warning) = warnings.find(|warning| !warning.starts_with("PromQL info:")) {
             return Err(QueryError::Partial(self.sanitize_server_text(warning)));
         }
         if envelope.is_partial {

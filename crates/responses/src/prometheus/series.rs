@@ -35,6 +35,10 @@ const STATUS_LABELS: [&str; 7] = [
     "response_code",
     "envoy_response_code",
 ];
+
+/// The statuses of a request that got no response: the first in Envoy and Istio, the others in Spring.
+const WITHOUT_RESPONSE: [&str; 4] = ["0", "UNKNOWN", "CLIENT_ERROR", "IO_ERROR"];
+
 const METHOD_LABELS: [&str; 3] = ["method", "http_request_method", "http_method"];
 const ROUTE_LABELS: [&str; 6] = ["route", "http_route", "handler", "path", "uri", "endpoint"];
 const TENANT_SCOPE_LABELS: [&str; 4] = ["scope", "tenant", "tenant_id", "client_id"];
@@ -58,8 +62,10 @@ impl Series {
 
     fn http_status_from_labels(&self, query: &PrometheusQuery) -> Result<u16, QueryError> {
         let of_label = |name: &str| parse_http_status(self.metric.get(name)?);
-        // Envoy and Istio count a request that got no response under the status 0.
-        let has_no_response = |name: &str| self.metric.get(name).is_some_and(|code| code == "0");
+        let has_no_response = |name: &str| {
+            let status = self.metric.get(name);
+            status.is_some_and(|status| WITHOUT_RESPONSE.contains(&status.as_str()))
+        };
         let read = |name: &str| of_label(name).or(has_no_response(name).then_some(0));
         let status = match &query.status_label {
             Some(name) => read(name),

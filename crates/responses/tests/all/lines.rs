@@ -35,6 +35,7 @@ const SERVERS: &str = r#"
 shop:443 ::1 - ann [02/Mar/2026:10:00:11 +0100] "POST /pay HTTP/2.0" 409 -
 [2026-03-02T09:00:11.310Z] "POST /pay HTTP/2" 409 - 154 0 226 100 "10.0.35.28" "curl"
 [pod/pay-1/app] 10.0.0.7 - - [02/Mar/2026:09:00:11 +0000] "POST https://shop.test/pay HTTP/1.1" 409 1
+h2 2026-03-02T09:00:11.186641Z app/shop/50dc6c495c0c9188 10.0.1.252:48160 10.0.0.66:9000 0.000 0.002 0.000 409 409 5 257 "POST https://shop.test:443/pay?a=1 HTTP/2.0" "curl/8 status=200" ECDHE-RSA-AES128-GCM-SHA256 TLSv1.2
 time=2026-03-02T09:00:11Z level=info msg="request done" method=POST path=/pay status=409
 time="2026-03-02 04:00:11.5 -0500" method=POST uri="/pay?a=b" status_code=409
 ts="2026-03-02 09:00:11.25 +0000 UTC" method=POST path=/pay status="409 Conflict"

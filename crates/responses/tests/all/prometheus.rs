@@ -119,6 +119,18 @@ async fn a_response_that_is_no_result_is_not_known_and_repeats_no_token() {
 }
 
 #[tokio::test]
+async fn requests_without_a_response_and_remarks_about_the_query_hide_no_rate() {
+    let all = [("409", 9.), ("UNKNOWN", 6.)]
+        .map(|(code, last)| series("a", code, &[4., 4., 4., 4., 4., 4., last], 0));
+    let body = json!({
+        "data": {"result": all},
+        "warnings": ["PromQL info: metric might not be a counter"],
+    });
+    let counts = ask(MetricValueKind::Counter, 200, body.to_string()).await;
+    assert_eq!(recent(&counts.unwrap()), (7, 5, 0));
+}
+
+#[tokio::test]
 async fn another_status_for_a_key_in_use_counts_as_409() {
     let locked = series("a", "423", &[4., 4., 4., 4., 4., 4., 9.], 0);
     let counts = count(MetricValueKind::Counter, &[locked]).await.unwrap();
