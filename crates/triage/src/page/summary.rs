@@ -172,6 +172,11 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
             verdict.verdict.as_str(),
             "It was paid once, and another attempt has no final outcome yet.",
         ),
+        (DoubleChargeVerdict::ChargedOnce, Some((state @ State::RefundedStillOpen, _))) => (
+            Tone::Caution,
+            state.label(),
+            "Charged once. Another charge was refunded, and its payment is still open.",
+        ),
         (DoubleChargeVerdict::ChargedOnce, Some((state, meaning))) => {
             return (
                 Tone::Caution,
@@ -215,6 +220,11 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
             Tone::Unknown,
             verdict.verdict.as_str(),
             "The payment is open, and no charge is confirmed so far.",
+        ),
+        (DoubleChargeVerdict::TwoOrders, None) if verdict.next == NextStep::Escalate => (
+            Tone::Caution,
+            "several purchases",
+            "Each was paid once, but the customer may have wanted only one.",
         ),
         (DoubleChargeVerdict::TwoOrders, None) => (
             Tone::Good,

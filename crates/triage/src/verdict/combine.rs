@@ -62,6 +62,13 @@ pub(super) fn combine_purchase_verdicts(evidence: &EvidenceByPurchase<'_>) -> Su
     let mut remarks = nearby::remarks(case, &merged);
     remarks.extend(payer::remarks(case, &purchases, merged.verdict));
     merged.remarks.splice(..0, remarks);
+    // The customer sees these on one statement, and has no order by which to ask about only one.
+    let repeated = nearby::charges_without_orders(case, &merged);
+    if !repeated.is_empty() {
+        merged.verdict = DoubleChargeVerdict::TwoOrders;
+        merged.note = None;
+        merged.charges.extend(repeated);
+    }
 
     let mut answer = case_verdict(merged);
     answer.orders = orders;

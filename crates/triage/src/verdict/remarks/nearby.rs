@@ -10,6 +10,25 @@ use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd}
 use payments::ids::{PaymentId, ProviderRef};
 use payments::next_step::NextStep;
 
+/// Returns the charges of the customer's other payments, if the shop has no orders that would tell them from this one.
+pub(crate) fn charges_without_orders(
+    case: &SupportCase,
+    own: &PurchaseVerdict,
+) -> Vec<ProviderRef> {
+    let mut rows = case.payments.iter().flatten();
+    if own.verdict != DoubleChargeVerdict::ChargedOnce || !rows.all(|row| row.orderless) {
+        return Vec::new();
+    }
+    let paid = case.nearby.iter().filter(|nearby| {
+        nearby.payment.order.is_none() && nearby.verdict == Some(DoubleChargeVerdict::ChargedOnce)
+    });
+    let charges = paid.flat_map(|nearby| &nearby.charges);
+    charges
+        .filter(|charge| !own.charges.contains(charge))
+        .cloned()
+        .collect()
+}
+
 pub(crate) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> {
     let mut orders: Vec<&NearbyCustomerOrder> = case.nearby.iter().collect();
     // Skip orders that are already part of the case, as when a customer asks about all their

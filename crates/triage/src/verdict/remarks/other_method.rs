@@ -38,10 +38,15 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         .filter(|row| is_unanswered && row.coverage == Some(ProviderNotQueryableReason::NoAdapter))
         .filter_map(|row| row.provider.as_ref())
         .collect();
+    let mut lines = ticket.evidence.case.settlements.iter().flatten();
+    let or_report = match lines.next() {
+        Some(_) => "",
+        None => ", or load its settlement report with `unstuck reconcile`",
+    };
     let unconfigured = providers.into_iter().map(|name| {
         Remark::detail(format!(
             "The payment uses the provider {name}, which is not configured. Add [providers.{name}] \
-             to unstuck.toml, or load its settlement report with `unstuck reconcile`."
+             to unstuck.toml{or_report}."
         ))
     });
     purchase
