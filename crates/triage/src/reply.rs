@@ -15,12 +15,14 @@ use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
 use payments::time::{Instant, format_time_of_day};
 
+mod frame;
 mod language;
 
+use frame::Frame;
 use language::CustomerReplyKind;
 pub use language::{ReplyLanguage, ReplyLanguages};
 
-/// Returns the reply to the customer as one paragraph. It names no id of ours or the provider's, and promises nothing.
+/// Returns the reply to the customer as one paragraph. It names no id but the order's number, and promises nothing.
 pub fn customer_reply_text(
     case: &SupportCase,
     triage: &SupportCaseVerdict,
@@ -36,19 +38,23 @@ pub fn customer_reply_text(
         message,
         CustomerReplyKind::Checking | CustomerReplyKind::TwoOrders | CustomerReplyKind::Refunding
     );
-    let amount = if message == CustomerReplyKind::AllBack {
+    let amount = if matches!(
+        message,
+        CustomerReplyKind::AllBack | CustomerReplyKind::FoundRefunded
+    ) {
         refunded_amount(triage)
     } else {
         amount_for_reply(case, triage)
     };
     let amount = amount.filter(|paid| names_money && has_known_minor_units(paid));
-    language.render_reply(
+    let account = language.render_reply(
         message,
         amount.map(|sum| language.format_amount(&sum, &parts_of_payment(case, triage))),
         first
             .filter(|_| names_money)
             .and_then(|at| language.format_date(at, case.zone.as_ref())),
-    )
+    );
+    language.put_in_frame(&account, &Frame::new(message, triage))
 }
 
 /// Whether an amount can be shown to a customer, which needs a currency with known minor units.
@@ -86,6 +92,13 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
     // listed one, and asks the customer to report any other.
     if listed && is_one_charge && (is_orderless || case.steps.iter().any(is_limited)) {
         return CustomerReplyKind::Found;
+    }
+    // Likewise for a refund, which is certain even where a further charge cannot be ruled out.
+    let is_refunded = triage.verdict == DoubleChargeVerdict::NotCharged
+        && triage.next == NextStep::Nothing
+        && refunded_amount(triage).is_some();
+    if listed && is_refunded && triage.confidence == Confidence::Medium {
+        return CustomerReplyKind::FoundRefunded;
     }
     if listed && let Some(kind) = reply_despite_loose_end(case, triage) {
         return kind;

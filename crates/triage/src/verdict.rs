@@ -184,18 +184,21 @@ impl SupportCaseVerdict {
             && self.charges.len() > 1
     }
 
+    /// Returns the orders that the verdict is about. A customer's other orders may have another one.
+    pub(crate) fn meant_orders(&self) -> impl Iterator<Item = &OrderVerdict> {
+        let is_shared = self
+            .orders
+            .iter()
+            .any(|order| order.verdict == self.verdict);
+        let orders = self.orders.iter();
+        orders.filter(move |order| !is_shared || order.verdict == self.verdict)
+    }
+
     /// Lists the orders that the verdict is about, by the numbers that customers quote. Returns `None` if no row names
     /// an order.
     pub fn format_order_numbers(&self) -> Option<String> {
         const MAX_LISTED_ORDERS: usize = 5;
-        let is_meant = |one: &&OrderVerdict| {
-            one.verdict == self.verdict || self.orders.iter().all(|any| any.verdict != self.verdict)
-        };
-        let labels = self
-            .orders
-            .iter()
-            .filter(is_meant)
-            .filter_map(OrderVerdict::order_number);
+        let labels = self.meant_orders().filter_map(OrderVerdict::order_number);
         let labels: Vec<&str> = labels.map(OrderId::as_str).collect();
         let named = labels
             .get(..MAX_LISTED_ORDERS)

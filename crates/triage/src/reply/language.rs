@@ -8,6 +8,7 @@ use std::sync::{Arc, LazyLock};
 use serde::Deserialize;
 use strum::VariantArray;
 
+use super::frame::{Closing, Frame, Opening};
 use crate::zone::{ShopTimeZone, shop_local_time};
 use payments::money::Money;
 use payments::time::Instant;
@@ -44,11 +45,16 @@ pub(super) enum CustomerReplyKind {
     RepeatedOrder,
     PaidNotShown,
     Found,
+    FoundRefunded,
     Checking,
 }
 
 /// The texts that a file may lack, each with the text that is used in its place.
-const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 6] = [
+const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 7] = [
+    (
+        CustomerReplyKind::FoundRefunded,
+        CustomerReplyKind::Checking,
+    ),
     (CustomerReplyKind::InParts, CustomerReplyKind::Once),
     (CustomerReplyKind::AllDeclined, CustomerReplyKind::Nothing),
     (
@@ -78,6 +84,11 @@ pub struct ReplyLanguage {
     thousands: String,
     decimal: String,
     texts: BTreeMap<CustomerReplyKind, String>,
+    /// A file of an earlier release has neither these nor closings, and its texts stand alone.
+    #[serde(default)]
+    openings: BTreeMap<Opening, String>,
+    #[serde(default)]
+    closings: BTreeMap<Closing, String>,
 }
 
 impl ReplyLanguage {
@@ -110,6 +121,15 @@ impl ReplyLanguage {
                 return Err(format!(
                     "`texts.{message}` must have text outside [ ], and may use {{amount}} \
                      and {{date}} only inside [ ]"
+                ));
+            }
+        }
+        for (opening, text) in &language.openings {
+            let filled =
+                [Some("1".to_owned()), None].map(|order| fill(text, &[("{order}", order)]));
+            if filled.concat().contains(['{', '}', '[', ']']) {
+                return Err(format!(
+                    "`openings.{opening}` may use only {{order}}, and only inside [ ]"
                 ));
             }
         }
@@ -155,30 +175,46 @@ impl ReplyLanguage {
         format!("{sum} ({})", parts.join(" + "))
     }
 
-    /// Fills in the reply's template. A part in square brackets is left out if a value in it is not
-    /// known.
     pub(super) fn render_reply(
         &self,
         message: CustomerReplyKind,
         amount: Option<String>,
         day: Option<String>,
     ) -> String {
-        let values = [("{amount}", amount), ("{date}", day)];
-        let (mut description, mut rest) = (
-            String::new(),
-            self.texts.get(&message).map_or("", String::as_str),
-        );
-        while let Some((before, inside)) = rest.split_once('[')
-            && let Some((part, after)) = inside.split_once(']')
-        {
-            let mut named = values.iter().filter(|(name, _)| part.contains(name));
-            let part = named.try_fold(part.to_owned(), |part, (name, value)| {
-                Some(part.replace(name, value.as_ref()?))
-            });
-            (description, rest) = (description + before + &part.unwrap_or_default(), after);
-        }
-        safe_text(&(description + rest)).into_owned()
+        let template = self.texts.get(&message).map_or("", String::as_str);
+        fill(template, &[("{amount}", amount), ("{date}", day)])
     }
+
+    pub(super) fn put_in_frame(&self, account: &str, frame: &Frame) -> String {
+        let mut sentences = Vec::new();
+        if let Some(opening) = self.openings.get(&frame.opening) {
+            sentences.push(fill(opening, &[("{order}", frame.order.clone())]));
+        }
+        sentences.push(account.to_owned());
+        if let Some(closing) = frame
+            .closing
+            .and_then(|closing| self.closings.get(&closing))
+        {
+            sentences.push(fill(closing, &[]));
+        }
+        sentences.retain(|sentence| !sentence.is_empty());
+        sentences.join(" ")
+    }
+}
+
+/// Fills in a template. A part in square brackets is left out if a value in it is not known.
+fn fill(template: &str, values: &[(&str, Option<String>)]) -> String {
+    let (mut text, mut rest) = (String::new(), template);
+    while let Some((before, inside)) = rest.split_once('[')
+        && let Some((part, after)) = inside.split_once(']')
+    {
+        let mut named = values.iter().filter(|(name, _)| part.contains(name));
+        let part = named.try_fold(part.to_owned(), |part, (name, value)| {
+            Some(part.replace(name, value.as_ref()?))
+        });
+        (text, rest) = (text + before + &part.unwrap_or_default(), after);
+    }
+    safe_text(&(text + rest)).into_owned()
 }
 
 /// The languages in which a team replies to customers: the built-in ones, and its own.

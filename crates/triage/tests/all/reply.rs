@@ -108,7 +108,7 @@ fn every_answer_is_a_short_paragraph_without_ids_or_promises() {
         for language in ["en", "vi"].map(|code| shipped.find_by_code(code).unwrap()) {
             let reported = customer_reply_text(&case(), &triage, language);
             assert!(
-                (40..=500).contains(&reported.chars().count()),
+                (40..=560).contains(&reported.chars().count()),
                 "{triage:?}: {reported}"
             );
             assert!(
@@ -285,6 +285,45 @@ fn what_was_refunded_in_part_is_reported_by_what_is_left() {
 }
 
 #[test]
+fn a_reply_names_the_order_says_whether_it_is_paid_and_what_comes_next() {
+    for (charges, opening, end) in [
+        (
+            &[(5_000, 0)][..],
+            "Your order O1 is paid. ",
+            "You do not need to do anything.",
+        ),
+        (
+            &[(5_000, 0), (5_000, 0)],
+            "Your order O1 is paid. ",
+            "Please do not pay again.",
+        ),
+        (
+            &[(5_000, 5_000)],
+            "Your payment for order O1 was refunded. ",
+            "depends on your bank.",
+        ),
+    ] {
+        let text = reported(charges, None);
+        assert!(text.starts_with(opening) && text.ends_with(end), "{text}");
+    }
+}
+
+#[test]
+fn a_deposit_does_not_make_an_order_paid() {
+    let (case, mut triage) = judged(&[(5_000, 0)], None);
+    triage.orders[0].balance.due = [payments::money::Money::new(9_000, "EUR")]
+        .into_iter()
+        .collect();
+    let languages = ReplyLanguages::default();
+    let text = customer_reply_text(&case, &triage, languages.language_at_wrapped_index(0));
+    assert!(
+        text.starts_with("Thank you for writing to us about your order O1. You were charged once"),
+        "{text}"
+    );
+    assert!(!text.contains("do anything"), "{text}");
+}
+
+#[test]
 fn only_a_refunded_charge_of_the_price_was_a_double_charge() {
     let double = reported(&[(5_000, 0), (5_000, 5_000)], None);
     assert!(
@@ -335,7 +374,7 @@ fn an_amount_in_units_nobody_knows_is_left_out() {
                 &triage,
                 ReplyLanguages::default().language_at_wrapped_index(0)
             )
-            .starts_with("You were charged once. ")
+            .contains("You were charged once. ")
         );
         assert!(
             customer_reply_text(
@@ -343,7 +382,7 @@ fn an_amount_in_units_nobody_knows_is_left_out() {
                 &triage,
                 ReplyLanguages::default().find_by_code("vi").unwrap()
             )
-            .starts_with("Quý khách chỉ bị trừ tiền một lần. ")
+            .contains("Quý khách chỉ bị trừ tiền một lần. ")
         );
     }
 }

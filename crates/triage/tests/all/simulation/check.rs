@@ -78,6 +78,14 @@ const CLAIMS: &[Claim] = &[
         "we see no successful charge for this purchase so far",
         |truth| truth.taken() == 0 && truth.has_idle_attempt(),
     ),
+    ("The whole amount went back to you", |truth| {
+        truth.is_refunded()
+    }),
+    (" is paid.", |truth| truth.taken() > 0),
+    (" is not paid", |truth| truth.taken() == 0),
+    ("you can pay again", |truth| {
+        truth.taken() == 0 && !truth.coming()
+    }),
     ("We cannot yet say", |_| true),
 ];
 

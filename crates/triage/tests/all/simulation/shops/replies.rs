@@ -28,7 +28,11 @@ fn assert_replies((case, triage): &(SupportCase, SupportCaseVerdict), words: &st
         words != NOT_KNOWN,
         "{vietnamese}"
     );
-    assert!(!(text + &vietnamese).contains("SO-"), "no order is named");
+    let order = triage.format_order_numbers().unwrap();
+    assert!(
+        text.contains(&order) && vietnamese.contains(&order),
+        "{text}"
+    );
 }
 
 /// Answers for a paid order whose customer ordered again for the same amount.

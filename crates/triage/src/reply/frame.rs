@@ -1,0 +1,118 @@
+//! The sentences around a reply's account of the charges: whether the order is paid, and what the customer can do.
+
+use serde::Deserialize;
+
+use super::language::CustomerReplyKind;
+use crate::verdict::{OrderVerdict, SupportCaseVerdict};
+use payments::next_step::NextStep;
+
+/// A longer id, such as a UUID, is none that a customer knows.
+const MAX_ORDER_ID_CHARS: usize = 24;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, strum::Display)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub(super) enum Opening {
+    Paid,
+    SeveralPaid,
+    NotPaid,
+    NotPaidSoFar,
+    Refunded,
+    /// It claims nothing.
+    Thanks,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, strum::Display)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub(super) enum Closing {
+    NothingToDo,
+    MayPayAgain,
+}
+
+pub(super) struct Frame {
+    pub opening: Opening,
+    pub closing: Option<Closing>,
+    pub order: Option<String>,
+}
+
+impl Frame {
+    pub fn new(kind: CustomerReplyKind, triage: &SupportCaseVerdict) -> Self {
+        let orders: Vec<&OrderVerdict> = triage.meant_orders().collect();
+        let opening = choose_opening(kind, &orders);
+        let can_name = orders.len() == 1 || opening == Opening::SeveralPaid;
+        let numbers: Option<Vec<&str>> = orders.iter().map(|order| known_number(order)).collect();
+        Self {
+            opening,
+            closing: choose_closing(kind, opening, triage.next),
+            order: numbers.filter(|_| can_name).map(|all| all.join(", ")),
+        }
+    }
+}
+
+fn choose_opening(kind: CustomerReplyKind, orders: &[&OrderVerdict]) -> Opening {
+    use CustomerReplyKind as Kind;
+    match kind {
+        Kind::Checking | Kind::Refunding => Opening::Thanks,
+        Kind::Nothing | Kind::AllDeclined => Opening::NotPaid,
+        Kind::DeclinedSoFar => Opening::NotPaidSoFar,
+        Kind::AllBack | Kind::FoundRefunded => Opening::Refunded,
+        Kind::Once
+        | Kind::InParts
+        | Kind::Hold
+        | Kind::Declined
+        | Kind::Refunded
+        | Kind::PartBack
+        | Kind::ShownTwice
+        | Kind::Twice
+        | Kind::TwiceRefunded
+        | Kind::TwoOrders
+        | Kind::RepeatedOrder
+        | Kind::PaidNotShown
+        | Kind::Found => match orders {
+            _ if !orders.iter().all(|order| is_paid_in_full(order)) => Opening::Thanks,
+            [] => Opening::Thanks,
+            [_] => Opening::Paid,
+            [_, _, ..] => Opening::SeveralPaid,
+        },
+    }
+}
+
+/// One charge may be only a deposit.
+fn is_paid_in_full(order: &OrderVerdict) -> bool {
+    let due = &order.balance.due;
+    due.iter().any(|price| price.minor > 0)
+        && due.iter().all(|price| {
+            let mut taken = order.taken.iter();
+            taken.any(|sum| sum.currency == price.currency && sum.minor >= price.minor)
+        })
+}
+
+/// The texts of the other replies already say what happens next.
+fn choose_closing(kind: CustomerReplyKind, opening: Opening, next: NextStep) -> Option<Closing> {
+    use CustomerReplyKind as Kind;
+    if next != NextStep::Nothing {
+        return None;
+    }
+    let asks_for_answer = matches!(kind, Kind::Found | Kind::TwoOrders | Kind::RepeatedOrder);
+    match opening {
+        Opening::NotPaid => Some(Closing::MayPayAgain),
+        Opening::Paid if !asks_for_answer => Some(Closing::NothingToDo),
+        Opening::Paid
+        | Opening::SeveralPaid
+        | Opening::NotPaidSoFar
+        | Opening::Refunded
+        | Opening::Thanks => None,
+    }
+}
+
+fn known_number(order: &OrderVerdict) -> Option<&str> {
+    if let Some(code) = &order.order_code {
+        return Some(code.as_str());
+    }
+    let id = order.order.as_ref()?.as_str();
+    let is_plain = id
+        .chars()
+        .all(|c| c.is_alphanumeric() || "-_#/".contains(c));
+    (is_plain && id.len() <= MAX_ORDER_ID_CHARS).then_some(id)
+}
