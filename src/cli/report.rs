@@ -18,7 +18,7 @@ use engine::live::ReconciliationRunMode;
 use engine::report::{IncidentReportScope, gather_incident_report};
 use engine::watch::observer::SnapshotDetailLevel;
 use monitor::document::Document;
-use monitor::report::GivenPeriod;
+use monitor::report::{GivenPeriod, SeenCauses};
 use payments::time;
 use pgconnect::EnvVarReader;
 
@@ -84,6 +84,7 @@ pub async fn run(
         subject,
         &snapshot,
         &settings.normals,
+        &SeenCauses::default(),
     ))
     .await;
     let report = report.map_err(Failure::for_undetermined_result)?;

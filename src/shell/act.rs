@@ -28,7 +28,7 @@ use engine::watch::poller::ConnectedStoreReceiver;
 use guard::log::Outcome;
 use monitor::alarm::AlarmThresholds;
 use monitor::document::Document;
-use monitor::report::GivenPeriod;
+use monitor::report::{GivenPeriod, SeenCauses};
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::store_error::StoreError;
 use payments::policy::OperatorContext;
@@ -115,11 +115,12 @@ impl EffectRunner {
             }
             Effect::Group(run, BulkPaymentTask::Stop) => self.group_tasks.stop(run),
             Effect::Group(run, task) => self.start_bulk_payment_task(run, task, keeping),
-            Effect::Report(thresholds, snapshot) => self.spawn_read(async move {
+            Effect::Report(thresholds, snapshot, seen) => self.spawn_read(async move {
                 Box::pin(write_incident_report(
                     &worker,
                     &thresholds,
                     &snapshot,
+                    &seen,
                     keeping,
                 ))
                 .await
@@ -252,6 +253,7 @@ async fn write_incident_report(
     worker: &Worker,
     thresholds: &AlarmThresholds,
     snapshot: &Snapshot,
+    seen: &SeenCauses,
     keeping: LookupStorage,
 ) -> Msg {
     let gathered = async {
@@ -260,6 +262,7 @@ async fn write_incident_report(
             IncidentReportScope::Period(GivenPeriod::default()),
             snapshot,
             thresholds,
+            seen,
         )
         .await
     };
@@ -279,7 +282,8 @@ async fn write_incident_report(
             )
             .await;
             let sentence = made.status_sentence();
-            Msg::Reported(status, format!("{sentence} {written}"))
+            let problem = made.first_problem().unwrap_or_default();
+            Msg::Reported(status, format!("{sentence} {written}{problem}"))
         }
         Err(error) => Msg::Reported(
             ReportStatus::Failed,

@@ -10,7 +10,8 @@ use console::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty}
 use document::Document;
 use monitor::incident::Incident;
 use monitor::report::{
-    AffectedPayment, AffectedPaymentOutcome, IncidentReport, IncidentSummary, OperatorActionGroup,
+    AffectedPayment, AffectedPaymentOutcome, AffectedPurchase, IncidentReport, IncidentSummary,
+    OperatorActionGroup,
 };
 use payments::ids::{OrderId, RecordId};
 use payments::money::Totals;
@@ -69,33 +70,26 @@ pub(crate) fn incident_report_files(report: &IncidentReport) -> Vec<ExportFile> 
     .collect()
 }
 
-/// Returns a CSV row for each affected payment, sorted by customer.
+/// Returns a CSV row for each affected purchase, sorted by customer.
 pub(crate) fn affected_customers_csv(report: &IncidentReport) -> String {
-    let mut payments: Vec<&AffectedPayment> = report.payments.iter().collect();
-    payments.sort_by_key(|one| one.names.customer_email_or_id());
-    let row = |one: &AffectedPayment| {
-        let [amount, currency] = amount_and_currency_cells(one.record.money.clone());
+    let mut purchases = report.purchases();
+    purchases.sort_by_key(|purchase| purchase.payment.names.customer_email_or_id());
+    let row = |purchase: &AffectedPurchase<'_>| {
+        let payment = purchase.payment;
+        let [amount, currency] = amount_and_currency_cells(payment.record.money.clone());
         vec![
-            cell_text_or_empty(one.names.email.as_ref()),
-            cell_text_or_empty(one.names.customer_id.as_ref()),
-            cell_text_or_empty(order_number(one)),
+            cell_text_or_empty(payment.names.email.as_ref()),
+            cell_text_or_empty(payment.names.customer_id.as_ref()),
+            cell_text_or_empty(order_number(payment)),
             amount,
             currency,
-            format_timestamp(one.record.created_at),
-            one.outcome.label(),
-            refunded_doubles_of(report, one).to_string(),
+            format_timestamp(payment.record.created_at),
+            purchase.outcome.label(),
+            purchase.refunded.to_string(),
         ]
     };
     let heads = "email,customer,order,amount,currency,created_at,state,double_charge_refunded";
-    ExportSheet::new("customers", heads, payments.into_iter().map(row)).unmasked_csv()
-}
-
-fn refunded_doubles_of(report: &IncidentReport, payment: &AffectedPayment) -> Totals {
-    let own = report
-        .refunded
-        .iter()
-        .filter(|refund| refund.id == payment.record.id);
-    own.filter_map(|refund| refund.money.clone()).collect()
+    ExportSheet::new("customers", heads, purchases.iter().map(row)).unmasked_csv()
 }
 
 fn add_refunded_section(
@@ -155,7 +149,7 @@ fn add_summary(page: &mut Document, summary: IncidentSummary, masks: &mut Sensit
     page.add_labelled_value("When", summary.when);
     page.add_labelled_value("Customers and money", summary.affected);
     page.add_labelled_value("Cause", masks.mask_text(&summary.cause));
-    page.add_labelled_value("Status", summary.open);
+    page.add_labelled_value("Status", masks.mask_text(&summary.open));
 }
 
 fn add_customers_section(page: &mut Document, report: &IncidentReport) {

@@ -17,6 +17,7 @@ use guard::server::DatabaseServerInfo;
 use monitor::alarm::{AlarmAssessment, AlarmThresholds};
 use monitor::cause::RecordsWithSameCause;
 use monitor::document::Document;
+use monitor::report::SeenCauses;
 use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use monitor::traffic::Traffic;
 use monitor::trend::SignalCountHistory;
@@ -123,6 +124,8 @@ pub struct ConsoleData {
     pub on_sheets: BTreeSet<RecordId>,
     /// What this console's last incident report said, and the database's time when it was written.
     pub report: Option<(ReportStatus, Instant)>,
+    /// The causes of the payments that this console has seen stuck, for its report.
+    pub seen_causes: SeenCauses,
     /// The payments per minute and the latest ones, as far as the Overview has shown them.
     pub traffic: Traffic,
     /// Why the last read of the traffic failed.
@@ -150,6 +153,7 @@ impl ConsoleData {
             proof: None,
             on_sheets: BTreeSet::new(),
             report: None,
+            seen_causes: SeenCauses::default(),
             traffic: Traffic::default(),
             traffic_error: None,
             size: (80, 24),
@@ -209,6 +213,16 @@ impl ConsoleData {
         };
         seen.situation
             .records_by_cause(self.setup.context.policy.stuck_after)
+    }
+
+    pub(crate) fn remember_causes(&mut self) {
+        let poll = &self.latest_poll;
+        let (Some(seen), Some(snapshot)) = (poll.displayed_snapshot(), poll.snapshot()) else {
+            return;
+        };
+        let stuck_after = self.setup.context.policy.stuck_after;
+        let groups = seen.situation.records_by_cause(stuck_after);
+        self.seen_causes.add(groups, snapshot.db_now);
     }
 
     /// Returns the unresolved payment records in the lists, which the headline of the Overview screen counts.

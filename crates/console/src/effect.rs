@@ -16,6 +16,7 @@ use guard::log::RefusedActionEvent;
 use guard::plan::Armed;
 use guard::saved_plan::{ApprovalReviewDecision, ConfirmedPlan, PlanId};
 use monitor::alarm::AlarmThresholds;
+use monitor::report::SeenCauses;
 use monitor::snapshot::Snapshot;
 use monitor::traffic::TrafficRequest;
 use payments::cause::DoubleChargeCause;
@@ -175,7 +176,7 @@ pub enum Effect {
     ApprovalAction(DialogRunNumber, Box<ApprovalAction>),
     Group(DialogRunNumber, BulkPaymentTask),
     /// Write the incident report for this snapshot to files. The response is `Msg::Reported`.
-    Report(AlarmThresholds, Box<Snapshot>),
+    Report(AlarmThresholds, Box<Snapshot>, Box<SeenCauses>),
     /// Log that these findings are acknowledged. The response is `Msg::Notice`.
     Acknowledge(Vec<Acknowledgement>),
     /// Read the outcome of a started action from the audit log. The response is `PlanDialogResponse::ReadBack`.

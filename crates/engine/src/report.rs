@@ -12,7 +12,7 @@ use guard::record_history::RecordWithHistory;
 use monitor::alarm::AlarmThresholds;
 use monitor::report::{
     AffectedPayment, AffectedPaymentOutcome, GivenPeriod, IncidentReport, RefundOwed,
-    RefundedCharge, group_operator_actions, is_resume_attempt, widen_period_by_margin,
+    RefundedCharge, SeenCauses, group_operator_actions, is_resume_attempt, widen_period_by_margin,
 };
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
@@ -23,6 +23,7 @@ use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::{Instant, Seconds};
 use reconcile::EndedFinding;
+use reconcile::rule::LOOK_ALIKE_RULE_ID;
 use store::RecordUse;
 
 use crate::act::session::{OperatorSession, RecordProcessingError};
@@ -64,6 +65,7 @@ pub async fn gather_incident_report(
     subject: IncidentReportScope,
     snapshot: &Snapshot,
     thresholds: &AlarmThresholds,
+    seen: &SeenCauses,
 ) -> Result<IncidentReport, ReportError> {
     let (given, ticket) = match subject {
         IncidentReportScope::Period(given) => (given, None),
@@ -105,8 +107,10 @@ pub async fn gather_incident_report(
     let mut over = Box::pin(undelivered::add_events(session, snapshot, &mut report)).await;
     if report.ticket.is_none() {
         over.extend(ended.values().map(|finding| finding.operation.clone()));
+        over.extend(seen.records().cloned());
         Box::pin(add_finished_payments(session, over, &mut report)).await?;
     }
+    Box::pin(add_look_alikes(session, snapshot, &mut report)).await?;
     Box::pin(add_refunded_doubles(session, snapshot, &mut report)).await?;
     let alarming = alarming.iter().map(|(id, _)| id).collect();
     Box::pin(add_declined_and_abandoned_payments(
@@ -125,6 +129,7 @@ pub async fn gather_incident_report(
     report.find_causes(snapshot);
     let missed = ended.values().filter(|finding| finding.missed_webhook);
     report.add_missed_webhooks(&missed.map(|finding| &finding.operation).collect());
+    report.add_seen_causes(seen);
     add_deploys_and_changes(session, snapshot, &mut report).await;
     add_statements(session, snapshot, &mut report).await?;
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
@@ -251,6 +256,34 @@ async fn add_finished_payments(
     let mut added = report.payments.split_off(payments);
     added.retain(|payment| !payment.keeps_incident_open());
     report.payments.extend(added);
+    Ok(())
+}
+
+/// Adds the payments that repeat one of the same payer. Their rows and charges agree, so they have no finding.
+async fn add_look_alikes(
+    session: &OperatorSession,
+    snapshot: &Snapshot,
+    report: &mut IncidentReport,
+) -> Result<(), StoreError> {
+    let mut rules = snapshot.rules.iter();
+    let Some(rule) = rules.find(|report| report.rule.id == LOOK_ALIKE_RULE_ID) else {
+        return Ok(());
+    };
+    let mut ids = BTreeSet::new();
+    for violation in rule.violations() {
+        if let Some((scope, key)) = violation.scope.clone().zip(violation.key.clone())
+            && violation.at.is_none_or(|at| report.given.contains(at))
+        {
+            ids.insert(RecordId { scope, key });
+        }
+    }
+    add_looked_up_payments(session, ids.clone(), report).await?;
+    for payment in &mut report.payments {
+        if ids.contains(&payment.record.id) && !payment.keeps_incident_open() {
+            payment.is_look_alike = true;
+            payment.next = Some(rule.rule.next.clone());
+        }
+    }
     Ok(())
 }
 
@@ -425,6 +458,7 @@ async fn add_looked_up_payments(
                 kept: balance.map(|balance| balance.kept).unwrap_or_default(),
                 is_set_aside: false,
                 is_acknowledged: false,
+                is_look_alike: false,
             });
         }
     }

@@ -2,6 +2,8 @@
 
 mod closing;
 mod incident;
+mod purchases;
+mod seen_causes;
 mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +27,8 @@ use guard::payment_state::PaymentState;
 
 pub use closing::GivenPeriod;
 pub use incident::widen_period_by_margin;
+pub use purchases::AffectedPurchase;
+pub use seen_causes::SeenCauses;
 pub use summary::IncidentSummary;
 
 /// The state of a payment affected by an incident, after it was read again and looked up at the provider.
@@ -150,6 +154,8 @@ pub struct AffectedPayment {
     pub is_set_aside: bool,
     /// Whether a person has acknowledged every finding about the payment's purchase.
     pub is_acknowledged: bool,
+    /// Whether its payer had paid the same amount shortly before, so that a person has to ask if both were wanted.
+    pub is_look_alike: bool,
 }
 
 impl AffectedPayment {
@@ -158,7 +164,8 @@ impl AffectedPayment {
     /// wrong money counts, which may be newer than the comparison.
     pub fn keeps_incident_open(&self) -> bool {
         if self.record.status == RecordStatus::Done {
-            self.outcome == AffectedPaymentOutcome::Disagrees && !self.is_acknowledged
+            self.is_look_alike
+                || (self.outcome == AffectedPaymentOutcome::Disagrees && !self.is_acknowledged)
         } else {
             !(self.is_set_aside && (self.is_acknowledged || self.outcome.is_open_and_uncharged()))
         }

@@ -183,8 +183,8 @@ async fn the_report_is_closed_only_when_every_payment_agrees_with_the_provider()
     assert_eq!(ran.code, 0, "{ran:?}");
     let markdown = operator.run(&["report"]).await;
     for words in [
-        "- What happened: 30 payments needed attention: 27 charged but not recorded, and since marked as paid; 3 not paid.",
-        "- Cause: NOT KNOWN.",
+        "- What happened: 30 purchases needed attention: 27 charged but not recorded, and since marked as paid; 3 not paid.",
+        "- Cause: An operator gave this reason for a resume",
         "Closed",
         "dana",
         "The workers died after the call",

@@ -304,5 +304,6 @@ pub(crate) fn request_incident_report(data: &ConsoleData, now: Now) -> UiRequest
     .with_effects([Effect::Report(
         data.setup.normals.clone(),
         Box::new(snapshot.clone()),
+        Box::new(data.seen_causes.clone()),
     )])
 }

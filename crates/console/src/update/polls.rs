@@ -70,6 +70,7 @@ pub fn apply_poll_result(
     if data.latest_poll.record_success(generation, snapshot, now) != PollResultHandling::Shown {
         return UiRequests::none();
     }
+    data.remember_causes();
     data.retry_requests
         .update_from_poll(&retry_requests, &data.setup.context.operator);
     if let Some(drill) = &mut model.drill {

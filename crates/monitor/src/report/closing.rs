@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use payments::command_line::CommandLine;
 use payments::finding::{FindingKind, MoneyRule};
-use payments::ids::{OrderId, RecordId};
+use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::record::Record;
 use payments::time::{Instant, format_timestamp};
 use reconcile::rule::{LOOK_ALIKE_RULE_ID, RuleReport};
@@ -164,11 +164,15 @@ impl IncidentReport {
         if is_live_reconciliation_rule(rule) {
             return;
         }
-        let found: BTreeSet<_> = snapshot
+        let mut found: BTreeSet<PaymentId> = snapshot
             .open_findings()
             .filter(|finding| self.given.contains(finding.at))
-            .filter_map(|finding| finding.payment.as_ref())
+            .filter_map(|finding| finding.payment.clone())
             .collect();
+        if rule == LOOK_ALIKE_RULE_ID {
+            let listed = self.payments.iter().filter(|payment| payment.is_look_alike);
+            found.extend(listed.filter_map(|payment| payment.record.payment.clone()));
+        }
         for violation in report.violations() {
             if violation
                 .payment

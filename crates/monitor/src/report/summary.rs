@@ -11,7 +11,7 @@ use payments::resume::ResumeKind;
 use payments::time::{age, format_duration_for_prose, format_timestamp};
 
 use super::{
-    AffectedPayment, AffectedPaymentOutcome, IncidentReport, is_resume_attempt,
+    AffectedPaymentOutcome, AffectedPurchase, IncidentReport, is_resume_attempt,
     widen_period_by_margin,
 };
 use crate::cause::{Cause, is_worker_exit};
@@ -19,13 +19,12 @@ use crate::cause::{Cause, is_worker_exit};
 /// The most causes that the summary names.
 const MAX_CAUSES: usize = 2;
 
-/// Each field is one line of whole sentences.
+/// Each field is one line of whole sentences. They quote operators, rows and change events, so they may contain personal data.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IncidentSummary {
     pub what: String,
     pub when: String,
     pub affected: String,
-    /// This line quotes operators and change events, so it may contain personal data.
     pub cause: String,
     pub open: String,
 }
@@ -61,60 +60,98 @@ impl IncidentReport {
         if self.is_closed() {
             return format!("Closed for this period only.{outside}");
         }
-        let payments = self.open_payments().map(|one| one.record.money.as_ref());
+        let mut purchases = self.purchases();
+        purchases.retain(|purchase| purchase.payment.keeps_incident_open());
         let refunds = self.refunds.iter().map(|owed| Some(&owed.money));
         let problems = self.problems.iter().map(|_| None);
         let open = [
-            tally(payments, "payment", "open or not confirmed"),
+            tally(amounts(&purchases), "purchase", "open or not confirmed"),
             tally(refunds, "refund", "owed"),
             tally(problems, "other problem", ""),
         ];
         format!("NOT CLOSED: {}.{outside}", join_present(open))
     }
+
+    /// Names one of the other problems, in a sentence that can be appended to another.
+    pub fn first_problem(&self) -> Option<String> {
+        match self.problems.as_slice() {
+            [] => None,
+            [only] => Some(format!(" The problem: {only}")),
+            [first, ..] => Some(format!(" The first problem: {first}")),
+        }
+    }
+}
+
+fn amounts<'r>(purchases: &[AffectedPurchase<'r>]) -> impl Iterator<Item = Option<&'r Money>> {
+    let payments = purchases.iter().map(|purchase| purchase.payment);
+    payments.map(|payment| payment.record.money.as_ref())
+}
+
+fn needing_attention(report: &IncidentReport) -> Vec<AffectedPurchase<'_>> {
+    let mut purchases = report.purchases();
+    purchases.retain(|purchase| purchase.needed_attention);
+    purchases
 }
 
 fn what_happened(report: &IncidentReport) -> String {
+    let purchases = needing_attention(report);
+    if purchases.is_empty() {
+        return what_happened_without_purchases(report);
+    }
     let mut fates: BTreeMap<&str, usize> = BTreeMap::new();
-    for one in &report.payments {
-        let is_only_refunded =
-            one.resumed_with.is_none() && one.state.is_over() && report.has_refunded_double(one);
-        let fate = if is_only_refunded {
-            "charged twice, and since refunded"
-        } else {
-            fate(one)
-        };
-        *fates.entry(fate).or_default() += 1;
+    for purchase in &purchases {
+        *fates.entry(fate(purchase)).or_default() += 1;
     }
     let mut fates = Vec::from_iter(fates);
     fates.sort_by_key(|(_, count)| Reverse(*count));
-    let fates: Vec<String> = (fates.iter())
+    let fates: Vec<String> = fates
+        .iter()
         .map(|(fate, count)| format!("{count} {fate}"))
         .collect();
-    match report.payments.len() {
-        0 if report.problems.is_empty() => "No affected payment was found.".to_owned(),
-        0 => "No affected payment was found, but see \"Other problems\" below.".to_owned(),
-        all => format!(
-            "{} needed attention: {}.",
-            count(all, "payment"),
-            fates.join("; ")
-        ),
-    }
+    format!(
+        "{} needed attention: {}.",
+        count(purchases.len(), "purchase"),
+        fates.join("; ")
+    )
 }
 
-/// Says what became of a payment, in words that follow a number.
-fn fate(payment: &AffectedPayment) -> &'static str {
+fn what_happened_without_purchases(report: &IncidentReport) -> String {
+    let acknowledged = report.acknowledged.iter().map(|one| one.money.as_ref());
+    let others = join_present([
+        tally(
+            report.refunds.iter().map(|owed| Some(&owed.money)),
+            "refund",
+            "owed",
+        ),
+        tally(report.problems.iter().map(|_| None), "open problem", ""),
+        tally(acknowledged, "acknowledged finding", ""),
+    ]);
+    if others.is_empty() {
+        return "No affected payment was found.".to_owned();
+    }
+    format!("The report lists {others}.")
+}
+
+/// Says what became of a purchase, in words that follow a number.
+fn fate(purchase: &AffectedPurchase<'_>) -> &'static str {
     use AffectedPaymentOutcome::{Disagrees, NotPaid, Open, Paid, Unconfirmed};
-    match (payment.outcome, payment.resumed_with) {
+    let payment = purchase.payment;
+    match (purchase.outcome, payment.resumed_with) {
+        _ if payment.is_look_alike => "paid shortly after an equal one",
+        (Paid, None) if purchase.had_double_charge && payment.state.is_over() => {
+            "charged twice, and since refunded"
+        }
+        (Paid, Some(ResumeKind::Reverse)) => {
+            "charged twice, and since refunded and marked as reversed"
+        }
         (Paid, _) if payment.state == State::ChargedTwice => payment.state.label(),
         (Paid, Some(ResumeKind::Adopt)) => "charged but not recorded, and since marked as paid",
         (Paid, _) => "paid",
-        (NotPaid, Some(ResumeKind::Reverse)) if payment.kept.iter().any(|sum| sum.minor > 0) => {
-            "charged twice, and since refunded and marked as reversed"
-        }
         (NotPaid, Some(ResumeKind::Reverse)) => {
             "charged and refunded, and since marked as reversed"
         }
         (NotPaid, _) => "not paid",
+        (Unconfirmed, Some(_)) => "finished by a resume that no lookup could confirm",
         (Open(PaymentState::NotKnown) | Unconfirmed, _) => "whose result is NOT KNOWN",
         (Open(PaymentState::NoCharge), _) => "without a charge",
         (Open(state), _) => state.label(),
@@ -124,7 +161,7 @@ fn fate(payment: &AffectedPayment) -> &'static str {
 
 fn when(report: &IncidentReport) -> String {
     let Some(period) = report.incident_period() else {
-        return "NOT KNOWN, because no affected payment was found.".to_owned();
+        return "No payment shows when it began.".to_owned();
     };
     let (from, to) = (format_timestamp(period.from), format_timestamp(period.to));
     let length = format_duration_for_prose(age(period.from, period.to));
@@ -133,12 +170,12 @@ fn when(report: &IncidentReport) -> String {
     } else {
         format!("For {length}, from {from} (first affected payment) to {to} (last).")
     }];
-    let is_stray =
-        |one: &&AffectedPayment| !(period.from..=period.to).contains(&one.record.created_at);
-    if let strays @ 1.. = report.payments.iter().filter(is_stray).count() {
+    let mut strays = needing_attention(report);
+    strays.retain(|one| !(period.from..=period.to).contains(&one.payment.record.created_at));
+    if !strays.is_empty() {
         sentences.push(format!(
             "The report also counts {} from before or after that.",
-            count(strays, "payment")
+            count(strays.len(), "purchase")
         ));
     }
     sentences.extend(report.closed_at().map(|at| {
@@ -152,25 +189,22 @@ fn when(report: &IncidentReport) -> String {
 }
 
 fn customers_and_money(report: &IncidentReport) -> String {
-    if report.payments.is_empty() {
-        return if report.problems.is_empty() {
+    let purchases = needing_attention(report);
+    if purchases.is_empty() {
+        return if report.problems.is_empty() && report.acknowledged.is_empty() {
             "None found."
         } else {
             "NOT KNOWN."
         }
         .to_owned();
     }
-    let nameless =
-        (report.payments.iter()).filter(|one| one.names.customer_email_or_id().is_none());
-    let purchases: BTreeSet<_> = nameless
-        .map(|AffectedPayment { record, .. }| {
-            (
-                &record.id.scope,
-                record.order.as_ref().ok_or(&record.id.key),
-            )
-        })
-        .collect();
-    let who = match (report.customer_count(), purchases.len()) {
+    let names = || {
+        purchases
+            .iter()
+            .map(|one| one.payment.names.customer_email_or_id())
+    };
+    let customers: BTreeSet<String> = names().flatten().map(str::to_lowercase).collect();
+    let who = match (customers.len(), names().filter(Option::is_none).count()) {
         (0, purchases) => format!(
             "{} (the number of customers is NOT KNOWN)",
             count(purchases, "purchase")
@@ -182,10 +216,9 @@ fn customers_and_money(report: &IncidentReport) -> String {
             count(purchases, "purchase")
         ),
     };
-    let amounts = report.payments.iter().map(|one| one.record.money.as_ref());
-    let money = sum(amounts).map_or_else(
+    let money = sum(amounts(&purchases)).map_or_else(
         || "The amounts are NOT KNOWN.".to_owned(),
-        |sum| format!("The payments, charged or not, are for {sum}."),
+        |sum| format!("The purchases, paid or not, are for {sum}."),
     );
     let rest = if report.problems.is_empty() {
         ""
@@ -195,8 +228,8 @@ fn customers_and_money(report: &IncidentReport) -> String {
     format!("{who}. {money}{rest}")
 }
 
-/// Names the causes that have evidence. Without one, an operator's reason and the last change are given as what they
-/// are, because neither proves a cause.
+/// Names the causes that have evidence. Without one, the known facts are given as what they are, because neither an
+/// operator's reason nor the last change proves a cause.
 fn cause(report: &IncidentReport) -> String {
     let mut explanations = report.causes.clone();
     explanations.retain(|group| group.cause.is_explanation());
@@ -207,7 +240,7 @@ fn cause(report: &IncidentReport) -> String {
     let facts = stopped.map(|group| {
         format!(
             "{} {}.",
-            count(group.records.len(), "unfinished payment"),
+            count(group.records.len(), "payment"),
             group.description
         )
     });
@@ -227,13 +260,12 @@ fn cause(report: &IncidentReport) -> String {
         if known > explained {
             sentences.push(format!("Other causes explain {} more.", known - explained));
         }
-        if let rest @ 1.. = report.payments.len().saturating_sub(known) {
-            sentences.push(format!("For the other {rest} it is NOT KNOWN."));
+        if let rest @ 1.. = needing_attention(report).len().saturating_sub(known) {
+            sentences.push(format!("Nothing shows a cause for the other {rest}."));
         }
         sentences.extend(facts);
         return sentences.join(" ");
     }
-    sentences.push("NOT KNOWN.".to_owned());
     sentences.extend(facts);
     let resumes = report
         .work
@@ -269,6 +301,9 @@ fn cause(report: &IncidentReport) -> String {
             format_timestamp(change.at)
         )
     }));
+    if sentences.is_empty() {
+        return "Nothing in the database shows a cause.".to_owned();
+    }
     sentences.join(" ")
 }
 
@@ -304,7 +339,7 @@ fn still_open(report: &IncidentReport) -> String {
             "that no lookup could confirm",
         ),
     ]);
-    let status = report.status_sentence();
+    let status = report.status_sentence() + &report.first_problem().unwrap_or_default();
     if apart.is_empty() {
         return status;
     }
@@ -356,7 +391,9 @@ mod tests {
     use payments::samples::{sample_now, seconds_before_sample_now, stuck_record_detail};
 
     use super::*;
-    use crate::report::{RefundOwed, group_operator_actions};
+    use crate::report::{
+        AffectedPayment, RefundOwed, RefundedCharge, SeenCauses, group_operator_actions,
+    };
     use crate::snapshot::{ChangeEvent, Snapshot};
 
     /// Returns a payment that is charged but not recorded.
@@ -377,6 +414,7 @@ mod tests {
             kept: Totals::default(),
             is_set_aside: false,
             is_acknowledged: false,
+            is_look_alike: false,
         }
     }
 
@@ -429,7 +467,7 @@ mod tests {
         let summary = report.summary();
         assert_eq!(
             summary.what,
-            "3 payments needed attention: 2 charged but not recorded; 1 charged twice."
+            "3 purchases needed attention: 2 charged but not recorded; 1 charged twice."
         );
         assert!(
             summary.when.starts_with("For 20 min, from ") && summary.when.ends_with("(last)."),
@@ -437,12 +475,12 @@ mod tests {
         );
         assert_eq!(
             summary.affected,
-            "3 purchases (the number of customers is NOT KNOWN). The payments, charged or not, are for EUR 35.00 and JPY 900."
+            "3 purchases (the number of customers is NOT KNOWN). The purchases, paid or not, are for EUR 35.00 and JPY 900."
         );
-        assert_eq!(summary.cause, "NOT KNOWN.");
+        assert_eq!(summary.cause, "Nothing in the database shows a cause.");
         assert_eq!(
             summary.open,
-            "NOT CLOSED: 3 payments open or not confirmed (EUR 35.00 and JPY 900); 1 refund owed (EUR 25.00)."
+            "NOT CLOSED: 3 purchases open or not confirmed (EUR 35.00 and JPY 900); 1 refund owed (EUR 25.00)."
         );
     }
 
@@ -483,13 +521,43 @@ mod tests {
             .push("A charge has no payment row.".to_owned());
         assert_eq!(
             report.summary().affected,
-            "1 customer, and 1 purchase whose customer is NOT KNOWN. The payments, charged or not, are for at least \
+            "1 customer, and 1 purchase whose customer is NOT KNOWN. The purchases, paid or not, are for at least \
              EUR 35.00. This leaves out \"Other problems\" below."
         );
         report.payments.clear();
         let summary = report.summary();
         assert_eq!(summary.affected, "NOT KNOWN.");
-        assert_eq!(summary.open, "NOT CLOSED: 1 other problem.");
+        assert_eq!(summary.what, "The report lists 1 open problem.");
+        assert_eq!(
+            summary.open,
+            "NOT CLOSED: 1 other problem. The problem: A charge has no payment row."
+        );
+    }
+
+    #[test]
+    fn a_purchase_whose_second_charge_was_refunded_is_paid_and_counts_once() {
+        let mut report = resumed();
+        report.payments.truncate(2);
+        for payment in &mut report.payments {
+            payment.record.order = Some(OrderId::new("a"));
+            payment.outcome = AffectedPaymentOutcome::NotPaid;
+            payment.kept = [Money::new(1_000, "EUR")].into_iter().collect();
+            payment.resumed_with = None;
+        }
+        report.refunded.push(RefundedCharge {
+            id: RecordId::new("shop", "b"),
+            charge: ProviderRef::new("ch_2"),
+            money: Some(Money::new(1_000, "EUR")),
+        });
+        let [purchase] = &report.purchases()[..] else {
+            panic!("{report:?}");
+        };
+        assert_eq!(purchase.outcome, AffectedPaymentOutcome::Paid);
+        assert_eq!(purchase.refunded.to_string(), "EUR 10.00");
+        assert_eq!(
+            report.summary().what,
+            "1 purchase needed attention: 1 charged twice, and since refunded."
+        );
     }
 
     #[test]
@@ -507,11 +575,18 @@ mod tests {
         let cause = report.summary().cause;
         assert!(
             cause.starts_with(
-                "For 2 payments: pod-a was killed, after calling acme. For the other 1 it is NOT KNOWN. \
-                 1 unfinished payment stopped at "
+                "For 2 payments: pod-a was killed, after calling acme. Nothing shows a cause for the other 1. \
+                 1 payment stopped at "
             ),
             "{cause}"
         );
+
+        let mut seen = SeenCauses::default();
+        seen.add(&report.causes, sample_now());
+        seen.add(&[], sample_now());
+        let mut after_resume = resumed();
+        after_resume.add_seen_causes(&seen);
+        assert_eq!(after_resume.summary().cause, cause);
     }
 
     #[test]
@@ -538,9 +613,9 @@ mod tests {
             intent: None,
         }]);
         let cause = report.summary().cause;
-        assert!(cause.starts_with(
-            "NOT KNOWN. An operator gave this reason for a resume: \"Webhooks were lost\"."
-        ));
+        assert!(
+            cause.starts_with("An operator gave this reason for a resume: \"Webhooks were lost\".")
+        );
         assert!(
             cause.contains("may be unrelated, was \"shop 2.1\" (deploy)"),
             "{cause}"

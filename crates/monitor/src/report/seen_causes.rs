@@ -1,0 +1,93 @@
+//! Remembers the causes that a console has shown, because a finished payment no longer shows why it was stuck.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use payments::ids::RecordId;
+use payments::record::Record;
+use payments::time::Instant;
+
+use super::IncidentReport;
+use crate::cause::{Cause, ONE_DAY, RecordsWithSameCause};
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SeenCauses {
+    records: BTreeMap<RecordId, Sighting>,
+    /// Each cause as it was described when it had the most records.
+    descriptions: BTreeMap<Cause, Description>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Sighting {
+    cause: Cause,
+    at: Instant,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Description {
+    text: String,
+    records: usize,
+}
+
+impl SeenCauses {
+    pub fn add(&mut self, groups: &[RecordsWithSameCause], now: Instant) {
+        for group in groups {
+            let described = self.descriptions.entry(group.cause.clone()).or_default();
+            if group.records.len() >= described.records {
+                described.records = group.records.len();
+                described.text.clone_from(&group.description);
+            }
+            for id in &group.records {
+                self.add_sighting(id, &group.cause, now);
+            }
+        }
+        // A report covers a day.
+        self.records.retain(|_, seen| seen.at > ONE_DAY.before(now));
+        let used: BTreeSet<&Cause> = self.records.values().map(|seen| &seen.cause).collect();
+        self.descriptions.retain(|cause, _| used.contains(cause));
+    }
+
+    fn add_sighting(&mut self, id: &RecordId, cause: &Cause, at: Instant) {
+        let Some(seen) = self.records.get_mut(id) else {
+            let cause = cause.clone();
+            self.records.insert(id.clone(), Sighting { cause, at });
+            return;
+        };
+        seen.at = at;
+        // The evidence for an explanation may leave the snapshot while the payment is still stuck.
+        if cause.is_explanation() && seen.cause != *cause {
+            seen.cause = cause.clone();
+        }
+    }
+
+    pub fn records(&self) -> impl Iterator<Item = &RecordId> {
+        self.records.keys()
+    }
+}
+
+impl IncidentReport {
+    /// Gives the payments that have no cause yet the one that the console has shown for them.
+    pub fn add_seen_causes(&mut self, seen: &SeenCauses) {
+        let known: BTreeSet<&RecordId> = self.causes.iter().flat_map(|all| &all.records).collect();
+        let mut by_cause: BTreeMap<&Cause, Vec<&Record>> = BTreeMap::new();
+        for record in self.payments.iter().map(|payment| &payment.record) {
+            if let Some(sighting) = seen.records.get(&record.id)
+                && !known.contains(&record.id)
+            {
+                by_cause.entry(&sighting.cause).or_default().push(record);
+            }
+        }
+        for (cause, records) in by_cause {
+            let Some(mut group) = RecordsWithSameCause::new(cause.clone(), &records, self.made_at)
+            else {
+                continue;
+            };
+            if let Some(same) = self.causes.iter().position(|known| known.cause == *cause) {
+                group.records.extend(self.causes.remove(same).records);
+            }
+            if let Some(described) = seen.descriptions.get(cause) {
+                group.description.clone_from(&described.text);
+            }
+            self.causes.push(group);
+        }
+    }
+}
