@@ -84,14 +84,16 @@ fn the_answer_comes_as_text_as_markdown_and_as_an_image() {
     );
     assert!(
         text.output
-            .contains("Tell the customer\n  You are right: we see more than one charge"),
+            .contains("Tell the customer\n  Your order A1 is paid. We see more than one charge"),
         "{}",
         text.output
     );
     let md = place.run(&["triage", "--from", &case, "--md", "--language", "vi"]);
     assert!(
         md.output.starts_with("# ANSWER  CHARGED TWICE")
-            && md.output.contains("> Quý khách nói đúng"),
+            && md
+                .output
+                .contains("> Đơn hàng A1 của quý khách đã được thanh toán."),
         "{}",
         md.output
     );

@@ -141,7 +141,10 @@ async fn a_ticket_and_a_purchase_end_on_the_reply_and_the_next_step() {
     );
     shows(&pty, r"KEEP +pi_50 +EUR 5\.00");
     shows(&pty, r"REFUND +pi_50b +EUR 5\.00");
-    shows(&pty, r"(?s)^Reply +You are right.*^Next +Send the reply");
+    shows(
+        &pty,
+        r"(?s)^Reply +Your order ord-50 is paid.*^Next +Send the reply",
+    );
     assert!(!pty.screen().contains("We do not have"));
     let piped = run(&place, &["triage", "ord-50", "--lookup"], 1).output;
     assert!(piped.starts_with("ANSWER  CHARGED TWICE.") && piped.contains("We do not have"));

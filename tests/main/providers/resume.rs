@@ -66,7 +66,7 @@ fn assert_replies(place: &Place, order: &str, answer: [&str; 2], replies: [&str;
         let got = triage(place, order, language);
         assert_answer(&got, answer[0], answer[1]);
         let text = got["customer_text"].as_str().unwrap();
-        assert!(text.starts_with(reply), "{got}");
+        assert!(text.contains(order) && text.contains(reply), "{got}");
     }
 }
 

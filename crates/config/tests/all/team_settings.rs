@@ -154,15 +154,16 @@ fn a_runbook_stands_beside_its_alarm() {
 #[test]
 fn texts_and_themes_are_files_beside_the_configuration() {
     let english = include_str!("../../../triage/replies/en.toml");
-    let ours = english.replace("You are right:", "Dear customer,");
+    let ours = english.replace("Your order[ {order}] is paid.", "Good day.");
     let mut console = Console::for_team(
         configured("", &[("replies/en.toml", &ours)]).unwrap().team,
         "dark",
     );
     console.keys("7/ord_88213<Enter>y");
     assert!(
-        console.copied[0]
-            .starts_with("Dear customer, we see more than one charge for this purchase, the first on 2 March 2026"),
+        console.copied[0].starts_with(
+            "Good day. We see more than one charge for this purchase, the first on 2 March 2026"
+        ),
         "{:?}",
         console.copied
     );
