@@ -128,6 +128,7 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
         query = match kind.name() {
             // This is the JSON of a charge without a row.
             "TEXT" if is("get_record.sql") && nth == 4 => query.bind(None::<&str>),
+            "TEXT" if is("get_sampled_rows") => query.bind(None::<&str>),
             "TEXT" if is("get_paid") => query.bind("lab"),
             "TEXT" => query.bind(if nth == 0 && !is("get_find") {
                 "acme"
@@ -142,9 +143,14 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
             "TIMESTAMPTZ" if is("get_key_owners") => query.bind(now),
             "TIMESTAMPTZ" => query.bind(times.next()),
             "JSONB" if is("rules") => query.bind(json!(policy().rules)),
+            "JSONB" if is("get_sampled_rows") => {
+                query.bind(json!([{"from": "2000-01-01T00:00:00Z", "to": now}]))
+            }
             "JSONB" => query.bind(
                 json!([{"n": 0, "refs": [], "payment": "P-102", "minor": 4200, "exponent": 2}]),
             ),
+            // A small limit would choose among rows of the same time.
+            _ if is("get_chargeless_rows") => query.bind(500_i64),
             _ => query.bind(if nth == 0 { 5_i64 } else { 500 }),
         };
     }
