@@ -314,12 +314,16 @@ impl HttpProvider {
                     .is_some()
             })
         };
-        by_our_ids.look_ups.retain(|lookup| {
+        let proves_absence = |lookup: &LookupDefinition| {
             lookup.matched.is_some() && lookup.returns_all_payment_charges() && can_be_sent(lookup)
-        });
-        if by_our_ids.look_ups.is_empty() {
+        };
+        if !adapter.look_ups.iter().any(proves_absence) {
             return;
         }
+        // A search may answer with ids alone, and their charges are then read by id.
+        by_our_ids
+            .look_ups
+            .retain(|lookup| proves_absence(lookup) || lookup.is_by_provider_id());
         let is_same = |charge: &ObservedCharge| charge.is_same_charge(&inspected.charge);
         probe.answer = match self.look_up_using_adapter(&blind, &by_our_ids).await {
             LookupOutcome::Found { observed, .. } if observed.iter().any(is_same) => return,

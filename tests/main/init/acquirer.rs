@@ -48,7 +48,28 @@ answer = "one"
 consistency = "strong"
 "#;
 
+/// A search that answers with the ids of a payment's charges, and nothing else.
+const BY_ORDER: &str = r#"
+[[lookup]]
+name = "order"
+match = "reference"
+path = "/orders/{payment}"
+answer = "one"
+object = "found"
+consistency = "strong"
+
+[objects.found]
+prefixes = []
+role = "wrapper"
+fields = { ref = "/ids/0" }
+status = {}
+payments = { ids = "/ids/*" }
+"#;
+
 fn answer(request: &Request) -> Response {
+    if let Some(payment) = request.path.strip_prefix("/orders/") {
+        return (200, json!({ "ids": [format!("tx_{payment}")] }));
+    }
     let number = request.path.strip_prefix("/charges/tx_");
     let Some(number) = number.and_then(|number| number.parse::<i64>().ok()) else {
         return (404, json!({ "error": "not_found" }));
@@ -61,7 +82,7 @@ fn answer(request: &Request) -> Response {
     let time = clock::now().0 - TimeDelta::hours(3) + TimeDelta::minutes(7 * number);
     (
         200,
-        json!({ "id": format!("tx_{number}"), "state": state, "cents": 1000 + number, "time": time }),
+        json!({ "id": format!("tx_{number}"), "state": state, "cents": 1000 + number, "time": time, "order": number }),
     )
 }
 
@@ -161,6 +182,23 @@ async fn a_search_that_misses_is_a_difference_but_leaves_resuming_on() {
     let report = service.rehearse(1);
     assert_eq!(report["writes"]["adopt"], score(6, 6));
     assert_eq!(report["without_id"], score(0, 8));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_search_that_answers_with_ids_alone_finds_paid_and_declined_charges() {
+    let mut service = Service::start("", "").await;
+    let adapter = BY_ID.replace("/merchant_ref", "/order") + BY_ORDER;
+    service.place = service.place.file("acquirer.toml", &adapter);
+    service.set_up();
+    let report = service.rehearse(0);
+    assert_eq!(report["without_id"], score(6, 6));
+    let declines = report["not_judged"].to_string();
+    assert!(
+        declines.contains("2 payments would have been left open"),
+        "{declines}"
+    );
+    let doctor = service.place.run(&["doctor"]);
+    assert!(!doctor.output.contains("did not answer"), "{doctor:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -399,7 +399,7 @@ fn diagnose_missing_charges(
             PaidRowLookupOutcome::Unanswered(why) => {
                 return Some(format!(
                     "Provider {provider} did not answer about a known paid payment ({why}). \
-                     Run unstuck doctor to check the connection."
+                     Check the address, the key and the adapter in [providers.{provider}]."
                 ));
             }
             PaidRowLookupOutcome::FoundOnlyByStoredId(_) => {

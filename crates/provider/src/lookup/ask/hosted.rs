@@ -55,7 +55,11 @@ impl LookupRunner<'_> {
         let have_all_failed = charges
             .iter()
             .all(|charge| charge.class == ChargeStatusClass::Failed);
-        if have_all_failed && !has_ended {
+        // A search that answers with ids alone has no id of its own, and nobody can pay it.
+        let is_search = charges
+            .iter()
+            .any(|charge| charge.own_id == checkout.own_id);
+        if have_all_failed && !has_ended && !is_search {
             charges.push(checkout);
         }
         Ok(charges)
