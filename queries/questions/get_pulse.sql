@@ -10,7 +10,8 @@
 -- every late unfinished payment counts.
 -- stuck_only: the stuck records that `unknown` does not count. Together, the two cover every
 -- operation at risk once. If unfinished payments are not linked to their records, stuck records add
--- nothing, because they may be the same operations.
+-- nothing, because they may be the same operations. The same holds for as many records without a
+-- payment as there are payments without a record, where the link may be written only at the finish.
 -- Counts and sums are exact up to 20,000 rows. Beyond that, `more` is set, and only the amounts of
 -- the 1,000 oldest stuck records are summed. Items without an amount get their own row. Amounts are
 -- in minor units.
@@ -133,10 +134,11 @@ operations AS (SELECT s.scope, s.key FROM keyed s WHERE s.n <> 1),
 -- end
 priced AS MATERIALIZED (
   SELECT s.at, CASE WHEN s.n = 1 THEN s.is_unknown WHEN best.is_unfinished THEN best.is_unknown OR s.is_unknown ELSE s.says_unknown END AS is_unknown,
-    CASE s.n WHEN 1 THEN s.currency ELSE best.currency END AS currency, CASE s.n WHEN 1 THEN s.amount ELSE best.amount END AS amount
+    CASE s.n WHEN 1 THEN s.currency ELSE best.currency END AS currency, CASE s.n WHEN 1 THEN s.amount ELSE best.amount END AS amount,
+    s.n = 1 OR best.is_found IS TRUE AS has_payment
   FROM keyed s
   LEFT JOIN LATERAL (
-    SELECT p.is_unfinished, p.is_unknown, p.currency, p.amount
+    SELECT true AS is_found, p.is_unfinished, p.is_unknown, p.currency, p.amount
     FROM near_payments p
     WHERE s.n <> 1 AND {payments p of s.scope, s.key}
     ORDER BY p.urgency, p.created_at DESC, p.id_raw
@@ -156,6 +158,19 @@ seen AS (
   SELECT 'stuck_only', s.currency, s.amount, s.at
   FROM priced s
   WHERE s.is_unknown IS NOT TRUE
+  -- if payments.record_late, payments.unfinished, not payments.unknown
+    AND s.has_payment
+  UNION ALL
+  (SELECT 'stuck_only', s.currency, s.amount, s.at
+  FROM priced s
+  WHERE s.is_unknown IS NOT TRUE AND NOT s.has_payment
+  ORDER BY s.at
+  -- A payment is not made before its record, but two servers' clocks may differ.
+  OFFSET (
+    SELECT count(*) FROM open_payments o
+    WHERE o.scope = 'payment' AND o.at > (SELECT min(k.at) - interval '1 minute' FROM priced k WHERE NOT k.has_payment)
+  ))
+  -- end
 -- end
   UNION ALL
   SELECT 'outbox', p.currency, p.amount, b.at

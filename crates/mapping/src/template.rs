@@ -410,6 +410,16 @@ impl Schema {
                 ),
                 "record = { key = … }".to_owned(),
             ),
+            (Relation::Payments, "record_late") => (
+                matches!(
+                    self.payment_to_record_link(),
+                    PaymentToRecordLink::Shared {
+                        role: "payment_id" | "provider_ref",
+                        ..
+                    }
+                ),
+                "record = { payment_id = … }".to_owned(),
+            ),
             (Relation::Payments, "keyed") => (
                 table.has_column_role("order_id")
                     && (table.has_column_role("record") || has_own_key),

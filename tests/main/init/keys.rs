@@ -53,3 +53,25 @@ async fn enter_confirms_a_link_together_with_the_role_that_it_names() {
         "record = { payment_id = \"id\" }\npayment_id = { sql = \"response_body ->> 'id'\" }",
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_key_that_is_linked_only_at_the_finish_is_not_counted_beside_its_payment() {
+    let unlinked = format!(
+        "{LOCKING}; ALTER TABLE idempotency_keys ADD created_at timestamptz NOT NULL DEFAULT now() - interval '2 hours';
+        UPDATE idempotency_keys SET payment_id = NULL WHERE response_payload IS NULL"
+    );
+    let without_payment =
+        "INSERT INTO idempotency_keys (key, locked_at) VALUES ('k9', now() - interval '2 hours')";
+    // The key of this payment has been purged, so it is none of the stuck ones.
+    let old_payment =
+        "INSERT INTO payments VALUES (9, 100, 'EUR', 'pending', now() - interval '9 days')";
+    for (more, count) in [("", 2), (without_payment, 3), (old_payment, 3)] {
+        let (_database, place) = unmapped_shop(&format!("{unlinked}; {more}")).await;
+        assert_has_lines(&init(&place), r#"record = { payment_id = "id" }"#);
+        let said = place.run(&["check"]).output;
+        assert!(
+            said.contains(&format!(": {count} payments stuck")),
+            "{more}: {said}"
+        );
+    }
+}

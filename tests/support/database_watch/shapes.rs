@@ -193,6 +193,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "left",
     "length",
     "limit",
+    "offset",
     "log",
     "lower",
     "ltrim",
