@@ -22,6 +22,8 @@ pub enum Fault {
     Outage,
     /// The API key may not read the paths that contain this text.
     Forbidden(&'static str),
+    /// The paths that contain this text answer with a server error.
+    Broken(&'static str),
     /// Search is not available in the account's country.
     NoSearch,
     /// The account's API version is older than `latest_charge`.

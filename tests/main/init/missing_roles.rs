@@ -5,7 +5,7 @@ use serde_json::json;
 use super::comparison::{assert_shows, findings, payments, week_of_sales};
 use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
 use super::shapes::Shop;
-use crate::support::stripe::seconds_ago;
+use crate::support::stripe::{Fault, seconds_ago};
 
 /// Only the basket has a time.
 const BASKETS: &str = "; CREATE TABLE wibs AS SELECT id, created_at AS wob FROM payments; ALTER TABLE wibs ADD PRIMARY KEY (id);
@@ -105,6 +105,11 @@ async fn an_address_is_found_on_a_listed_charge_or_a_guests_session() {
     }));
     let guest = found_by(&shop, "Payer2@example.org");
     assert!(guest.contains("\"payment\":\"2\""), "{guest}");
+
+    shop.stripe
+        .set_fault(Some(Fault::Broken("checkout/sessions")));
+    let failed = found_by(&shop, "Payer2@example.org");
+    assert!(failed.contains("Sessions could not be read"), "{failed}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

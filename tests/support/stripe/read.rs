@@ -78,6 +78,10 @@ fn fault_response(fault: Fault, request: &Request) -> Option<Response> {
             .path
             .contains(part)
             .then(|| (403, json!({"error": {"code": "forbidden"}}))),
+        Fault::Broken(part) => request
+            .path
+            .contains(part)
+            .then(|| error(500, None, "Something went wrong.")),
         Fault::NoSearch => request
             .path
             .ends_with("/search")

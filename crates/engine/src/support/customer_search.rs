@@ -68,14 +68,27 @@ struct ChargesOfAddress {
 }
 
 impl ChargesOfAddress {
-    /// Many keys may not read sessions, since their shops have none. Listing finds those charges too, so that is no gap.
     async fn add_checkouts(
         &mut self,
         store: &ServiceStore,
         provider: &HttpProvider,
         address: &str,
     ) {
-        let checkouts = provider.find_checkouts(address).await.unwrap_or_default();
+        let checkouts = match provider.find_checkouts(address).await {
+            Ok(checkouts) => checkouts,
+            // Many keys may not read sessions, since their shops have none.
+            Err(ListNotRead::Forbidden) => return,
+            Err(ListNotRead::Failed) => {
+                self.gap = Some("its Checkout Sessions could not be read".to_owned());
+                return;
+            }
+        };
+        if checkouts.len() > MAX_CUSTOMERS_PER_ADDRESS {
+            self.gap = Some(format!(
+                "only the newest {MAX_CUSTOMERS_PER_ADDRESS} of its {} Checkout Sessions were read",
+                checkouts.len()
+            ));
+        }
         for id in checkouts.iter().take(MAX_CUSTOMERS_PER_ADDRESS) {
             calibrate_provider(store, provider).await;
             match provider.inspect_charge(id, None).await {
