@@ -76,7 +76,7 @@ impl FindingKind {
             Self::NoOrder => "paid without a paid order",
             Self::RefundedStillOpen => "refunded and still open",
             Self::SeveralCharges => "with several charges that are not explained",
-            Self::Undecided => "that the undecided mapping cannot judge",
+            Self::Undecided => "undecided in the mapping",
         }
     }
 

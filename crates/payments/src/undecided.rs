@@ -1,4 +1,4 @@
-//! The parts of a mapping that accuse payments throughout their history, and that no person has decided yet.
+//! The parts of a mapping that would raise alarms about payments of every age, and that no person has decided yet.
 
 use serde::{Deserialize, Serialize};
 

@@ -14,7 +14,7 @@ impl Ledger<'_> {
             }
             // A charge without a row counts in its own operation, where it must lead to no refund.
             let kind = if entry.is_counted() {
-                DoubtKind::Foreign
+                DoubtKind::WrongRows
             } else {
                 DoubtKind::Blind
             };

@@ -251,7 +251,7 @@ impl Doubt {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DoubtKind {
     /// The charges may be those of another database, or the mapping may misread the rows. Not even what was found counts.
-    Foreign,
+    WrongRows,
     /// The sources contradict each other, or some rows could not be read.
     Contradiction,
     /// There may be another charge, and neither waiting nor a lookup would show it.

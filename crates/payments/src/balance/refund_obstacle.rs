@@ -145,7 +145,7 @@ impl Ledger<'_> {
     /// Whether a charge may be somebody else's, or be refunded already, without the evidence showing it.
     fn may_refund_wrong_charge(&self, holding: &[&Entry], doubts: &[Doubt]) -> bool {
         let unsafe_kinds = [
-            DoubtKind::Foreign,
+            DoubtKind::WrongRows,
             DoubtKind::Contradiction,
             DoubtKind::UnsafeToRefund,
         ];

@@ -21,7 +21,7 @@ impl Ledger<'_> {
             let why = format!(
                 "The answer depends on {part} in the mapping, which nobody has decided yet. Run unstuck init to decide it."
             );
-            let doubt = Doubt::new(DoubtKind::Foreign, why);
+            let doubt = Doubt::new(DoubtKind::WrongRows, why);
             if !doubts.contains(&doubt) {
                 doubts.push(doubt);
             }

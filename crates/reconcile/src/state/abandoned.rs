@@ -81,12 +81,12 @@ impl ReconciliationState {
                 ChargeStatusClass::Failed | ChargeStatusClass::Open
             )
         };
-        // While the mapping may lack a table, a charge without a row is NOT KNOWN, and accuses no open payment.
+        // While the mapping may lack a table, a charge without a row is NOT KNOWN, and puts no open payment at risk.
         let is_undecided = |one: &TrackedCharge| {
             let kind = one.finding.as_ref().map(|finding| finding.kind);
             one.purchase.is_none() && kind == Some(FindingKind::Undecided)
         };
-        let may_lack_table = self.tracked.values().any(|one| is_undecided(one));
+        let may_lack_table = self.tracked.values().any(|charge| is_undecided(charge));
         let is_old_and_unattributed = |one: &TrackedCharge| {
             !may_lack_table
                 && one.purchase.is_none()

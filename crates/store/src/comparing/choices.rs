@@ -62,8 +62,8 @@ impl PgStore {
         }
     }
 
-    /// Adds this user's own choices to those that the database holds. `orders` may have no row.
-    pub(crate) fn add_own_choices<'o>(
+    /// Adds this user's own decisions to those that the database holds. `orders` may have no row.
+    pub(crate) fn add_own_decisions<'o>(
         &self,
         purchases: &mut StoredPurchases,
         orders: impl Iterator<Item = &'o OrderId>,
@@ -74,14 +74,14 @@ impl PgStore {
                 .map(OrderId::as_str)
                 .or(row.payment.as_ref().map(PaymentId::as_str))
         });
-        purchases.decisions.merge(self.own_choices(ids));
+        purchases.decisions.merge(self.own_decisions(ids));
         purchases
             .decisions
-            .merge(self.own_choices(orders.map(OrderId::as_str)));
+            .merge(self.own_decisions(orders.map(OrderId::as_str)));
     }
 
     /// Returns what this user has decided outside the database: charges to keep, and what the mapping leaves open.
-    pub(crate) fn own_choices<'p>(&self, purchases: impl Iterator<Item = &'p str>) -> Decisions {
+    pub(crate) fn own_decisions<'p>(&self, purchases: impl Iterator<Item = &'p str>) -> Decisions {
         let mut decisions = Decisions::default();
         if let Some(mapping) = &self.options.mapping {
             decisions.undecided.clone_from(&mapping.undecided);

@@ -144,7 +144,7 @@ impl PgStore {
             mut purchases,
             orders,
         } = answer.pop().unwrap_or_default();
-        self.add_own_choices(&mut purchases, orders.values().map(|order| &order.id));
+        self.add_own_decisions(&mut purchases, orders.values().map(|order| &order.id));
         let order_paid = self.get_or_inspect_database().await?.profile.order_paid;
         let paid_once = order_paid == PaymentsAllowedPerOrder::Once;
         let matches = DatabaseRowMatches {

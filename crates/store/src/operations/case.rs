@@ -93,7 +93,7 @@ impl PgStore {
             .iter()
             .flatten()
             .filter_map(Payment::purchase_id);
-        case.decisions.merge(self.own_choices(purchases));
+        case.decisions.merge(self.own_decisions(purchases));
         case.statements = self.statements_about(case.idempotency_keys()).await?;
         // What the service really does goes before what it promises.
         case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);

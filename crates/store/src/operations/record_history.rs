@@ -291,7 +291,7 @@ impl PgStore {
             .flatten()
             .map(|record| &mut record.detail)
         {
-            self.add_own_choices(&mut detail.rows.purchases, detail.record.order.iter());
+            self.add_own_decisions(&mut detail.rows.purchases, detail.record.order.iter());
         }
         Ok(records)
     }

@@ -99,7 +99,7 @@ pub(super) fn judge_purchase(
     let balance = &purchase.balance;
     // If the charges may be another database's, or the mapping may be wrong, not even those that were found count.
     let mut doubts = balance.doubts.iter();
-    if let Some(doubt) = doubts.find(|doubt| doubt.kind == DoubtKind::Foreign) {
+    if let Some(doubt) = doubts.find(|doubt| doubt.kind == DoubtKind::WrongRows) {
         return PurchaseVerdict::not_known(doubt.why.clone());
     }
     let found = verdict_on_what_was_found(evidence.case, balance);

@@ -19,7 +19,10 @@ pub(crate) const MAX_FRESH_LOOKUP_AGE: Seconds = Seconds(300);
 pub(crate) fn coverage_of(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> Coverage {
     let mut doubts = Vec::new();
     for (kind, reasons) in [
-        (DoubtKind::Foreign, Vec::from_iter(foreign_charge(purchase))),
+        (
+            DoubtKind::WrongRows,
+            Vec::from_iter(foreign_charge(purchase)),
+        ),
         (DoubtKind::Contradiction, unreadable(evidence, purchase)),
         (DoubtKind::Blind, blind_spots(evidence.case, purchase)),
         (DoubtKind::Unsearched, unsearched(evidence, purchase)),

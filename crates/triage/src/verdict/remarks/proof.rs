@@ -29,7 +29,7 @@ fn explain(ticket: Ticket<'_, '_>, doubt: &Doubt) -> Remark {
     let place = if decides { Place::Lead } else { Place::Detail };
     let remark = Remark::at(place, &doubt.why);
     match doubt.kind {
-        DoubtKind::Foreign | DoubtKind::Contradiction => Remark::lead(&doubt.why)
+        DoubtKind::WrongRows | DoubtKind::Contradiction => Remark::lead(&doubt.why)
             .needs(NextStep::Escalate)
             .at_most(Confidence::Low),
         // Two charges that were found are a double charge, whatever else there may be.
