@@ -165,11 +165,9 @@ impl Schema {
         table.is_some_and(|table| table.may_be_large)
     }
 
-    /// Whether every mapped table is known to have only some thousand rows. The size of a SELECT is not known.
-    pub fn is_small(&self) -> bool {
-        self.catalog_entry_for_relation(Relation::Payments)
-            .is_some()
-            && !RELATIONS.iter().any(|table| self.may_be_large(*table))
+    /// Whether a mapped table may have more than some thousand rows. The catalogue has no size of a view or a SELECT.
+    pub fn has_large_table(&self) -> bool {
+        RELATIONS.iter().any(|table| self.may_be_large(*table))
     }
 
     pub fn has_unindexed_search(&self) -> bool {

@@ -35,6 +35,8 @@ pub struct JudgedSample {
     pub findings: Vec<SampledFinding>,
     /// The sampled charges whose ids each table outside the mapping holds.
     pub other_tables: BTreeMap<String, BTreeSet<ProviderRef>>,
+    /// The paid charges that [`Self::leave_out_archived`] has taken out.
+    pub charges_before_first_row: usize,
     /// Why `check` could not rely on the comparison.
     pub obstacle: Option<String>,
 }
@@ -86,6 +88,8 @@ pub struct MappingComparison {
     pub to: Option<Instant>,
     pub rows: usize,
     pub charges_with_row: usize,
+    /// These are older than every sampled row, and are in no other count.
+    pub charges_before_first_row: usize,
     pub charges_stored: usize,
     pub charges_in_several_rows: usize,
     /// The charges that carry an id of their row or order, and can so be found if theirs is lost.
@@ -134,6 +138,7 @@ impl JudgedSample {
             return;
         };
         let since = NEAR_THE_CHARGE.before(oldest);
+        let paid = self.paid_charges().count();
         let elsewhere: BTreeSet<&ProviderRef> = self.other_tables.values().flatten().collect();
         self.charges.retain(|sampled| {
             sampled.tie != Tie::None
@@ -143,6 +148,7 @@ impl JudgedSample {
         self.findings.retain(|finding| {
             finding.payment.is_some() || finding.at >= since || elsewhere.contains(&finding.charge)
         });
+        self.charges_before_first_row = paid - self.paid_charges().count();
     }
 
     pub fn paid_charges(&self) -> impl Iterator<Item = &SampledCharge> + Clone {
@@ -172,6 +178,7 @@ impl JudgedSample {
             to: times.iter().max().copied(),
             rows: self.rows.len(),
             charges_with_row: count(|sampled| sampled.tie != Tie::None),
+            charges_before_first_row: self.charges_before_first_row,
             charges_stored: count(|sampled| matches!(sampled.tie, Tie::Stored(_))),
             charges_in_several_rows: count(|sampled| !sampled.also_stored_by.is_empty()),
             charges_linked: count(|sampled| {

@@ -29,6 +29,7 @@ pub struct ConfigDraft<'a> {
     pub ignored_tables: Vec<String>,
     /// The list of that name in `base`.
     pub undecided: BTreeSet<UndecidedPart>,
+    pub comparison_failed: bool,
 }
 
 impl ConfigDraft<'_> {

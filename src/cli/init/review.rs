@@ -201,16 +201,18 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         Ok(Box::pin(comparison::compare(&settings, mapping, setup.variable)).await?)
     }
 
-    /// A busy database must not keep a person from their dashboard.
-    async fn compare_or_explain(&self, out: &mut Out<'_>) -> Option<Comparison> {
-        let compared = Box::pin(self.compare(out)).await;
-        let explain = |failure: &Failure| {
-            out.print_error(&format!(
-                "The mapping was not compared with the charges: {}. Run unstuck rehearse to try again.",
-                failure.why.trim_end_matches('.')
-            ));
+    /// A busy database must not keep a person from their dashboard. It keeps resuming off, since no doubt was looked for.
+    async fn compare_or_explain(&mut self, out: &mut Out<'_>) -> Option<Comparison> {
+        let failure = match Box::pin(self.compare(out)).await {
+            Ok(comparison) => return Some(comparison),
+            Err(failure) => failure,
         };
-        compared.inspect_err(explain).ok()
+        out.print_error(&format!(
+            "The mapping was not compared with the charges: {}. Run unstuck rehearse before you trust its alarms.",
+            failure.why.trim_end_matches('.')
+        ));
+        self.draft.comparison_failed = true;
+        None
     }
 
     async fn compare_draft(&mut self, out: &mut Out<'_>) -> Result<Option<Comparison>, Failure> {
@@ -258,10 +260,14 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
                 found.confirm(Relation::Payments, entry.role, entry.source.clone());
             }
         }
-        let has_key_table = found.proposal.idempotency_table_if_separate().is_some();
-        let records = found.proposal.records.iter_mut().filter(|_| has_key_table);
-        for table in found.proposal.payments.iter_mut().chain(records) {
-            table.basis = Basis::Answered;
+        let proposal = &mut found.proposal;
+        if let Some(payments) = &mut proposal.payments {
+            payments.basis = Basis::Answered;
+        }
+        if proposal.idempotency_table_if_separate().is_some()
+            && let Some(records) = &mut proposal.records
+        {
+            records.basis = Basis::Answered;
         }
     }
 }

@@ -114,6 +114,7 @@ impl<'a> TableSearch<'a> {
             undecided: (settings.mapping.as_ref())
                 .map(|mapping| mapping.undecided.clone())
                 .unwrap_or_default(),
+            comparison_failed: false,
         })
     }
 

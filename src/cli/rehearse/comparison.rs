@@ -17,7 +17,7 @@ use payments::finding::MoneyRule;
 use payments::terms::PaidState;
 use payments::time::Instant;
 use pgconnect::EnvVarReader;
-use reconcile::rule::{RuleReport, Severity};
+use reconcile::rule::{RuleReport, RuleState, Severity};
 use rehearsal::comparison::{JudgedSample, MappingComparison, Tie};
 
 #[derive(Debug, Clone, Serialize)]
@@ -28,10 +28,37 @@ pub struct Comparison {
     pub sampled: MappingComparison,
     /// It takes the place of the disagreements where no provider has listed a charge.
     pub check: Option<FirstCheck>,
-    pub violated_rules: Vec<ViolatedRule>,
+    /// It is `None` if the tables are too large for the rules to be checked here.
+    pub rules: Option<RuleResults>,
 }
 
-/// A critical rule about the rows alone, which would raise an alarm on the dashboard.
+/// The critical rules about the rows alone that do not hold.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct RuleResults {
+    violated: Vec<ViolatedRule>,
+    not_known: Vec<String>,
+}
+
+impl RuleResults {
+    fn new(reports: &[RuleReport], sample: &JudgedSample) -> Self {
+        let mut results = Self::default();
+        for report in reports {
+            let rule = &report.rule;
+            // The charges decide about a rule on money, so its violations are among the disagreements.
+            let is_decided = !sample.providers.is_empty() && MoneyRule::with_id(&rule.id).is_some();
+            if is_decided || rule.severity != Severity::Critical {
+                continue;
+            }
+            match report.state {
+                RuleState::Violated { .. } => results.violated.push(ViolatedRule::new(report)),
+                RuleState::NotKnown { .. } => results.not_known.push(rule.id.clone()),
+                RuleState::Holds { .. } | RuleState::Off { .. } => {}
+            }
+        }
+        results
+    }
+}
+
 #[derive(Debug, Clone, Serialize)]
 pub struct ViolatedRule {
     id: String,
@@ -42,21 +69,16 @@ pub struct ViolatedRule {
 }
 
 impl ViolatedRule {
-    /// The charges decide about a rule on money, so its violations are among the disagreements.
-    fn of_report(report: &RuleReport, sample: &JudgedSample) -> Option<Self> {
+    fn new(report: &RuleReport) -> Self {
         let (rule, violations) = (&report.rule, report.violations());
-        let is_decided = !sample.providers.is_empty() && MoneyRule::with_id(&rule.id).is_some();
-        if violations.is_empty() || is_decided || rule.severity != Severity::Critical {
-            return None;
-        }
         let times = violations.iter().filter_map(|violation| violation.at);
-        Some(Self {
+        Self {
             id: rule.id.clone(),
             sentence: rule.sentence.clone(),
             count: violations.len(),
             from: times.clone().min(),
             to: times.max(),
-        })
+        }
     }
 }
 
@@ -73,7 +95,7 @@ pub async fn compare(
     variable: EnvVarReader<'_>,
 ) -> Result<Comparison, StoreError> {
     let mut sample = JudgedSample::default();
-    let mut rules = Vec::new();
+    let mut reports = Some(Vec::new());
     if mapping.tables.contains_key(&Relation::Payments) {
         let settings = with_paid_state(settings);
         let (session, unusable) = open_rehearsal_session(&settings, variable).await?;
@@ -81,11 +103,11 @@ pub async fn compare(
         sample.obstacle = sample.obstacle.or(unusable.into_iter().next());
         Box::pin(add_other_tables(&mut sample, &session, mapping)).await?;
         sample.leave_out_archived();
-        rules = Box::pin(check_rules_of_small_tables(&session)).await?;
+        reports = Box::pin(check_rules_of_small_tables(&session)).await?;
     }
     if mapping.paid_state() == PaidState::Unmapped {
         sample.findings.clear();
-        rules.clear();
+        reports = Some(Vec::new());
         sample.obstacle = Some("nothing marks a payment as paid".to_owned());
     }
     let mut check = None;
@@ -96,10 +118,7 @@ pub async fn compare(
         mapping: mapping.clone(),
         sampled: sample.summarise(),
         check,
-        violated_rules: rules
-            .iter()
-            .filter_map(|report| ViolatedRule::of_report(report, &sample))
-            .collect(),
+        rules: reports.map(|reports| RuleResults::new(&reports, &sample)),
     })
 }
 

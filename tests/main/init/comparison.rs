@@ -282,7 +282,7 @@ async fn a_table_of_refunds_that_the_provider_never_made_is_not_mapped() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn charges_of_an_undecided_table_accuse_no_abandoned_checkout() {
+async fn charges_of_an_undecided_table_put_no_abandoned_checkout_at_risk() {
     let abandoned = "DELETE FROM payments WHERE id > 30;
         INSERT INTO payments SELECT 100 + id, 'pending', cents, 'EUR', NULL, created_at - interval '1 hour' FROM sponsorships;
         INSERT INTO sponsorships SELECT n, cents, charge, at FROM sold WHERE n > 30";
@@ -309,4 +309,50 @@ async fn rows_that_are_no_payments_show_as_a_violated_rule_and_are_left_out() {
     assert_eq!(ran.output.matches("Rule I4").count(), 1, "{ran:?}");
     let only = "only = { where = \"t.kind = 'sale'\" }";
     assert_has_lines(&init(&shop.place), only);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_rules_are_checked_on_a_small_select_and_a_large_one_says_that_they_are_not() {
+    let shop = week_of_sales(&payments("'paid'")).await;
+    init(&shop.place);
+    let copy = "SELECT * FROM payments UNION ALL SELECT 100 + id, status, amount_cents, currency, stripe_id, created_at FROM payments WHERE id = 3";
+    shop.edit("from = \"public.payments\"", &format!("from = \"{copy}\""));
+    assert_shows(&shop.place.run(&["rehearse"]), "Rule I4 is violated once");
+
+    let old = "INSERT INTO payments SELECT g, 'pending', 1, 'EUR', NULL, now() - interval '1 year' FROM generate_series(1000, 4000) g";
+    shop.execute(old).await;
+    assert_shows(
+        &shop.place.run(&["rehearse"]),
+        "too large to check the invariants here",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn statuses_without_rows_are_shown_before_enter_confirms_them() {
+    let labels = "CREATE TYPE state AS ENUM ('paid', 'pending', 'processing', 'failed');
+        ALTER TABLE payments ALTER status TYPE state USING status::state";
+    let shop = week_of_sales(&format!("{}; {labels}", payments("'paid'"))).await;
+    assert_shows(
+        &init_with_answers(&shop.place, &[""]),
+        "without rows open: processing; failed: failed",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn resuming_stays_off_if_the_comparison_fails() {
+    let shop = week_of_sales(&payments("'paid'")).await;
+    init(&shop.place);
+    // The expression has a valid type, and fails only on a row that has no charge.
+    shop.execute(
+        "INSERT INTO payments VALUES (99, 'pending', 0, 'EUR', NULL, now() - interval '1 day')",
+    )
+    .await;
+    shop.edit(
+        "amount = \"amount_cents\"",
+        "amount = { sql = \"amount_cents * amount_cents / amount_cents\" }",
+    );
+    assert_shows(
+        &shop.init_with_finish(3),
+        "off resume the mapping was not compared with the charges",
+    );
 }

@@ -104,7 +104,9 @@ impl DiscoveredDatabase {
         if relation == Relation::Payments {
             return self.proposal.payments.as_mut();
         }
-        let records = self.proposal.records.as_mut();
-        records.filter(|_| relation == Relation::IdempotencyKeys)
+        if relation == Relation::IdempotencyKeys {
+            return self.proposal.records.as_mut();
+        }
+        None
     }
 }

@@ -29,7 +29,7 @@ use reconcile::{
     ReconciliationStep, RowMatchStrength,
 };
 use rehearsal::comparison::{JudgedSample, SampledCharge, SampledFinding, SampledRow, Tie};
-use store::comparing::sample::{Accounts, RowSelection, RowWithStatus};
+use store::comparing::sample::{Accounts, MAX_SAMPLED_ROWS, RowSelection, RowWithStatus};
 
 /// The connected accounts with the newest payments that are sampled beside the key's own.
 const MAX_CONNECTED_ACCOUNTS: usize = 4;
@@ -51,19 +51,23 @@ pub async fn judge_sample(session: &OperatorSession) -> Result<JudgedSample, Sto
         }
     }
     if sample.charges.is_empty() {
-        let everything = RowSelection {
-            periods: &[TimeWindow {
-                from: Instant::UNIX_EPOCH,
-                to: now,
-            }],
-            accounts: Accounts::All,
-            named: Vec::new(),
-        };
-        for row in session.store.sampled_rows(everything).await? {
+        for row in newest_rows(&session.store).await? {
             add_row(&mut sample, row);
         }
     }
     Ok(sample)
+}
+
+async fn newest_rows(store: &ServiceStore) -> Result<Vec<RowWithStatus>, StoreError> {
+    let everything = RowSelection {
+        periods: &[TimeWindow {
+            from: Instant::UNIX_EPOCH,
+            to: clock::now().0,
+        }],
+        accounts: Accounts::All,
+        named: Vec::new(),
+    };
+    store.sampled_rows(everything).await
 }
 
 /// Takes the snapshot that a first `check` would judge, in the time of one short round.
@@ -80,16 +84,19 @@ pub async fn take_first_snapshot(session: &OperatorSession) -> Result<Snapshot, 
     Box::pin(observer.take_snapshot(SnapshotDetailLevel::Complete)).await
 }
 
-/// Checks the rules about rows on all rows, as a console does in the background. That is too much work on large tables.
+/// Checks the rules on all rows, as a console does in the background. Returns `None` where that is too much work.
 pub async fn check_rules_of_small_tables(
     session: &OperatorSession,
-) -> Result<Vec<RuleReport>, StoreError> {
-    if !session.store.has_only_small_tables() {
-        return Ok(Vec::new());
+) -> Result<Option<Vec<RuleReport>>, StoreError> {
+    // Only its rows show the size of a view or a SELECT.
+    if session.store.may_have_large_table()
+        || newest_rows(&session.store).await?.len() >= MAX_SAMPLED_ROWS
+    {
+        return Ok(None);
     }
     let observer = Observer::new(Arc::clone(&session.store), ExternalDataSources::default());
     let snapshot = Box::pin(observer.take_snapshot(SnapshotDetailLevel::AllViolations)).await?;
-    Ok(snapshot.rules)
+    Ok(Some(snapshot.rules))
 }
 
 /// What one provider has listed, and the rows of those periods.
@@ -294,8 +301,8 @@ impl Sampler<'_, '_> {
                 at: finding.at,
             }));
         let charged = sample.charges.iter().flat_map(SampledCharge::payments);
-        let accused = sample.findings.iter().flat_map(|finding| &finding.payment);
-        let concerned: BTreeSet<PaymentId> = charged.chain(accused).cloned().collect();
+        let with_finding = sample.findings.iter().flat_map(|finding| &finding.payment);
+        let concerned: BTreeSet<PaymentId> = charged.chain(with_finding).cloned().collect();
         for sampled in self.reading.rows {
             let row = &sampled.row;
             // Its charge lies outside the sampled periods, and was read by its id.

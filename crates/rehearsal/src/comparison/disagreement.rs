@@ -1,6 +1,6 @@
 //! Groups the findings of a sample by what they have in common, and tells an incident from a wrong mapping.
 //!
-//! An incident has a beginning. A wrong mapping accuses payments of every age.
+//! An incident has a beginning. A wrong mapping raises alarms about payments of every age.
 
 use std::collections::BTreeSet;
 
@@ -69,7 +69,7 @@ impl Cause {
     }
 
     /// Whether a wrong table of refunds would explain the findings. A mapping needs none, so it is never undecided.
-    pub fn accuses_refunds(&self) -> bool {
+    pub fn is_about_refunds(&self) -> bool {
         let kind = FindingKind::NotRefunded;
         *self == Self::Finding { kind }
     }
@@ -182,7 +182,7 @@ impl Group {
         if matches!(self.cause, Cause::OtherTable { .. }) {
             return true;
         }
-        let may_be_mapping = self.cause.part().is_some() || self.cause.accuses_refunds();
+        let may_be_mapping = self.cause.part().is_some() || self.cause.is_about_refunds();
         if !may_be_mapping || !self.is_lasting(history) {
             return false;
         }
@@ -208,7 +208,7 @@ impl Group {
         let Some(worst) = starts.min_by_key(|start| outside(&self.times, *start)) else {
             return false;
         };
-        let accused = outside(&self.times, worst);
-        accused >= MIN_LASTING_FINDINGS && accused * 5 > outside(history, worst)
+        let findings = outside(&self.times, worst);
+        findings >= MIN_LASTING_FINDINGS && findings * 5 > outside(history, worst)
     }
 }

@@ -148,5 +148,7 @@ fn archived_rows_do_not_turn_an_incident_into_a_doubt() {
     assert_eq!(doubted(&sample), "payments.from");
     sample.leave_out_archived();
     assert_eq!(doubted(&sample), "");
-    assert_eq!(sample.summarise().disagreements[0].count, 3);
+    let comparison = sample.summarise();
+    assert_eq!(comparison.disagreements[0].count, 3);
+    assert_eq!(comparison.charges_before_first_row, 12);
 }

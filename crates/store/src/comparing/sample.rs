@@ -9,7 +9,7 @@ use payments::ids::{PaymentId, ProviderAccount};
 use payments::query::TimeWindow;
 use reconcile::PaymentRow;
 
-const MAX_SAMPLED_ROWS: usize = 2_000;
+pub const MAX_SAMPLED_ROWS: usize = 2_000;
 
 pub struct RowSelection<'s> {
     pub periods: &'s [TimeWindow],

@@ -156,7 +156,7 @@ pub async fn ask_for_orders(
     }
 }
 
-/// Asks about the guesses that the dashboard could do with.
+/// Asks about the guesses that are good enough for a dashboard, but not for a write.
 pub async fn ask_before_resuming(
     inspector: &mut DatabaseInspector<'_>,
     found: &mut DiscoveredDatabase,

@@ -36,6 +36,10 @@ impl Off {
         if draft.providers.is_empty() {
             return Some(Self::NoProvider);
         }
+        if draft.comparison_failed {
+            let why = "the mapping was not compared with the charges";
+            return Some(Self::NotKnown(why.to_owned()));
+        }
         if let Some(part) = draft.undecided.first() {
             return Some(Self::Undecided(*part));
         }

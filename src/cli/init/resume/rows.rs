@@ -183,7 +183,9 @@ async fn rehearse(
         };
         next = trial.without_last_step();
     };
-    if let Some(mut report) = first_refusal.filter(|_| draft.setup.may_set_up_resume()) {
+    if let Some(mut report) = first_refusal
+        && draft.setup.may_set_up_resume()
+    {
         // Those of the lookups are printed with the configuration's own rehearsal.
         report
             .differences

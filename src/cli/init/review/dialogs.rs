@@ -222,10 +222,13 @@ impl Dialog<'_, '_, '_, '_, '_> {
         {
             return Some(Change::Set(offer.source));
         }
-        let code = ask::currency_code(&answer).filter(|_| role == OfferedRole::Currency);
+        let code = ask::currency_code(&answer);
         let typed = self.draft.found.column_or_expression(answer);
         let is_column = matches!(typed, ColumnRoleSource::One(_));
-        Some(Change::Set(code.filter(|_| !is_column).unwrap_or(typed)))
+        if role == OfferedRole::Currency && !is_column {
+            return Some(Change::Set(code.unwrap_or(typed)));
+        }
+        Some(Change::Set(typed))
     }
 
     pub async fn correct_role(&mut self, role: OfferedRole) -> Result<(), Failure> {

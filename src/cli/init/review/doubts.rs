@@ -1,4 +1,4 @@
-//! Asks about the parts of the draft that accuse payments throughout their history, or else writes them as undecided.
+//! Asks about the parts of the draft that raise alarms about payments of every age, or else writes them as undecided.
 
 use std::collections::BTreeSet;
 
@@ -59,7 +59,7 @@ impl Review<'_, '_, '_> {
     ) -> Result<bool, Failure> {
         let mut doubts = shown.sampled.doubts();
         let (Some(group), Some(refunds)) = (
-            doubts.find(|group| group.cause.accuses_refunds()),
+            doubts.find(|group| group.cause.is_about_refunds()),
             shown.mapping.tables.get(&Relation::Refunds),
         ) else {
             return Ok(false);
@@ -90,14 +90,11 @@ impl Review<'_, '_, '_> {
         let groups = shown.sampled.disagreements.iter();
         let open: Vec<&Disagreement> = groups.filter(|group| self.doubts.is_open(group)).collect();
         for group in open {
-            let is_named_status = matches!(
-                group.cause,
-                Cause::Status {
-                    status: Some(_),
-                    ..
-                }
-            );
-            let Some(part) = group.cause.part().filter(|_| !is_named_status) else {
+            // A status with a name has had its own question.
+            if matches!(&group.cause, Cause::Status { status, .. } if status.is_some()) {
+                continue;
+            }
+            let Some(part) = group.cause.part() else {
                 continue;
             };
             let question = format!(

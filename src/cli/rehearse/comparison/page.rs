@@ -1,6 +1,6 @@
 //! Words the comparison of a mapping, so that it fits a screen of 80 by 24.
 
-use super::Comparison;
+use super::{Comparison, ViolatedRule};
 use crate::cli::init::format_mapped_field_source;
 use document::{Document, Text, Tone};
 use engine::clock;
@@ -14,8 +14,16 @@ use rehearsal::comparison::{Cause, Disagreement, Standing, StatusLine};
 const MAX_VALUE_WIDTH: usize = 24;
 const MAX_STATUSES: usize = 7;
 const MAX_GROUPS: usize = 4;
-const MAX_RULES: usize = 3;
 const DATES_WITHOUT_YEAR: Seconds = Seconds(300 * 86_400);
+
+/// The roles of a mapping that list the statuses of each state.
+const LISTS_OF_STATES: [(PaymentRowState, &[&str]); 5] = [
+    (PaymentRowState::Paid, &["succeeded"]),
+    (PaymentRowState::Refunded, &["refunded"]),
+    (PaymentRowState::Unfinished, &["created", "open", "unknown"]),
+    (PaymentRowState::Failed, &["failed"]),
+    (PaymentRowState::Unrecognised, &["not_named"]),
+];
 
 /// A numbered line of the comparison.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -124,7 +132,7 @@ impl Comparison {
         page.add_table(&["line", "mapped", "evidence"], rows);
         page.add_blank_line();
         self.add_result(&mut page, now);
-        self.add_violated_rules(&mut page, now);
+        self.add_rules(&mut page, now);
         page
     }
 
@@ -208,6 +216,10 @@ impl Comparison {
             let evidence = format!("{shared} of them in more than one row");
             entries.push(Entry::new("", Text::toned(Tone::Unknown, evidence)));
         }
+        if let older @ 1.. = self.sampled.charges_before_first_row {
+            let evidence = format!("{older} older ones have no row, and are left out");
+            entries.push(Entry::new("", Text::toned(Tone::Unknown, evidence)));
+        }
         for group in &self.sampled.disagreements {
             if let Cause::OtherTable { table } = &group.cause {
                 let evidence = format!("holds {} more, and is not mapped", group.count);
@@ -250,10 +262,11 @@ impl Comparison {
             shown.sort_by_key(|status| !self.is_questioned(status));
             shown.truncate(MAX_STATUSES - 1);
         }
-        let hidden = statuses.len() - shown.len();
-        entries.extend(shown.into_iter().map(|status| self.status(status, now)));
-        if hidden > 0 {
-            entries.push(Entry::new(format!("  and {hidden} more"), ""));
+        entries.extend(shown.iter().map(|status| self.status(status, now)));
+        let others = describe_other_statuses(payments, &shown);
+        match statuses.len() - shown.len() {
+            0 => entries.extend(others.map(|others| Entry::new("  without rows", others))),
+            _ => entries.push(Entry::new("  others", others.unwrap_or_default())),
         }
         entries
     }
@@ -331,7 +344,7 @@ impl Comparison {
 
     fn order(&self) -> Entry {
         let Some(order) = self.role(Relation::Payments, "order_id") else {
-            return Entry::new("none", "no order is seen to be paid twice");
+            return Entry::new("none", "an order that is paid twice is not noticed");
         };
         let mut evidence = self.of_rows(self.sampled.rows_with_order);
         if let again @ 1.. = self.sampled.orders_paid_again {
@@ -370,7 +383,8 @@ impl Comparison {
             return Entry::new(id, "");
         }
         let (stored, linked) = (self.sampled.charges_stored, self.sampled.charges_linked);
-        Entry::new(id, format!("has {stored}; {linked} carry an id of yours"))
+        let evidence = format!("{stored} stored; {linked} charges name their row");
+        Entry::new(id, evidence)
     }
 
     fn time(&self) -> Entry {
@@ -402,19 +416,24 @@ impl Comparison {
         Entry::new(table_name(keys), lease)
     }
 
-    fn add_violated_rules(&self, page: &mut Document, now: Instant) {
-        for rule in self.violated_rules.iter().take(MAX_RULES) {
-            let times = match rule.count {
-                1 => "once".to_owned(),
-                count => format!("{count} times"),
-            };
-            let when = match rule.from.zip(rule.to) {
-                Some((from, to)) => format!(", {}", period(from, to, now)),
-                None => String::new(),
-            };
-            let (id, sentence) = (&rule.id, &rule.sentence);
-            let text = format!("Rule {id} is violated {times}{when}: {sentence}");
+    fn add_rules(&self, page: &mut Document, now: Instant) {
+        let Some(rules) = &self.rules else {
+            let text =
+                "The tables are too large to check the invariants here. Run unstuck check --full.";
+            return page.add_item(Text::toned(Tone::Unknown, " ? "), text);
+        };
+        if let [first, others @ ..] = rules.violated.as_slice() {
+            let mut text = describe_violation(first, now);
+            if !others.is_empty() {
+                let ids: Vec<&str> = others.iter().map(|rule| rule.id.as_str()).collect();
+                text = format!("{text} Also violated: {}.", ids.join(", "));
+            }
             page.add_item(Text::toned(Tone::Critical, "!! "), text);
+        }
+        if !rules.not_known.is_empty() {
+            let ids = rules.not_known.join(", ");
+            let text = format!("These rules could not be checked: {ids}.");
+            page.add_item(Text::toned(Tone::Unknown, " ? "), text);
         }
     }
 
@@ -470,6 +489,41 @@ impl Comparison {
             add_groups(page, &undecided, now);
         }
     }
+}
+
+fn describe_violation(rule: &ViolatedRule, now: Instant) -> String {
+    let times = match rule.count {
+        1 => "once".to_owned(),
+        count => format!("{count} times"),
+    };
+    let when = match rule.from.zip(rule.to) {
+        Some((from, to)) => format!(", {}", period(from, to, now)),
+        None => String::new(),
+    };
+    let (id, sentence) = (&rule.id, &rule.sentence);
+    format!("Rule {id} is violated {times}{when}: {sentence}")
+}
+
+/// Says what the statuses without a line count as, because Enter confirms them too.
+fn describe_other_statuses(payments: &RelationMapping, shown: &[&StatusLine]) -> Option<String> {
+    let is_shown = |status: &String| {
+        shown
+            .iter()
+            .any(|line| line.status.as_ref() == Some(status))
+    };
+    let mut states = Vec::new();
+    for (state, lists) in LISTS_OF_STATES {
+        let mut others = Vec::new();
+        for list in lists {
+            if let Some(ColumnRoleSource::Many(statuses)) = payments.column_role_source(list) {
+                others.extend(statuses.iter().filter(|status| !is_shown(status)).cloned());
+            }
+        }
+        if !others.is_empty() {
+            states.push(format!("{}: {}", state_name(state), others.join(", ")));
+        }
+    }
+    (!states.is_empty()).then(|| states.join("; "))
 }
 
 fn count(groups: &[&Disagreement]) -> String {

@@ -146,9 +146,9 @@ impl PgStore {
     }
 
     /// Whether the tables are so small that reading all of their rows costs nothing.
-    pub fn has_only_small_tables(&self) -> bool {
+    pub fn may_have_large_table(&self) -> bool {
         self.cached_database_inspection()
-            .is_some_and(|(_, bound)| bound.schema.is_small())
+            .is_none_or(|(_, bound)| bound.schema.has_large_table())
     }
 
     pub(crate) fn working_set(&self) -> Option<Arc<WorkingSet>> {
