@@ -202,7 +202,7 @@ impl ConsoleData {
         let situation = &self.latest_poll.displayed_snapshot()?.situation;
         Some((
             situation.snapshot(),
-            situation.alarm_assessment(&self.setup.normals),
+            situation.console_assessment(&self.setup.normals),
         ))
     }
 

@@ -1,7 +1,7 @@
 //! Turns a snapshot of the database into alarms.
 //!
 //! The headline of the Overview screen and the output of `unstuck check` both come from this
-//! module, so they always agree.
+//! module. They differ only while a rate is falling back after an incident: `check` still warns then.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ mod unresolved;
 mod violations;
 
 pub use consequence::Consequence;
-pub use rates::format_tenths_as_percent;
+pub use rates::{RecoveringRate, format_tenths_as_percent};
 pub use violations::describe_violations;
 
 /// The severity of an alarm, ordered from the least to the most severe.
@@ -157,6 +157,12 @@ pub struct AlarmAssessment {
     pub at_risk: MoneyAtRisk,
     /// The sentence to show when there is no alarm. It mentions only what was actually checked.
     pub all_clear: String,
+    /// The rates that are only falling back. A console has them here and not among its alarms.
+    #[serde(skip)]
+    pub recovering: Vec<RecoveringRate>,
+    /// When the last payment was finished, as far as a console knows.
+    #[serde(skip)]
+    pub finished_at: Option<Instant>,
 }
 
 impl AlarmAssessment {
@@ -229,13 +235,7 @@ pub fn compute_alarms_for_snapshot(
     alarms.extend(incomplete::incomplete_data_alarms(snapshot));
     alarms.extend(violations::rule_violation_alarms(snapshot));
     // A violated rule may explain a rate, so it comes first.
-    for status in [
-        ErrorStatus::Mismatch,
-        ErrorStatus::Conflict,
-        ErrorStatus::ServerError,
-    ] {
-        alarms.extend(rates::rate_alarm(status, snapshot, normals));
-    }
+    alarms.extend(rates::rate_alarms(snapshot, normals));
     alarms.extend(settlement::open_breaks_alarm(snapshot));
     alarms.extend(
         snapshot
@@ -243,6 +243,7 @@ pub fn compute_alarms_for_snapshot(
             .iter()
             .flat_map(readiness::readiness_alarms),
     );
+    rates::withhold_accepting_lines(snapshot, &mut alarms);
     alarms.sort_by_key(|alarm| std::cmp::Reverse(alarm.level));
     let level = alarms
         .iter()
@@ -257,6 +258,8 @@ pub fn compute_alarms_for_snapshot(
         waiting,
         at_risk,
         all_clear: all_clear_sentence(snapshot),
+        recovering: Vec::new(),
+        finished_at: None,
     }
 }
 

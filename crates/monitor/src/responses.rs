@@ -59,7 +59,7 @@ impl ErrorStatus {
         counts.per_mille_of_requests(self.count_in(counts))
     }
 
-    fn has_normal(self, normals: &AlarmThresholds) -> bool {
+    pub(crate) fn has_normal(self, normals: &AlarmThresholds) -> bool {
         normals.contains_key(self.code())
             || (self == Self::ServerError && normals.contains_key("503"))
     }

@@ -6,10 +6,10 @@ use std::sync::{Arc, OnceLock};
 use crate::alarm::{self, AlarmAssessment, AlarmThresholds};
 use crate::cause::{self, RecordsWithSameCause};
 use crate::incident::{FindingsByPurchase, Incident, NextSteps, OpenPayments};
-use crate::snapshot::Snapshot;
+use crate::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::record::Record;
-use payments::time::Seconds;
+use payments::time::{Instant, Seconds};
 
 /// A snapshot with its alarms and causes. They are computed on first use and cached, because the
 /// console needs them for every frame.
@@ -19,6 +19,9 @@ use payments::time::Seconds;
 pub struct SnapshotWithAlarms {
     snapshot: Arc<Snapshot>,
     assessment: OnceLock<AlarmAssessment>,
+    console_assessment: OnceLock<AlarmAssessment>,
+    /// The time of the last poll that found no payment stuck or unknown after one that did.
+    cleared_at: Option<Instant>,
     unresolved: OnceLock<Vec<usize>>,
     causes: OnceLock<Arc<[RecordsWithSameCause]>>,
     /// The position of each record in the list of stuck records followed by the list of payments with an unknown
@@ -32,6 +35,8 @@ impl SnapshotWithAlarms {
         Self {
             snapshot,
             assessment: OnceLock::new(),
+            console_assessment: OnceLock::new(),
+            cleared_at: None,
             unresolved: OnceLock::new(),
             causes: OnceLock::new(),
             positions: OnceLock::new(),
@@ -44,12 +49,24 @@ impl SnapshotWithAlarms {
     #[must_use]
     pub fn with_next_snapshot(&self, snapshot: Arc<Snapshot>) -> Self {
         let mut next = Self::new(snapshot);
+        next.cleared_at = if self.has_open_payments() && !next.has_open_payments() {
+            Some(next.snapshot.db_now)
+        } else {
+            self.cleared_at
+        };
         if cause::has_same_causes(&self.snapshot, &next.snapshot) {
             next.unresolved = self.unresolved.clone();
             next.causes = self.causes.clone();
             next.positions = self.positions.clone();
         }
         next
+    }
+
+    fn has_open_payments(&self) -> bool {
+        let mut counts = [Signal::Stuck, Signal::Unknown]
+            .into_iter()
+            .filter_map(|signal| self.snapshot.signal_count(signal));
+        counts.any(|counted| counted.count.lower_bound() > 0)
     }
 
     pub fn snapshot(&self) -> &Snapshot {
@@ -112,6 +129,14 @@ impl SnapshotWithAlarms {
     pub fn alarm_assessment(&self, normals: &AlarmThresholds) -> &AlarmAssessment {
         self.assessment
             .get_or_init(|| alarm::compute_alarms_for_snapshot(&self.snapshot, normals))
+    }
+
+    /// Returns the alarms without the rates that are only falling back after an incident.
+    pub fn console_assessment(&self, normals: &AlarmThresholds) -> &AlarmAssessment {
+        self.console_assessment.get_or_init(|| {
+            let all = self.alarm_assessment(normals).clone();
+            all.for_console(&self.snapshot, normals, self.cleared_at)
+        })
     }
 
     /// Returns the listed records that are stuck or have an unknown outcome, without duplicates.

@@ -269,6 +269,12 @@ impl ConsoleData {
         alarm.map_or(Level::Ok, |alarm| alarm.level)
     }
 
+    pub(crate) fn is_rate_recovering(&self, status: ErrorStatus) -> bool {
+        self.snapshot_with_alarms().is_some_and(|(_, assessment)| {
+            (assessment.recovering.iter()).any(|rate| rate.status == status)
+        })
+    }
+
     pub(crate) fn invariant_signal(&self) -> Reading<InvariantCounts> {
         let Some(snapshot) = self
             .snapshot()

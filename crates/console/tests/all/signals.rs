@@ -10,7 +10,7 @@ use payments::ids::{Key, Scope};
 
 use crate::support::alarms::assess;
 use crate::support::console::Console;
-use crate::support::samples::{ago, healthy, incident, noon};
+use crate::support::samples::{ago, healthy, incident, log, noon};
 
 /// A healthy shop with a response in every `step` seconds of the last hour, whose status follows from its age.
 pub fn responding(step: usize, status: impl Fn(u64) -> u16) -> Snapshot {
@@ -24,6 +24,7 @@ pub fn responding(step: usize, status: impl Fn(u64) -> u16) -> Snapshot {
     rates.known_since = Some(ago(3_600));
     Snapshot {
         rates: DatabaseQueryOutcome::known(rates, noon()),
+        log: DatabaseQueryOutcome::known(vec![], noon()),
         ..healthy()
     }
 }
@@ -74,6 +75,118 @@ fn a_low_rate_a_past_storm_and_usual_503s_do_not_warn() {
     assert_eq!(alarms_under(&unavailable, "503", 150), []);
 }
 
+/// Responses in every second, and a payment that was marked as paid this many seconds ago.
+fn finished(seconds: u64, status: impl Fn(u64) -> u16) -> Snapshot {
+    let mut resume = log().remove(0);
+    resume.at = ago(seconds);
+    Snapshot {
+        log: DatabaseQueryOutcome::known(vec![resume], noon()),
+        ..responding(1, status)
+    }
+}
+
+fn storm(age: u64) -> u16 {
+    if (150..240).contains(&age) { 409 } else { 201 }
+}
+
+#[test]
+fn a_rate_that_falls_back_ends_the_incident_on_the_screen_and_still_warns_in_check() {
+    let snapshot = finished(10, storm);
+    let assessment = assess(&snapshot);
+    assert_eq!(assessment.level, Level::Caution);
+    let line = alarm::check_command_status_line(&assessment, noon());
+    assert!(line.contains("409") && !line.contains("[normal]"), "{line}");
+    Console::showing(snapshot)
+        .shows("All clear")
+        .shows("The incident is over. The rate of 409 is recovering: 0.0% since")
+        .shows_not("ok 409")
+        .shows_not("[normal]");
+}
+
+#[test]
+fn a_rate_that_is_not_shown_to_fall_stays_an_alarm() {
+    let this_minute = u64::try_from(noon().timestamp() % 60).unwrap();
+    let silent_since_storm = || {
+        let responses = (150..3_600).map(|age| {
+            (
+                ago(age),
+                ResponseCounts::from_status_and_count(storm(age), 1),
+            )
+        });
+        let mut rates = ResponseCountsPerMinute::from_per_second_counts(responses, noon());
+        rates.known_since = Some(ago(3_600));
+        Snapshot {
+            rates: DatabaseQueryOutcome::known(rates, noon()),
+            ..finished(10, storm)
+        }
+    };
+    let with_pages = |pages: fn(u64) -> u16, payments: u16| Snapshot {
+        rates: site(pages, payments).rates,
+        ..finished(10, storm)
+    };
+    let again = |age| if age < 2 { 409 } else { storm(age) };
+    assert!(
+        (2..40).contains(&this_minute),
+        "two errors are a high share"
+    );
+    for (case, snapshot) in [
+        (
+            "still high",
+            finished(10, |age| if age < 240 { 409 } else { 201 }),
+        ),
+        (
+            "lower, but high",
+            finished(10, |age| if age % 10 == 5 { 409 } else { storm(age) }),
+        ),
+        ("rising again", finished(10, again)),
+        ("begun after the payment", finished(400, storm)),
+        (
+            "gone on after the payment",
+            finished(500, |age| if (150..600).contains(&age) { 409 } else { 201 }),
+        ),
+        ("no payment was stuck", responding(1, storm)),
+        ("no responses since", silent_since_storm()),
+        ("hidden by healthy pages", with_pages(storm, 409)),
+        ("only the pages", with_pages(|_| 409, 201)),
+    ] {
+        let words = Console::showing(snapshot).words();
+        assert!(words.contains("! 409"), "{case}\n{words}");
+        assert!(!words.contains("recovering"), "{case}\n{words}");
+    }
+}
+
+#[test]
+fn a_reused_key_is_never_recovering() {
+    let mismatches = |age| if storm(age) == 409 { 422 } else { 201 };
+    Console::showing(with_422s(finished(10, mismatches), Some("k"), 90))
+        .shows("One key of acme was refused repeatedly")
+        .shows_not("recovering");
+}
+
+#[test]
+fn no_line_of_normal_is_advised_beside_another_alarm() {
+    let high = responding(1, |age| if age % 4 == 0 { 500 } else { 201 });
+    let snapshot = Snapshot {
+        rates: high.rates,
+        log: high.log,
+        ..incident()
+    };
+    let alarms = assess(&snapshot).alarms;
+    let rate = alarms.iter().find(|alarm| alarm.key == "5xx").unwrap();
+    assert!(!rate.summary_and_consequence().contains("[normal]"));
+}
+
+#[test]
+fn payments_that_the_service_finishes_keep_their_cause_and_silence_no_rate() {
+    let mut console = Console::showing(incident());
+    let cause = console.model.data.payments_grouped_by_cause()[0].clone();
+    console.poll(responding(1, |age| if age < 240 { 409 } else { 201 }));
+    let kept = format!("{} payments were stuck", cause.records.len());
+    console.shows("! 409").shows(&kept).shows_not("[normal]");
+    console.poll(responding(1, storm));
+    console.shows("The incident is over.").shows(&kept);
+}
+
 #[test]
 fn a_quiet_shop_is_judged_over_its_last_twenty_responses() {
     let refused = |since| responding(120, |age| if age < since { 409 } else { 201 });
@@ -107,6 +220,7 @@ fn site(pages: impl Fn(u64) -> u16, payments: u16) -> Snapshot {
     rates.known_since = Some(ago(3_600));
     Snapshot {
         rates: DatabaseQueryOutcome::known(rates, noon()),
+        log: DatabaseQueryOutcome::known(vec![], noon()),
         ..healthy()
     }
 }

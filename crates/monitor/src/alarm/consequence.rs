@@ -13,6 +13,11 @@ pub enum Consequence {
     },
     /// A sentence that names the alarm's money.
     Money(String),
+    /// A rate is high. `advice` names the line of `[normal]` that would accept it.
+    MayBeUsual {
+        facts: String,
+        advice: String,
+    },
     Other(String),
 }
 
@@ -22,7 +27,7 @@ impl Consequence {
     pub fn with_confirmed_charge(self) -> Self {
         match self {
             Self::MayBeCharged { more } => Self::Other(format!("Customers were charged.{more}")),
-            Self::Money(_) | Self::Other(_) => self,
+            Self::Money(_) | Self::MayBeUsual { .. } | Self::Other(_) => self,
         }
     }
 }
@@ -31,6 +36,8 @@ impl fmt::Display for Consequence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::MayBeCharged { more } => write!(f, "Customers may have been charged.{more}"),
+            Self::MayBeUsual { facts, advice } if facts.is_empty() => f.write_str(advice),
+            Self::MayBeUsual { facts, advice } => write!(f, "{facts} {advice}"),
             Self::Money(text) | Self::Other(text) => f.write_str(text),
         }
     }

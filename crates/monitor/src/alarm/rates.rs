@@ -9,6 +9,10 @@ use crate::snapshot::{REJECTED_CLIENTS_WINDOW, RejectedClient, Snapshot};
 use payments::ids::Scope;
 use payments::time::{Instant, Seconds};
 
+mod recovery;
+
+pub use recovery::RecoveringRate;
+
 /// One status, and all that its alarm is made from.
 struct Rate<'s> {
     judged: JudgedRate<'s>,
@@ -19,23 +23,44 @@ struct Rate<'s> {
     now: Instant,
 }
 
-pub(super) fn rate_alarm(
-    status: ErrorStatus,
-    snapshot: &Snapshot,
-    normals: &AlarmThresholds,
-) -> Option<Alarm> {
-    let minutes = snapshot.rates.value()?;
-    let rate = Rate {
-        judged: JudgedRate::new(status, minutes, normals, snapshot.db_now),
-        minutes,
-        clients: snapshot.offenders.value().map_or(&[], Vec::as_slice),
-        normals,
-        now: snapshot.db_now,
-    };
-    rate.alarm()
+pub(super) fn rate_alarms(snapshot: &Snapshot, normals: &AlarmThresholds) -> Vec<Alarm> {
+    let statuses = [
+        ErrorStatus::Mismatch,
+        ErrorStatus::Conflict,
+        ErrorStatus::ServerError,
+    ];
+    let alarm = |status| Rate::new(status, snapshot, normals)?.alarm();
+    statuses.into_iter().filter_map(alarm).collect()
 }
 
-impl Rate<'_> {
+/// Takes the line of `[normal]` out of a rate's alarm if something else is wrong, or was while that rate was high. The
+/// line would then silence the sign of a real incident.
+pub(super) fn withhold_accepting_lines(snapshot: &Snapshot, alarms: &mut [Alarm]) {
+    let has_other_alarm = alarms.iter().any(|alarm| alarm.error_status().is_none());
+    let finished_at = recovery::last_finished_at(snapshot);
+    for alarm in alarms {
+        if has_other_alarm || alarm.is_rate_of_incident(finished_at) {
+            alarm.drop_accepting_line();
+        }
+    }
+}
+
+impl<'s> Rate<'s> {
+    fn new(
+        status: ErrorStatus,
+        snapshot: &'s Snapshot,
+        normals: &'s AlarmThresholds,
+    ) -> Option<Self> {
+        let minutes = snapshot.rates.value()?;
+        Some(Self {
+            judged: JudgedRate::new(status, minutes, normals, snapshot.db_now),
+            minutes,
+            clients: snapshot.offenders.value().map_or(&[], Vec::as_slice),
+            normals,
+            now: snapshot.db_now,
+        })
+    }
+
     fn alarm(&self) -> Option<Alarm> {
         let is_high = self.judged.verdict == RateVerdict::High;
         let reused_key = self.describe_reused_key();
@@ -50,9 +75,13 @@ impl Rate<'_> {
         if since.is_some_and(|since| self.is_start_of_data(since)) {
             sentences.push("The rate is high as far back as it was read.".to_owned());
         }
-        if is_high {
-            sentences.push(self.describe_accepting_line());
-        }
+        let facts = sentences.join(" ");
+        let consequence = if is_high {
+            let advice = self.describe_accepting_line();
+            Consequence::MayBeUsual { facts, advice }
+        } else {
+            Consequence::Other(facts)
+        };
         let what = format!(
             "{count} requests {} ({code}, {} {})",
             self.fate(),
@@ -62,7 +91,7 @@ impl Rate<'_> {
         Some(Alarm {
             count,
             since,
-            consequence: Some(Consequence::Other(sentences.join(" "))),
+            consequence: Some(consequence),
             ..Alarm::new(code, Level::Caution, what, self.next_step())
         })
     }

@@ -62,6 +62,20 @@ impl SeenCauses {
     pub fn records(&self) -> impl Iterator<Item = &RecordId> {
         self.records.keys()
     }
+
+    /// Returns each cause that explains something, with its number of records. The most frequent one comes first.
+    pub fn explanations(&self) -> Vec<(usize, &str)> {
+        let mut counts: BTreeMap<&Cause, usize> = BTreeMap::new();
+        for seen in self.records.values() {
+            *counts.entry(&seen.cause).or_default() += 1;
+        }
+        let mut all: Vec<(usize, &str)> = (counts.into_iter())
+            .filter(|(cause, _)| cause.is_explanation())
+            .filter_map(|(cause, count)| Some((count, self.descriptions.get(cause)?.text.as_str())))
+            .collect();
+        all.sort_by_key(|(count, _)| std::cmp::Reverse(*count));
+        all
+    }
 }
 
 impl IncidentReport {

@@ -122,7 +122,13 @@ impl<'d> Headline<'d> {
         } else {
             "No alarm"
         };
-        Self::plain(Level::Ok, title, &assessment.all_clear)
+        let mut sentences = Vec::new();
+        if !assessment.recovering.is_empty() && list.lines.is_empty() {
+            sentences.push("The incident is over.");
+        }
+        sentences.extend(assessment.recovering.iter().map(|rate| &*rate.sentence));
+        sentences.push(&assessment.all_clear);
+        Self::plain(Level::Ok, title, sentences.join(" "))
     }
 
     fn plain(level: Level, title: impl Into<String>, sentence: impl Into<String>) -> Self {

@@ -25,6 +25,7 @@ use payments::time::{
 use reconcile::rule::RuleReport;
 use safetext::glyphs::Charset;
 
+mod aftermath;
 mod checklist;
 mod others;
 
@@ -153,6 +154,7 @@ pub fn rows(
         {
             story.add_causes_section(data, snapshot, at);
         }
+        first if aftermath::is_cause_known(data, first, list) => story.add_past_causes(data),
         Some(first) if !first.is_waiting_for_service() => {
             story.add_change_events_before_alarm(first, snapshot, list);
         }

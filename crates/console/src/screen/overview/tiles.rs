@@ -218,6 +218,11 @@ impl Tiles<'_> {
             return Line::new(StyleRole::Dim, text);
         }
         let share = format_tenths_as_percent(status.share_of(counts).unwrap_or(0));
+        if self.data.is_rate_recovering(status) && !self.is_outdated {
+            let falling = self.data.setup.look.glyphs.order.0;
+            let text = format!(" i {}  {share:>5} {falling}", status.code());
+            return Line::new(StyleRole::Info, text);
+        }
         let mut line = self.state(
             self.data.rate_level(status),
             format!("{}  {share:>5}", status.code()),
