@@ -1,5 +1,5 @@
-# One incident in about 30 seconds. A pod died after the provider had charged the customer, so the record is still processing.
-# The operator reads the dashboard, tries to delete the record, asks the provider and resumes.
+# One incident in about 30 seconds. A pod died after it had called the provider, so five payments are stuck.
+# The operator reads the dashboard, finishes them with one plan, and writes the report to the current directory.
 #
 # `.ci/film` plays this tape and docs/tour.tape with VHS, and makes the manual's pictures.
 Output docs/pictures/demo.gif
@@ -21,11 +21,10 @@ Set WaitTimeout 120s
 Env UNSTUCK_OPERATOR "kim"
 Env LANG "C.UTF-8"
 
-# Skip ahead until all six lookups have returned.
+# Skip ahead until all five lookups have returned.
 Hide
-Type "unstuck demo oom-kill"
+Type "unstuck demo"
 Enter
-Wait+Screen /1 +no charge found/
 Wait+Screen /F +resume 5:/
 Show
 Sleep 4s
@@ -34,29 +33,17 @@ Sleep 500ms
 
 Type "2"
 Wait+Screen /\[2 Stuck/
-Sleep 1s
+Sleep 2s
 Screenshot docs/pictures/stuck.png
 Sleep 500ms
-
-# Deleting is not possible, because the retry would then charge again.
-Delete
-Wait+Screen /Deleting is not possible here/
-Sleep 3s
-Escape
-Sleep 700ms
-
-# The page of the purchase asks the provider when it opens. This is a GET and charges nothing.
-Enter
-Wait+Screen /Next +resume/
-Sleep 3s
+Type "1"
+Wait+Screen /F +resume 5:/
+Sleep 1s
 
 # The plan, the reason and ticket, the confirmation phrase, and the verified result.
-Type "a"
-Wait+Screen /Actions for/
-Sleep 1s
-Type "r"
-Wait+Screen /NO new charge/
-Sleep 3s
+Type "F"
+Wait+Screen /WHAT WILL HAPPEN/
+Sleep 4s
 Enter
 Wait+Screen /Reason \(what you saw/
 Sleep 700ms
@@ -66,17 +53,24 @@ Type "INC-1"
 Enter
 Wait+Screen /more to type/
 Sleep 700ms
-# The demo is seeded, so the phrase is known: environment, scope, end of the key, amount.
-Type "demo shop-eu 6KWSAW EUR 75.95"
+# The demo is seeded, so the phrase is known: environment, number of payments, sum.
+Type "demo 5 EUR 605.75"
 Wait+Screen /matches: Enter/
 Sleep 700ms
 Enter
-Wait+Screen /Verified: .*SUCCEEDED/
-Sleep 4s
+Wait+Screen /5 +done/
+Sleep 2s
+Enter
+Wait+Screen /All clear/
+Wait+Screen /Done +4 marked as paid/
+Sleep 2s
+
+# The report reads every payment back, and asks the provider once more.
+Type "e"
+Wait+Screen /says Closed/
+Sleep 5s
 
 Hide
-Enter
-Sleep 1s
 Ctrl+C
 Sleep 500ms
 Ctrl+C

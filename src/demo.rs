@@ -27,6 +27,7 @@ use demo::provider::{IdempotencySupport, ProviderFeatures};
 use demo::world::{
     self, ApproverInvitation as SecondOperatorFile, DemoEnvironment, DemoEnvironmentOptions, Pace,
 };
+use document::Document;
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
 use engine::lookup::account;
@@ -61,13 +62,13 @@ const MAX_STATUS_LINES: usize = 24;
 const COMPARISON_INTERVAL: Seconds = Seconds(10);
 
 const DRILLS_HINT_MESSAGE: &str =
-    "The demo's data is temporary. To practise with a coach, type :learn for the drills.";
+    "This is a simulation. Follow \"Next\", or type :learn for coached drills.";
 
 /// The name of the demo scenario in which nothing goes wrong.
 const HEALTHY_SCENARIO_NAME: &str = "calm";
 
 /// The default incident.
-const DEFAULT_INCIDENT: &str = "oom-kill";
+const DEFAULT_INCIDENT: &str = "pod-crash";
 
 /// Runs an incident until the user quits. Reads no configuration and no database address.
 pub async fn run(
@@ -210,7 +211,7 @@ impl Demo {
     async fn run_console(
         self,
         recording: Option<RecordingFile>,
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<Option<Document>, Failure> {
         let greeting = match self.console.setup.practice.lesson {
             Some(_) => self.greeting(),
             None => DRILLS_HINT_MESSAGE.to_owned(),

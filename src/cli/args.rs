@@ -105,7 +105,7 @@ pub struct InitArgs {
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct DemoArgs {
-    /// The incident to simulate [default: oom-kill]; --list shows them all
+    /// The incident to simulate [default: pod-crash]; --list shows them all
     pub incident: Option<String>,
     /// List all incidents, each with a short description
     #[arg(long, conflicts_with_all = ["incident", "seed", "join"])]

@@ -31,6 +31,11 @@ fn the_debrief_of_an_abandoned_drill_lists_the_checklist() {
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
     assert_eq!(pty.line(), Line::COOKED);
+    let printed = pty.screen();
+    assert!(
+        printed.contains("Not finished.") && !printed.contains("## "),
+        "{printed}"
+    );
     place.assert_nothing_left();
 
     let text = fs::read_to_string(&file).expect("a debrief");
@@ -44,8 +49,8 @@ fn the_debrief_of_an_abandoned_drill_lists_the_checklist() {
         "next: open and decide",
         "- I5: No idempotency record is deleted",
         "## What really happened at the provider",
-        "1 charge that succeeded or may still succeed",
-        "no successful charge",
+        "- 4 orders charged once: ord_",
+        "- 1 order never charged: ord_",
     ] {
         assert!(
             text.contains(output),

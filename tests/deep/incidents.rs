@@ -38,6 +38,9 @@ macro_rules! incidents {
 }
 
 incidents! {
+    pod_crash: [
+        first_screen::shows_number_money_since_cause_and_key,
+    ]
     oom_kill: [
         rows::oom_kill_leaves_records_stuck_that_the_provider_knows_about,
         lookup::a_look_up_finds_out_the_truth_and_only_gets,

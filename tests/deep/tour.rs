@@ -6,6 +6,7 @@ use tempfile::TempDir;
 
 use crate::support::demo::DemoFolder;
 use crate::support::keys::Key;
+use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Pty};
 use crate::support::terminal::step;
 
@@ -22,8 +23,12 @@ struct Tour {
 
 impl Tour {
     fn start(incident: &str) -> Self {
+        Self::launch(|home| home.demo(incident))
+    }
+
+    fn launch(demo: impl FnOnce(&DemoFolder) -> Launch) -> Self {
         let (home, files) = (DemoFolder::new(), tempfile::tempdir().expect("a folder"));
-        let launch = home.demo(incident).env("UNSTUCK_OPERATOR", "kim");
+        let launch = demo(&home).env("UNSTUCK_OPERATOR", "kim");
         let mut pty = launch.folder(files.path()).size(110, 32).start();
         pty.wait_for_within("1 Overview", PATIENCE);
         Self {
@@ -112,6 +117,23 @@ fn one_record_is_resumed_and_the_same_seed_shows_the_same_screens() {
         let lines = left.lines().zip(right.lines());
         let differing: Vec<_> = lines.filter(|(left, right)| left != right).collect();
         assert!(differing.is_empty(), "{differing:#?}\n{first}\n{second}");
+    }
+}
+
+#[test]
+fn the_first_demo_goes_from_its_alarm_to_a_closed_report() {
+    let mut tour = Tour::launch(|home| home.at_home(Launch::unstuck(&["demo"])));
+    tour.see("(?s)!! 5 payments stuck.*F +resume 5:.*pod-b was killed");
+    tour.press(Key::Char('F'), "4 +mark as paid");
+    tour.confirm("demo 5 EUR 605.75");
+    tour.see("5 +done");
+    tour.press(Key::Enter, "(?s)All clear.*e +write the incident report");
+    tour.press(
+        Key::Char('e'),
+        "(?s)All clear.*says Closed.*Cause +5 payments were stuck: pod-b was killed",
+    );
+    for screen in tour.quit() {
+        assert!(!screen.contains("[normal]"), "{screen}");
     }
 }
 

@@ -4,11 +4,14 @@
 use std::collections::BTreeSet;
 
 use crate::data::ConsoleData;
+use crate::data::lesson::Escalation;
 use crate::msg::ReportStatus;
+use guard::action::LoggedAction;
 use monitor::alarm::Level;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now, age};
 use reconcile::SHORTEST_GRACE;
+use reconcile::rule::Severity;
 
 pub mod coach;
 pub mod debrief;
@@ -23,6 +26,8 @@ pub struct Drill {
     /// The payments whose refunds the learner has made at the demo's provider.
     refunded: BTreeSet<RecordId>,
     progress: IncidentProgress,
+    /// The database's time at the last poll at which the drill's escalation was still open.
+    escalation_open_at: Option<Instant>,
 }
 
 /// How far the demo has played the drill's incident. The console is already open while the incident unfolds.
@@ -34,6 +39,32 @@ enum IncidentProgress {
     Played(Instant),
     /// The screen has shown the incident since this time of the database.
     Shown(Instant),
+}
+
+/// What is left of a drill's escalation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum OpenEscalation {
+    NotMade(Escalation),
+    /// The other team has been told, and a rule still shows its fault.
+    BeingMended(Escalation),
+}
+
+impl OpenEscalation {
+    fn of(data: &ConsoleData) -> Option<Self> {
+        let escalation = data.setup.practice.lesson.as_ref()?.escalation?;
+        let Some(snapshot) = data.snapshot() else {
+            return Some(Self::NotMade(escalation));
+        };
+        let mut work = snapshot.details.work.of_last_day(snapshot.db_now);
+        if !work.any(|work| LoggedAction::parse(&work.action) == LoggedAction::Escalate) {
+            return Some(Self::NotMade(escalation));
+        }
+        // The violation of a critical rule keeps the report open by itself.
+        let is_shown = (snapshot.rules.iter()).any(|report| {
+            report.rule.severity == Severity::Caution && !report.violations().is_empty()
+        });
+        is_shown.then_some(Self::BeingMended(escalation))
+    }
 }
 
 impl Drill {
@@ -50,6 +81,9 @@ impl Drill {
         self.visible = self
             .visible
             .or_else(|| has_visible_alarm(data).then_some(now.0));
+        if OpenEscalation::of(data).is_some() {
+            self.escalation_open_at = Some(data.database_time_for_ages(now));
+        }
         self.closed = self.is_closed(data).then(|| self.closed.unwrap_or(now.0));
     }
 
@@ -62,8 +96,10 @@ impl Drill {
     fn is_closed(&self, data: &ConsoleData) -> bool {
         matches!(
             (self.progress, data.report),
-            (IncidentProgress::Shown(since), Some((ReportStatus::Closed, at))) if since <= at
-        ) && data.checklist().lines.is_empty()
+            (IncidentProgress::Shown(since), Some((ReportStatus::Closed, at)))
+                if since <= at && self.escalation_open_at < Some(at)
+        ) && OpenEscalation::of(data).is_none()
+            && data.checklist().lines.is_empty()
     }
 
     /// Returns the minutes and seconds since the incident became visible, such as `03:07`.

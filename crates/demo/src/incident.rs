@@ -15,6 +15,7 @@ mod lost_webhook;
 mod oom_kill;
 mod orphan_charges;
 mod payload_reuse;
+mod pod_crash;
 mod shipment_down;
 mod short_lease;
 mod slow_provider;
@@ -33,6 +34,7 @@ pub(super) use stage::IncidentHarness;
 
 /// All incidents that the demo can simulate. The first is the default.
 pub const ALL_INCIDENTS: &[&Incident] = &[
+    &pod_crash::INCIDENT,
     &oom_kill::INCIDENT,
     &slow_provider::INCIDENT,
     &cron_deletes_keys::INCIDENT,

@@ -20,6 +20,10 @@ const MAX_CLIENT_ATTEMPTS: usize = 30;
 /// The time between two purchases in a quiet shop.
 pub(super) const QUIET_INTERVAL: Duration = Duration::from_secs(2);
 
+/// One client in this many sends its request twice at once, and one of the two gets 409. They are evenly spaced, so that
+/// no minute of an ordinary day reaches the share that warns.
+pub(super) const IMPATIENT_EVERY: u64 = 50;
+
 /// The rate of background traffic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrafficRate {
@@ -109,6 +113,12 @@ async fn simulate_client(
     let (purchase, mut dice) = names::generate_traffic_purchase(seed, nth);
     let pod = dice.usize(0..16);
     match dice.u8(0..100) {
+        _ if (nth + 1).is_multiple_of(IMPATIENT_EVERY) => {
+            tokio::join!(
+                clients.pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS),
+                clients.pay_with_retries(pod + 1, &purchase, MAX_CLIENT_ATTEMPTS)
+            );
+        }
         0..6 => {
             provider.set_mock_charge_behaviour(
                 &purchase.order,
@@ -118,14 +128,7 @@ async fn simulate_client(
                 .pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS)
                 .await;
         }
-        // One of the two gets 409. On an ordinary day, that stays well below the share that warns.
-        6..8 => {
-            tokio::join!(
-                clients.pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS),
-                clients.pay_with_retries(pod + 1, &purchase, MAX_CLIENT_ATTEMPTS)
-            );
-        }
-        8..22 => {
+        6..22 => {
             clients
                 .pay_with_retries(pod, &purchase, MAX_CLIENT_ATTEMPTS)
                 .await;

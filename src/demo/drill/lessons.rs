@@ -1,22 +1,23 @@
-//! The rules that detect each incident, or the most common mistake in handling it.
+//! The rules that detect each incident, or the most common mistake in handling it, and whom to tell of it.
 
-use console::data::lesson::IncidentDetectionRule;
+use console::data::lesson::{Escalation, IncidentDetectionRule};
+use console::navigation::ScreenId;
+
+const AFTER_DELETING: &[(&str, &str)] = &[
+    (
+        "I5",
+        "This rule is violated when somebody deletes a stuck record to unblock it.",
+    ),
+    (
+        "I1",
+        "This rule is violated when the next retry charges the customer again.",
+    ),
+];
 
 /// The name of each incident that a rule detects, with the id of each such rule and when it is violated.
 const DETECTING_RULES: &[(&str, &[(&str, &str)])] = &[
-    (
-        "oom-kill",
-        &[
-            (
-                "I5",
-                "This rule is violated when somebody deletes a stuck record to unblock it.",
-            ),
-            (
-                "I1",
-                "This rule is violated when the next retry charges the customer again.",
-            ),
-        ],
-    ),
+    ("pod-crash", AFTER_DELETING),
+    ("oom-kill", AFTER_DELETING),
     (
         "slow-provider",
         &[(
@@ -121,8 +122,8 @@ const DETECTING_RULES: &[(&str, &[(&str, &str)])] = &[
         "shipment-down",
         &[(
             "I13",
-            "This rule is violated when a checkout that can no longer be rolled back makes \
-             no progress for too long.",
+            "This rule is violated when an order is paid, but its checkout makes no progress \
+             for too long.",
         )],
     ),
     (
@@ -142,4 +143,15 @@ pub fn detecting_rules(incident: &str) -> Vec<IncidentDetectionRule> {
             when: (*when).to_owned(),
         })
         .collect()
+}
+
+/// Returns whom the learner has to tell, if the incident leaves no payment to finish.
+pub fn escalation(incident: &str) -> Option<Escalation> {
+    let (screen, team) = match incident {
+        "payload-reuse" => (ScreenId::KEY_CONFLICTS, "the client's team"),
+        "global-key" => (ScreenId::RULES, "the service's team"),
+        "shipment-down" => (ScreenId::RULES, "the shipping team"),
+        _ => return None,
+    };
+    Some(Escalation { screen, team })
 }

@@ -119,7 +119,10 @@ fn assert_closes(name: &str, steps: &[&str]) {
             "{step}: {story}"
         );
     }
-    assert!(debrief.contains("The report said: Closed."), "{story}");
+    assert!(
+        debrief.contains("Passed. The report said: Closed."),
+        "{story}"
+    );
     assert!(debrief.contains("## Left undone\n\n- nothing\n"), "{story}");
     assert!(!debrief.contains("which is a double charge"), "{story}");
     assert_eq!(
@@ -131,6 +134,7 @@ fn assert_closes(name: &str, steps: &[&str]) {
 
 const RESUME: &str = "Press F to resume";
 const APPROVAL: &str = "simulated approver";
+const ESCALATION: &str = "Press a, then h, to escalate it";
 const REFUNDS: &str = "Press Enter to list the refund";
 
 macro_rules! drills {
@@ -152,19 +156,20 @@ macro_rules! drills {
 }
 
 drills! {
+    pod_crash: [RESUME],
     oom_kill: [RESUME, APPROVAL],
     slow_provider: [RESUME, APPROVAL],
     cron_deletes_keys: [RESUME, REFUNDS],
     key_per_attempt: [REFUNDS, RESUME, APPROVAL],
-    payload_reuse: [],
-    timeout_as_failed: [REFUNDS, "to escalate it"],
+    payload_reuse: [ESCALATION],
+    timeout_as_failed: [REFUNDS, ESCALATION],
     lost_webhook: [RESUME],
     short_lease: [RESUME],
     orphan_charges: [":acknowledge"],
     key_expired: [REFUNDS],
-    global_key: [],
+    global_key: [ESCALATION, ":acknowledge"],
     tight_fingerprint: [REFUNDS],
-    shipment_down: [],
+    shipment_down: [ESCALATION, "Wait while the shipping team"],
     flash_sale: [RESUME],
     calm: [],
 }

@@ -49,7 +49,7 @@ const TWICE: fn(&IncidentAffectedPayment) -> bool =
     |record| record.truth == ActualChargeOutcome::ChargedTwice;
 
 #[rustfmt::skip]
-const EXPECTATIONS: [Expectation; 14] = [
+const EXPECTATIONS: [Expectation; 15] = [
     Expectation { incident: "oom-kill", counts: ALL, what: "payments stuck", why: "pod-b was killed: out of memory", advice: FINISH },
     Expectation { incident: "slow-provider", counts: ALL, what: "payments", why: "labpay responded late or not at all", advice: FINISH },
     Expectation { incident: "cron-deletes-keys", counts: ALL, what: "payments have lost their records", why: "cron: remove keys", advice: ANY_STEP },
@@ -64,6 +64,7 @@ const EXPECTATIONS: [Expectation; 14] = [
     Expectation { incident: "tight-fingerprint", counts: TWICE, what: "orders were paid more than once", why: "refused although", advice: REFUND },
     Expectation { incident: "shipment-down", counts: ALL, what: "paid orders have stalled", why: "waiting at ship", advice: &["Next Do not compensate"] },
     Expectation { incident: "flash-sale", counts: ALL, what: "payments stuck", why: "pod-b was killed", advice: FINISH },
+    Expectation { incident: "pod-crash", counts: ALL, what: "payments stuck", why: "pod-b was killed: out of memory", advice: FINISH },
 ];
 
 fn flat(text: &str) -> String {

@@ -1,5 +1,7 @@
 //! The content of drills as plain data, which the caller provides.
 
+use crate::navigation::ScreenId;
+
 /// A monitoring rule that detects a practice drill's incident or the usual mistake in handling it, and when the rule
 /// does so.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,6 +20,15 @@ pub struct PracticeDrillGuide {
     pub must_not: Vec<String>,
     /// The monitoring rules that would detect either the incident or the most common mistake in handling it.
     pub caught_by: Vec<IncidentDetectionRule>,
+    pub escalation: Option<Escalation>,
+}
+
+/// The action of a drill whose fault only another team can mend. The drill does not end without it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Escalation {
+    /// The tab whose rows show the fault.
+    pub screen: ScreenId,
+    pub team: &'static str,
 }
 
 /// The name and description of a practice drill in the list of available drills.

@@ -1,7 +1,8 @@
 //! The coach: it repeats the Overview's next step, leads to the key of that step, and ends the drill with the report.
 
-use super::{Drill, IncidentProgress};
+use super::{Drill, IncidentProgress, OpenEscalation};
 use crate::data::ConsoleData;
+use crate::data::lesson::Escalation;
 use crate::dialog::acknowledge::{leftover_violations, rowless_finding};
 use crate::model::Model;
 use crate::msg::ReportStatus;
@@ -17,12 +18,16 @@ use payments::resume::ResumeKind;
 use payments::time::{Now, time_until};
 
 const APPROVER_HINT: &str = "The demo has a simulated approver.";
+const UNFOLDING_HINT: &str = "Wait, and watch the Overview. The incident is still unfolding.";
 
 /// Returns the learner's next step, in a sentence that begins with its key if it has one.
 pub(crate) fn coach_hint(drill: &Drill, model: &Model, now: Now) -> String {
     let data = &model.data;
     if data.look_up.is_some() || model.files_in_progress > 0 {
         return "Wait for the provider's response.".to_owned();
+    }
+    if let Some(open) = OpenEscalation::of(data) {
+        return escalate(drill, model, open);
     }
     let list = data.checklist();
     let step = suggest_next_action(data, &list);
@@ -39,6 +44,27 @@ pub(crate) fn coach_hint(drill: &Drill, model: &Model, now: Now) -> String {
         ConsolePage::Purchase(..) | ConsolePage::Screen(_) => {
             "Press 1 for the Overview and its next step.".to_owned()
         }
+    }
+}
+
+/// Leads to the rows of the fault and to their escalation, and then has the learner wait for the other team.
+fn escalate(drill: &Drill, model: &Model, open: OpenEscalation) -> String {
+    let Escalation { screen, team } = match open {
+        OpenEscalation::NotMade(escalation) => escalation,
+        OpenEscalation::BeingMended(Escalation { team, .. }) => {
+            return format!("Wait while {team} mends the fault. The alarm then ends by itself.");
+        }
+    };
+    if drill.visible.is_none() {
+        return UNFOLDING_HINT.to_owned();
+    }
+    if model.place.underlying_screen_id() != screen {
+        let key = screen.0;
+        return format!("Press {key} for the rows behind the alarm. Only {team} can mend this.");
+    }
+    match model.selected_record_id() {
+        Some(_) => format!("Press a, then h, to escalate it to {team}."),
+        None => "Press Enter to select a row that violates the rule.".to_owned(),
     }
 }
 
@@ -92,9 +118,7 @@ fn needs_approver(list: &Incident) -> bool {
 /// Returns the hint for an empty checklist.
 fn conclude(drill: &Drill, data: &ConsoleData) -> &'static str {
     match (drill.progress, data.report) {
-        (IncidentProgress::Unfolding | IncidentProgress::Played(_), _) => {
-            "Wait, and watch the Overview. The incident is still unfolding."
-        }
+        (IncidentProgress::Unfolding | IncidentProgress::Played(_), _) => UNFOLDING_HINT,
         _ if !leftover_violations(data).is_empty() => {
             "Type :acknowledge to log why the rows that still violate a rule need nothing more."
         }

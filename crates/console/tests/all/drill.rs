@@ -2,10 +2,11 @@
 
 use console::data::ApproverConsoleAvailability;
 use console::data::lesson::{
-    DrillListEntry, IncidentDetectionRule, PracticeDrillCatalogue, PracticeDrillGuide,
+    DrillListEntry, Escalation, IncidentDetectionRule, PracticeDrillCatalogue, PracticeDrillGuide,
 };
 use console::drill::{Drill, debrief};
 use console::msg::{Msg, ReportStatus};
+use console::navigation::ScreenId;
 use console::screen::overview::next_step::suggest_next_action;
 use console::{Model, WriteMode};
 use monitor::snapshot::Snapshot;
@@ -31,6 +32,7 @@ fn lesson() -> PracticeDrillGuide {
             rule: "I5".into(),
             when: "It fires once somebody removes one.".into(),
         }],
+        escalation: None,
     }
 }
 
@@ -134,6 +136,7 @@ fn page(console: &Console) -> String {
         drill(console),
         &console.model.data,
         console.model.delete_presses,
+        &[],
         console.now,
     )
     .expect("a drill")
@@ -174,13 +177,31 @@ fn a_drill_ends_only_with_a_closed_report_on_the_whole_incident() {
     says(&console, "The incident is still unfolding.");
     poll_after_the_incident(&mut console);
     says(&console, "Press e to write the incident report.");
-    tells(&console, "before the whole incident had shown");
+    tells(&console, "before the incident had ended");
     report(&mut console, ReportStatus::Open);
     says(&console, "Press e to write the report again.");
     tells(&console, "The report said: NOT CLOSED.");
     report(&mut console, ReportStatus::Closed);
     says(&console, "Press q for the debrief.");
     tells(&console, "The report said: Closed.");
+}
+
+#[test]
+fn a_report_alone_does_not_pass_a_drill_that_teaches_an_escalation() {
+    let mut console = started(PracticeDrillGuide {
+        escalation: Some(Escalation {
+            screen: ScreenId::RULES,
+            team: "the shipping team",
+        }),
+        ..lesson()
+    });
+    console.poll(incident());
+    console.send(Msg::IncidentUnfolded);
+    poll_after_the_incident(&mut console);
+    report(&mut console, ReportStatus::Closed);
+    says(&console, "Press 5 for the rows behind the alarm.");
+    tells(&console, "Not finished. The report said Closed, because");
+    tells(&console, "- escalate the fault to the shipping team");
 }
 
 #[test]
@@ -282,7 +303,7 @@ fn an_intent_without_an_outcome_is_not_known_in_the_debrief() {
 fn typed_deletes_and_pressed_ones_are_counted_and_nothing_else_is() {
     tells(
         finishing().keys("2<Del><Esc>x:delete<Enter><Esc>dd<BS>"),
-        "- try to delete a record (attempts: 3)",
+        "- You tried to delete a record (attempts: 3)",
     );
 }
 

@@ -19,7 +19,7 @@ pub(super) static INCIDENT: Incident = Incident {
     must_see: &[
         "400 stuck records that began within seconds of each other",
         "the provider has charged 360 of them and declined 40",
-        "the recoverer is switched off",
+        "a recoverer that is switched off, except for retry requests",
     ],
     should_do: &[
         "press F on tab 1, check the totals, and resume all payments with one plan",

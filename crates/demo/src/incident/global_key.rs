@@ -21,7 +21,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     should_do: &[
         "treat it as a data leak, and find out who saw whose response",
-        "change the service to look records up by scope and key",
+        "escalate it to the service's team, which has to look records up by scope and key",
     ],
     must_not: &[
         "resume anything, because nothing is stuck",

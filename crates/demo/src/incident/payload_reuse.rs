@@ -21,7 +21,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     should_do: &[
         "find the client and its keys on tab 4",
-        "tell the client's team to create one key per purchase",
+        "escalate it to the client's team, which has to create one key per purchase",
     ],
     must_not: &[
         "accept a different request under a key that was already used",

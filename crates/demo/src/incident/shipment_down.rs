@@ -1,10 +1,8 @@
-//! `shipment-down`: a saga is past its pivot, and its last step fails.
-
-use std::time::Duration;
+//! `shipment-down`: orders are paid, but the last step of their checkouts fails.
 
 use futures_util::FutureExt;
 
-use super::stage::{IncidentHarness, ScriptedPurchase};
+use super::stage::{IncidentHarness, ScriptedPurchase, TIME_TO_FIX};
 use super::{
     ActualChargeOutcome, Incident, IncidentResolvedCondition, IncidentServiceConfig,
     SimulatedIncidentRecords,
@@ -16,14 +14,14 @@ use crate::system::OptionalDemoFeature;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "shipment-down",
-    sentence: "The carrier is down after customers were charged. Their checkouts are past the point of \
-     no return and must not be undone.",
+    sentence: "The carrier is down after customers were charged. The orders are paid, but their checkouts \
+     do not finish.",
     must_see: &[
         "rule I13: checkouts that make no progress, and the step that they are waiting at",
         "no stuck records and no unknown outcomes, because the payments are fine",
     ],
     should_do: &[
-        "contact the carrier, and let the service retry the step by itself",
+        "escalate it to the team that can call the carrier, and let the service retry the step by itself",
         "tell support that the orders are paid and being prepared",
     ],
     must_not: &[
@@ -69,11 +67,10 @@ async fn simulate_carrier_outage(
     })
 }
 
-/// How long the carrier stays down in a drill. Rule I13 needs up to 30 seconds to show the checkouts.
-const OUTAGE: Duration = Duration::from_secs(35);
-
+/// The shipping team has the carrier repaired, once it is told of any of the checkouts.
 async fn fix(stage: &IncidentHarness) -> Result<(), LabError> {
-    tokio::time::sleep(OUTAGE).await;
+    stage.wait_until_escalated(None).await?;
+    tokio::time::sleep(TIME_TO_FIX).await;
     if let Some(carrier) = &stage.carrier {
         carrier.set_availability(EndpointAvailability::Up);
     }

@@ -278,10 +278,10 @@ impl IncidentHarness {
             .await
     }
 
-    /// Waits, without a limit, until an operator has escalated the payment with this key.
-    pub(super) async fn wait_until_escalated(&self, key: &str) -> Result<(), LabError> {
+    /// Waits, without a limit, until an operator has escalated the payment with this key, or any payment without one.
+    pub(super) async fn wait_until_escalated(&self, key: Option<&str>) -> Result<(), LabError> {
         let sql = "SELECT EXISTS (SELECT 1 FROM unstuck.action_log
-                   WHERE key = $1 AND action = 'hand_over' AND result = 'done')";
+                   WHERE ($1::text IS NULL OR key = $1) AND action = 'hand_over' AND result = 'done')";
         let mut connection = self.database.connect().await?;
         while !sqlx::query_scalar(sql)
             .bind(key)

@@ -105,7 +105,7 @@ async fn simulate_timeout_as_failure(
 async fn fix(stage: &IncidentHarness, story: &SimulatedIncidentRecords) -> Result<(), LabError> {
     let records = story.records.iter();
     for record in records.filter(|one| one.truth == ActualChargeOutcome::Charged) {
-        stage.wait_until_escalated(&record.key).await?;
+        stage.wait_until_escalated(Some(&record.key)).await?;
         tokio::time::sleep(TIME_TO_FIX).await;
         for charge in stage.provider.list_order_charges(&record.order) {
             stage.provider.refund(&charge.id);

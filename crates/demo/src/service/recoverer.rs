@@ -101,7 +101,9 @@ impl RecoveryWorker {
         .await?;
         let off = match setup.options.recoverer {
             RecoveryWorkerMode::On => None,
-            RecoveryWorkerMode::Off { why } => Some(format!("switched off: {why}")),
+            RecoveryWorkerMode::Off { why } => {
+                Some(format!("switched off, except for retry requests: {why}"))
+            }
             RecoveryWorkerMode::Down { why } => Some(format!("not running: {why}")),
         };
         if let Some(off) = off {

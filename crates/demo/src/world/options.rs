@@ -64,7 +64,7 @@ pub struct DemoEnvironmentOptions {
 
 impl DemoEnvironmentOptions {
     /// Returns the options that `unstuck demo` uses: environment variables choose the PostgreSQL server, and simulated
-    /// traffic is on. The first demo opens on its incident, and the others start after a short delay.
+    /// traffic is on. The first two demos open on their incidents, and the others start after a short delay.
     pub fn for_demo_command(incident: &'static Incident) -> Self {
         let busy = Self {
             incident: Some(incident),
@@ -77,7 +77,7 @@ impl DemoEnvironmentOptions {
             ..busy.clone()
         };
         match incident.name {
-            "oom-kill" => Self {
+            "pod-crash" | "oom-kill" => Self {
                 pace: Pace::AlreadyHappened,
                 calm: Duration::ZERO,
                 ..quiet

@@ -8,12 +8,10 @@ use sqlx::{ConnectOptions, Connection};
 
 use crate::provider::{Charge, ChargeStatus, ProviderControl};
 use crate::service::DEMO_PROVIDER_NAME;
-use crate::traffic::QUIET_INTERVAL;
+use crate::traffic::{IMPATIENT_EVERY, QUIET_INTERVAL};
 use crate::{LabError, clock, names};
 
 const PAST: Duration = Duration::from_mins(62);
-/// One client in this many sends its request twice at once and gets a 409, about as in the live traffic.
-const IMPATIENT_EVERY: u64 = 50;
 
 pub(super) async fn add_last_hour(
     owner: &PgConnectOptions,
