@@ -159,7 +159,8 @@ fn print_help_or_usage_error(error: &clap::Error, out: &mut Out<'_>) -> ExitCode
         error.kind(),
         ErrorKind::DisplayHelp | ErrorKind::DisplayVersion
     ) {
-        out.print_lines(&text);
+        out.detect_terminal(document::Extent::Details);
+        out.print_wrapped(&text);
         ExitCode::Ok
     } else {
         out.print_error(&text);

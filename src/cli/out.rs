@@ -166,6 +166,18 @@ impl<'w> Out<'w> {
         }
     }
 
+    /// Like [`Self::print_lines`], but a terminal gets a long line broken between words, and indented below its text.
+    pub(crate) fn print_wrapped(&mut self, text: &str) {
+        let Some(terminal) = self.terminal else {
+            return self.print_lines(text);
+        };
+        for line in text.lines() {
+            for row in terminal.wrap_plain(&safe_text(line)) {
+                self.write_to_stdout(&row);
+            }
+        }
+    }
+
     /// Writes a JSON value, with invisible characters escaped.
     pub(crate) fn print_json(&mut self, value: &serde_json::Value) {
         self.write_to_stdout(&escape_invisible_in_json(&value.to_string()));

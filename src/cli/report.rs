@@ -91,7 +91,7 @@ pub async fn run(
     if args.json {
         out.print_json(&report::incident_report_json(&report));
     } else {
-        out.print_lines(&report::incident_report_markdown(&report));
+        out.print_wrapped(&report::incident_report_markdown(&report));
     }
     if settings.acting == WriteMode::On
         && let Err(why) = document::log(

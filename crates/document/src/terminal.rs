@@ -49,6 +49,26 @@ impl Terminal {
         rows.iter().flat_map(|row| self.wrap(row)).collect()
     }
 
+    /// Breaks a line of laid-out text between words. Its further rows begin below the text after its lead, which is an
+    /// indent, the dash of a list or the first column of two.
+    pub fn wrap_plain(self, line: &str) -> Vec<String> {
+        let words = line.trim_start_matches([' ', '-']);
+        let words = match words.split_once("  ") {
+            Some((_, second)) => second.trim_start(),
+            None => words,
+        };
+        let lead = line.strip_suffix(words).unwrap_or_default();
+        let lead = textwrap::core::display_width(lead);
+        let has_room = lead + MIN_TEXT_WIDTH <= self.width;
+        let indent = " ".repeat(if has_room { lead } else { 2 });
+        let options = Options::new(self.width)
+            .subsequent_indent(&indent)
+            .word_splitter(WordSplitter::NoHyphenation)
+            .break_words(false);
+        let rows = textwrap::wrap(line, options).into_iter();
+        rows.map(String::from).collect()
+    }
+
     fn wrap(self, row: &Row) -> Vec<String> {
         let lead: String = row.lead.0.iter().map(|span| self.paint(span)).collect();
         let text: String = row.text.0.iter().map(|span| self.paint(span)).collect();

@@ -4,6 +4,7 @@ use std::io::Read as _;
 use std::process::Stdio;
 
 use crate::support::command::{Place, Ran};
+use crate::support::launch::Launch;
 
 #[test]
 fn a_usage_error_is_3_everywhere_because_2_pages_somebody() {
@@ -26,6 +27,20 @@ fn a_usage_error_is_3_everywhere_because_2_pages_somebody() {
         assert!(
             !ran.complained.is_empty() && ran.output.is_empty(),
             "{words:?}: {ran:?}"
+        );
+    }
+}
+
+#[test]
+fn help_fits_a_narrow_terminal() {
+    for words in [&["--help"][..], &["resume", "--help"]] {
+        let piped = Place::new().run(words).output;
+        let mut pty = Launch::unstuck(words).size(80, 200).start();
+        pty.wait_exit();
+        let screen = pty.screen();
+        assert!(
+            screen.split_whitespace().eq(piped.split_whitespace()),
+            "{screen}"
         );
     }
 }
