@@ -167,10 +167,7 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
     console.press(Key::Down);
     console.press(Key::Enter);
     console.press(Key::Char('5'));
-    console.wait_for_within(
-        "VIOLATED: Every charge at the provider",
-        Duration::from_mins(4),
-    );
+    console.wait_for_within("VIOLATED +P1:", Duration::from_mins(4));
     // Rows keep the order in which they were first seen. Sorting again puts the rules that are off last.
     console.press(Key::Char('R'));
     console.press(Key::Char('G'));

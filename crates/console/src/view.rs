@@ -5,9 +5,8 @@
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
-use crate::data::ConsoleData;
-use crate::data::WriteMode;
 use crate::data::latest_poll::DataFreshness;
+use crate::data::{ApproverConsoleAvailability, ConsoleData, WriteMode};
 use crate::dialog::plan::PlanDialog;
 use crate::drill::coach::coach_hint;
 use crate::keys::keymap::{self, AppCommand, Command, RowCommand};
@@ -292,15 +291,23 @@ fn build_status_bar(model: &Model, freshness: DataFreshness, now: Now) -> Status
             environment.banner_text(),
             environment_label_style(environment.kind),
         ),
-        database: model
-            .data
-            .server
-            .as_ref()
-            .map_or_else(|| "not connected".to_owned(), |f| f.database.clone()),
+        database: database_label(&model.data, freshness).to_owned(),
         mode,
         extra,
         age,
         clock: format_time_of_day(now.0),
+    }
+}
+
+fn database_label(data: &ConsoleData, freshness: DataFreshness) -> &str {
+    match (&data.server, freshness) {
+        // The demo's database has a random name.
+        (Some(_), _) if data.setup.second != ApproverConsoleAvailability::None => "",
+        (Some(server), _) => &server.database,
+        (None, DataFreshness::Waiting) => "connecting",
+        (None, DataFreshness::Lost(_)) => "not connected",
+        // The server's details are read after the first poll.
+        (None, _) => "",
     }
 }
 

@@ -23,16 +23,15 @@ use crate::retry_text;
 use crate::screen::level::tab_sign;
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
-use crate::ui::layout::{split_bottom, split_top};
 use crate::ui::regions::Target;
 use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
-use crate::ui::widgets::table::TableLayout;
 use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, StyleRole};
 use groups::Group;
 use guard::log::LogEntry;
 use history::History;
+use layout::LogLayout;
 use monitor::alarm::Level;
 use monitor::approvals::requests_awaiting_approval;
 use monitor::snapshot::Snapshot;
@@ -44,6 +43,7 @@ mod asked;
 mod entries;
 mod groups;
 mod history;
+mod layout;
 
 const AUDIT_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::AUDIT_LOG,
@@ -308,10 +308,15 @@ impl Screen for AuditScreenState {
             return;
         };
         let state = &self.list;
-        let mut lines = vec![
-            self.extent_line(),
-            escalations_summary_line(data, snapshot, now),
-        ];
+        let mut lines = vec![self.extent_line()];
+        let mut panel = Panel::new("Log");
+        match escalations_summary_line(data, snapshot, now) {
+            Some(line) => lines.push(line),
+            None if Panel::has_frame(canvas) => {
+                panel = panel.with_note(Line::new(StyleRole::Dim, "No escalation is waiting"));
+            }
+            None => {}
+        }
         lines.extend(retry_text::retry_request_list_lines(data, now));
         if let Some(why) = snapshot.approvals.not_known_reason() {
             lines.push(data_unavailable_line("pending approval requests", why));
@@ -321,7 +326,7 @@ impl Screen for AuditScreenState {
             "entry",
             "entries",
         ));
-        let rest = draw_screen_summary(canvas, area, &Panel::new("Log"), &lines);
+        let rest = draw_screen_summary(canvas, area, &panel, &lines);
         let requests: Vec<AuditRow> = state
             .row_order()
             .iter()
@@ -335,18 +340,15 @@ impl Screen for AuditScreenState {
             .filter(|row| matches!(row, AuditRow::Logged(_)))
             .collect();
         let details = self.detail_lines(data).unwrap_or_default();
-        let has_room = rest.height > 13 && !details.is_empty();
-        let (body, detail) = split_bottom(rest, if has_room { 6 } else { 0 });
-        let (first, second) = split_top(
-            body,
-            approval_table_height(
-                canvas,
-                requests.len(),
-                body.height,
-                rows::table_layout_for_area(area),
-            ),
-        );
         let at = state.cursor_index();
+        let is_in_requests = at.is_some_and(|at| at < requests.len());
+        let [first, second, detail] = LogLayout {
+            requests: requests.len(),
+            actions: log.len(),
+            details: Panel::wrap(canvas, rest, &details).len(),
+            is_in_requests,
+        }
+        .split(canvas, rest);
         let request = |row: &AuditRow| match row {
             AuditRow::Asked(number) => asked::find_approval_request(data, *number)
                 .map(|one| asked::approval_request_cells(data, one, now)),
@@ -354,11 +356,11 @@ impl Screen for AuditScreenState {
         };
         if !requests.is_empty() {
             let inside = Panel::new("Approval requests").draw_for_rows(canvas, first);
-            rows::draw_list_rows(
+            rows::draw_panel_rows(
                 canvas,
                 inside,
                 asked::APPROVAL_COLUMNS,
-                (&requests, at.filter(|at| *at < requests.len())),
+                (&requests, if is_in_requests { at } else { None }),
                 request,
             );
         }
@@ -386,7 +388,7 @@ impl Screen for AuditScreenState {
                 AuditRow::Asked(_) => None,
             };
             let selected = at.and_then(|at| at.checked_sub(requests.len()));
-            rows::draw_list_rows(
+            rows::draw_panel_rows(
                 canvas,
                 second,
                 entries::LOG_COLUMNS,
@@ -401,23 +403,8 @@ impl Screen for AuditScreenState {
     }
 }
 
-/// Returns the height for the panel of approval requests, up to half of the space.
-fn approval_table_height(
-    canvas: &Canvas<'_>,
-    requests: usize,
-    height: u16,
-    form: TableLayout,
-) -> u16 {
-    let rows = match form {
-        _ if requests == 0 => return 0,
-        TableLayout::Rows => requests + 1,
-        TableLayout::Cards => requests * 2,
-    };
-    Panel::height_for(canvas, rows).min((height / 2).max(4))
-}
-
-fn escalations_summary_line(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Line {
-    match snapshot.escalated.value() {
+fn escalations_summary_line(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Option<Line> {
+    Some(match snapshot.escalated.value() {
         None => data_unavailable_line(
             "what was escalated",
             snapshot
@@ -425,7 +412,7 @@ fn escalations_summary_line(data: &ConsoleData, snapshot: &Snapshot, now: Now) -
                 .missing_value_reason()
                 .unwrap_or_default(),
         ),
-        Some(list) if list.is_empty() => Line::new(StyleRole::Dim, " No escalation is waiting."),
+        Some(list) if list.is_empty() => return None,
         Some(list) => {
             let oldest = list.iter().map(|h| h.at).min();
             let oldest = oldest.map_or_else(String::new, |at| {
@@ -452,5 +439,5 @@ fn escalations_summary_line(data: &ConsoleData, snapshot: &Snapshot, now: Now) -
             )
             .append_plain(first)
         }
-    }
+    })
 }

@@ -202,7 +202,7 @@ impl Screen for ConflictsScreenState {
                 .find(|o| &conflict_row_id(o) == id)
                 .map(|o| conflict_row_cells(data, o, now))
         };
-        rows::draw_list_rows(
+        rows::draw_panel_rows(
             canvas,
             rest,
             CONFLICT_COLUMNS,

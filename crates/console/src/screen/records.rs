@@ -23,7 +23,6 @@ use crate::tab::{Screen, ScreenInfo};
 use crate::ui::layout::{LayoutSize, split_bottom, split_columns};
 use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
-use crate::ui::widgets::table::TableLayout;
 use crate::ui::widgets::table::{self, Table};
 use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, StyleRole};
@@ -422,10 +421,7 @@ impl RecordsScreenState {
                 .map(|id| columns::record_row_cells(data, id, &cells, now))
                 .unwrap_or_default()
         };
-        match rows::table_layout_for_area(rows) {
-            TableLayout::Cards => table::draw_rows_as_cards(canvas, rows, what, row),
-            TableLayout::Rows => table::draw_table(canvas, rows, what, row),
-        };
+        table::draw_down_to_frame(canvas, rows, what, rows::table_layout_for_area(rows), row);
         let Some(id) = self.list.cursor() else { return };
         if room.has_preview() {
             Panel::new("Selected").draw_text(

@@ -17,14 +17,14 @@ use crate::requests::UiRequests;
 use crate::screen::level::{style_for_alarm_level, tab_sign};
 use crate::sheet::{ExportSheet, cell_text_or_empty};
 use crate::tab::{Screen, ScreenInfo};
-use crate::ui::layout::{LayoutSize, split_bottom, split_top};
+use crate::ui::layout::{split_bottom, split_top};
 use crate::ui::regions::Target;
 use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::panel::wrap_lines;
 use crate::ui::widgets::rows::{
     self, data_unavailable_line, draw_screen_summary, span_or_placeholder,
 };
-use crate::ui::widgets::table::Column;
+use crate::ui::widgets::table::{Column, TableLayout};
 use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use guard::acknowledgement::FindingToAcknowledge;
@@ -41,6 +41,9 @@ const RULES_TAB_INFO: ScreenInfo = ScreenInfo {
     says: "Invariants: checks that the money is correct right now",
     queries: &["rules"],
 };
+
+/// The rows that the list of rules keeps, with its heading, while the cursor is among the violations.
+const MIN_CHECK_ROWS: usize = 3;
 
 /// The state of the Rules screen: the list of rules, and the cursor among the violations of the open rule.
 #[derive(Debug, Clone, Default)]
@@ -65,6 +68,38 @@ fn rule_urgency_rank(report: &RuleReport) -> u8 {
         (RuleState::NotKnown { .. }, _) => 2,
         (RuleState::Holds { .. }, _) => 3,
         (RuleState::Off { .. }, _) => 4,
+    }
+}
+
+impl RulesScreenState {
+    /// Returns the height of the selected rule's panel. Of the two lists, the one with the cursor gets most of the rows.
+    fn detail_height(&self, data: &ConsoleData, canvas: &Canvas<'_>, area: Rect, now: Now) -> u16 {
+        let Some(report) = selected_rule_report(data, self) else {
+            return 0;
+        };
+        let sentence = Panel::wrap(canvas, area, &[rule_sentence_line(report)]).len();
+        let below = match &report.state {
+            RuleState::Violated { breaches, .. } => match rows::table_layout_for_area(area) {
+                TableLayout::Rows => {
+                    // A selected finding has a link to the provider's dashboard.
+                    let has_link =
+                        self.row.is_some() && is_live_reconciliation_rule(&report.rule.id);
+                    breaches.len() + 1 + usize::from(has_link)
+                }
+                TableLayout::Cards => breaches.len() * 2 + 1,
+            },
+            RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => {
+                Panel::wrap(canvas, area, &state_lines(data, report, now)).len()
+            }
+        };
+        let most = match self.row {
+            Some(_) => area
+                .height
+                .saturating_sub(Panel::height_for(canvas, MIN_CHECK_ROWS)),
+            None if report.violations().is_empty() => area.height / 2,
+            None => (area.height / 3).max(Panel::height_for(canvas, sentence + 2)),
+        };
+        Panel::height_for(canvas, sentence + below).min(most)
     }
 }
 
@@ -228,18 +263,7 @@ impl Screen for RulesScreenState {
             &panel,
             &rules_header_lines(data, snapshot, now),
         );
-        let rows_below = selected_rule_report(data, self)
-            .map_or(0, |r| r.violations().len())
-            .max(1);
-        let wanted = u16::try_from(rows_below)
-            .unwrap_or(u16::MAX)
-            .saturating_add(5);
-        let most = if canvas.layout_size() == LayoutSize::Card {
-            rest.height / 3
-        } else {
-            rest.height / 2
-        };
-        let (list, detail) = split_bottom(rest, wanted.min(most));
+        let (list, detail) = split_bottom(rest, self.detail_height(data, canvas, rest, now));
         let list = Panel::new("Checks").draw_for_rows(canvas, list);
         let row = |id: &String| {
             snapshot
@@ -248,7 +272,7 @@ impl Screen for RulesScreenState {
                 .find(|r| r.rule.id == *id)
                 .map(|r| rule_row_cells(data, r, now))
         };
-        rows::draw_list_rows(
+        rows::draw_panel_rows(
             canvas,
             list,
             RULE_COLUMNS,
@@ -318,13 +342,6 @@ fn rules_header_lines(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec<
             } else {
                 (" !", StyleRole::Caution)
             };
-            lines.push(
-                Line::new(
-                    role,
-                    format!("{sign} {} of {all} invariants VIOLATED", violated.len()),
-                )
-                .append_plain(format!(": {}", first.rule.sentence)),
-            );
             let when = match &first.state {
                 RuleState::Violated { since: when, .. } => {
                     format!(
@@ -344,10 +361,10 @@ fn rules_header_lines(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec<
             } else {
                 format!("{money} · ")
             };
-            lines.push(Line::plain(format!(
-                "   {money}{when} · Do next: {}",
-                first.rule.next
-            )));
+            let count = format!("{sign} {} of {all} invariants VIOLATED", violated.len());
+            let id = &first.rule.id;
+            lines.push(Line::new(role, count).append_plain(format!("   {id}: {money}{when}")));
+            lines.push(Line::plain(format!("   Do next: {}", first.rule.next)));
             let runbook = data.setup.team.runbooks.get(&first.rule.id);
             lines.extend(
                 runbook.map(|text| Line::new(StyleRole::Dim, "   runbook ").append_plain(text)),
@@ -472,52 +489,28 @@ fn rule_row_cells(data: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Span
     ]
 }
 
-/// Draws the violations of the rule under the cursor, or explains why there are none.
-fn draw_violations(
-    data: &ConsoleData,
-    report: &RuleReport,
-    selected: Option<usize>,
-    canvas: &mut Canvas<'_>,
-    area: Rect,
-    now: Now,
-) {
-    let full = Line::new(StyleRole::Heading, format!(" {}  ", report.rule.id))
-        .append_plain(report.rule.sentence.clone());
-    let is_built_in =
-        report.rule.id.starts_with('I') || is_live_reconciliation_rule(&report.rule.id);
-    let source = Some(&report.rule.file).filter(|_| !is_built_in);
-    let full = full.append_styled(
-        StyleRole::Dim,
-        source
-            .map(|source| format!("  From {source}."))
-            .unwrap_or_default(),
-    );
-    let full = wrap_lines(&[full], usize::from(area.width), canvas);
-    let height = u16::try_from(full.len()).unwrap_or(1);
-    let (head, area) = split_top(area, height);
-    canvas.draw_lines(head, &full);
+fn rule_sentence_line(report: &RuleReport) -> Line {
+    let rule = &report.rule;
+    let line =
+        Line::new(StyleRole::Heading, format!(" {}  ", rule.id)).append_plain(&rule.sentence);
+    if rule.id.starts_with('I') || is_live_reconciliation_rule(&rule.id) {
+        return line;
+    }
+    line.append_styled(StyleRole::Dim, format!("  From {}.", rule.file))
+}
+
+/// Explains why a rule has no violations to show.
+fn state_lines(data: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Line> {
     let at = data.database_time_for_ages(now);
     match &report.state {
-        RuleState::NotKnown { why } => {
-            let lines = [
-                Line::new(StyleRole::Unknown, " ? NOT KNOWN").append_plain(format!(": {why}")),
-                Line::new(
-                    StyleRole::Dim,
-                    " NOT KNOWN means that the rule could not be checked. It may still be \
-                     violated.",
-                ),
-            ];
-            let lines = wrap_lines(&lines, usize::from(area.width), canvas);
-            canvas.draw_lines(area, &lines);
-        }
-        RuleState::Off { why } => {
-            let why = wrap_lines(
-                &[Line::new(StyleRole::Dim, format!(" off: {why}"))],
-                usize::from(area.width),
-                canvas,
-            );
-            canvas.draw_lines(area, &why);
-        }
+        RuleState::NotKnown { why } => vec![
+            Line::new(StyleRole::Unknown, " ? NOT KNOWN").append_plain(format!(": {why}")),
+            Line::new(
+                StyleRole::Dim,
+                " NOT KNOWN means that the rule could not be checked. It may still be violated.",
+            ),
+        ],
+        RuleState::Off { why } => vec![Line::new(StyleRole::Dim, format!(" off: {why}"))],
         RuleState::Holds { reach, .. } => {
             let reach = match reach {
                 RuleCheckCoverage::Since(back_to) => {
@@ -529,7 +522,7 @@ fn draw_violations(
                 RuleCheckCoverage::All(_) if is_live_reconciliation_rule(&report.rule.id) => {
                     let summaries = data.snapshot().into_iter().flat_map(|seen| &seen.live);
                     let sentences = summaries.filter_map(|summary| summary.summary_sentence(at));
-                    sentences.map(|one| one + ". ").collect()
+                    sentences.map(|sentence| sentence + ". ").collect()
                 }
                 RuleCheckCoverage::All(when) => format!(
                     "No violations in any row, as of {} ago.",
@@ -539,7 +532,34 @@ fn draw_violations(
                     format!("The unique index {name} prevents all violations.")
                 }
             };
-            canvas.draw_line(area, &Line::new(StyleRole::Dim, format!(" {reach}")));
+            vec![Line::new(StyleRole::Dim, format!(" {reach}"))]
+        }
+        RuleState::Violated { .. } => Vec::new(),
+    }
+}
+
+/// Draws the violations of the rule under the cursor, or explains why there are none.
+fn draw_violations(
+    data: &ConsoleData,
+    report: &RuleReport,
+    selected: Option<usize>,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    now: Now,
+) {
+    let full = wrap_lines(
+        &[rule_sentence_line(report)],
+        usize::from(area.width),
+        canvas,
+    );
+    let height = u16::try_from(full.len()).unwrap_or(1);
+    let (head, area) = split_top(area, height);
+    canvas.draw_lines(head, &full);
+    let at = data.database_time_for_ages(now);
+    match &report.state {
+        RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => {
+            let lines = state_lines(data, report, now);
+            canvas.draw_lines(area, &wrap_lines(&lines, usize::from(area.width), canvas));
         }
         RuleState::Violated { breaches, .. } => {
             let row = |b: &RuleViolation| {
@@ -590,7 +610,7 @@ fn draw_violations(
             } else {
                 PAYMENT_VIOLATION_COLUMNS
             };
-            rows::draw_list_rows(canvas, area, columns, (breaches, selected), row);
+            rows::draw_panel_rows(canvas, area, columns, (breaches, selected), row);
         }
     }
 }

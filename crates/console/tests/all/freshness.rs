@@ -169,3 +169,11 @@ fn pausing_holds_the_snapshot_and_turns_actions_off() {
     console.keys("p");
     shows(&console, "ok 0 records stuck");
 }
+
+#[test]
+fn a_console_with_data_does_not_say_that_it_is_not_connected() {
+    let mut console = Console::blank("dark", console::WriteMode::On);
+    console.shows("connecting");
+    console.poll(crate::support::samples::healthy());
+    console.shows_not("connecting").shows_not("not connected");
+}

@@ -8,7 +8,9 @@ use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{LogId, RecordId};
 
+use crate::support::approval;
 use crate::support::console::Console;
+use crate::support::rendered::{draw, words};
 use crate::support::samples::{healthy, log, noon};
 use crate::window::Window;
 
@@ -101,4 +103,25 @@ fn a_payment_that_was_looked_up_twice_counts_once() {
         .shows("2 payments")
         .shows("2 found")
         .shows_not("1 not_found");
+}
+
+#[test]
+fn a_small_window_shows_many_actions_beside_a_request_and_counts_the_others() {
+    let note = |id| LogEntry {
+        id: LogId(id),
+        action: "note".into(),
+        intent: None,
+        ..log().remove(0)
+    };
+    let requests = approval::asked("dark").approvals();
+    let mut console = Console::showing(Snapshot {
+        log: DatabaseQueryOutcome::known((1..=42).rev().map(note).collect(), noon()),
+        approvals: DatabaseQueryOutcome::known(requests, noon()),
+        ..healthy()
+    });
+    console.keys("8j");
+    let text = words(&draw(&console.model, 80, 24, console.now));
+    assert!(text.contains("Approval requests"), "{text}");
+    assert_eq!(text.matches(" note ").count(), 5, "{text}");
+    assert!(text.contains(" 37 more below "), "{text}");
 }

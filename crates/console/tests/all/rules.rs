@@ -5,6 +5,7 @@ use reconcile::rule::{RuleState, Severity};
 
 use crate::support::assertions::{shows, shows_not};
 use crate::support::console::Console;
+use crate::support::rendered::{draw, words};
 use crate::support::samples::{healthy, incident};
 
 #[test]
@@ -22,10 +23,7 @@ fn five_then_enter_opens_the_worst_rule_that_broke_though_all_held_before() {
     };
     console.poll(broken);
     console.keys("5");
-    shows(
-        &console,
-        "invariants VIOLATED: every success has a done record",
-    );
+    shows(&console, "invariants VIOLATED   I3:");
     console.keys("<Enter>");
     shows_not(&console, "no violations to show");
     console.keys("<Enter>");
@@ -35,6 +33,31 @@ fn five_then_enter_opens_the_worst_rule_that_broke_though_all_held_before() {
         "{:?}",
         console.model.place
     );
+}
+
+#[test]
+fn a_small_window_shows_many_rules_and_counts_the_others() {
+    let mut snapshot = incident();
+    let mut broken = snapshot.rules[2].clone();
+    if let RuleState::Violated { breaches, .. } = &mut broken.state {
+        *breaches = vec![breaches[0].clone(); 30];
+    }
+    let holding = snapshot.rules[0].clone();
+    snapshot.rules = vec![broken];
+    for number in 1..24 {
+        let mut report = holding.clone();
+        report.rule.id = format!("X{number}");
+        snapshot.rules.push(report);
+    }
+    let mut console = Console::showing(snapshot);
+    let small = |console: &Console| words(&draw(&console.model, 80, 24, console.now));
+    let text = small(console.keys("5"));
+    assert_eq!(text.matches("ok X").count(), 7, "{text}");
+    assert!(text.contains(" 16 more below "), "{text}");
+    assert!(text.contains(" 29 more below "), "{text}");
+    let text = small(console.keys("<Enter>G"));
+    assert_eq!(text.matches("4QPE63").count(), 7, "{text}");
+    assert!(text.contains(" 23 more above "), "{text}");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use crate::navigation::ScreenId;
 use crate::ui::regions::Target;
 use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{draw_unavailable_reason, span_or_placeholder, styled_span};
-use crate::ui::widgets::table::{Column, Table, draw_table};
+use crate::ui::widgets::table::{Column, Table, TableLayout, draw_down_to_frame, draw_table};
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use guard::payment_state::PaymentState;
 use monitor::responses::ErrorStatus;
@@ -144,7 +144,7 @@ pub fn draw_latest(
         rows: latest.len(),
         selected: cursor,
     };
-    draw_table(canvas, inside, table, |index| {
+    draw_down_to_frame(canvas, inside, table, TableLayout::Rows, |index| {
         latest
             .get(index)
             .map(|payment| latest_cells(payment, at))

@@ -41,7 +41,7 @@ pub(crate) fn draw_status_bar(canvas: &mut Canvas<'_>, area: Rect, band: &Status
         end = end.append_line(clock);
     }
     let database = format!("  {}", band.database);
-    if room(&start, &end, database.chars().count()) {
+    if !band.database.is_empty() && room(&start, &end, database.chars().count()) {
         start.0.insert(
             1,
             crate::ui::Span {

@@ -25,6 +25,24 @@ pub(crate) fn draw_list_rows<Id>(
     });
 }
 
+/// Like [`draw_list_rows`], for a list that reaches down to the frame of its panel.
+pub(crate) fn draw_panel_rows<Id>(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    columns: &[Column],
+    (ids, selected): (&[Id], Option<usize>),
+    cells: impl Fn(&Id) -> Option<Vec<Span>>,
+) {
+    let what = Table {
+        columns,
+        rows: ids.len(),
+        selected,
+    };
+    table::draw_down_to_frame(canvas, area, what, table_layout_for_area(area), |index| {
+        ids.get(index).and_then(&cells).unwrap_or_default()
+    });
+}
+
 /// Draws the reason why a list could not be read, in place of the list.
 pub(crate) fn draw_unavailable_reason(
     canvas: &mut Canvas<'_>,

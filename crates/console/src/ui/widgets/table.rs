@@ -5,8 +5,9 @@
 
 use ratatui::layout::Rect;
 
-use crate::ui::layout::{split_bottom, split_top};
+use crate::ui::layout::{split_bottom, split_columns, split_top};
 use crate::ui::regions::Target;
+use crate::ui::widgets::panel::Panel;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use safetext::glyphs::Charset;
 use safetext::wide::{
@@ -164,7 +165,7 @@ pub(crate) fn draw_table(
 
 /// Draws each table row as a card of two lines, for narrow terminals. Returns the number of rows below the visible
 /// ones.
-pub(crate) fn draw_rows_as_cards(
+fn draw_rows_as_cards(
     canvas: &mut Canvas<'_>,
     area: Rect,
     table: Table<'_>,
@@ -208,6 +209,15 @@ pub enum TableLayout {
     Cards,
 }
 
+impl TableLayout {
+    fn rows_that_fit(self, area: Rect) -> usize {
+        usize::from(match self {
+            Self::Rows => area.height.saturating_sub(1),
+            Self::Cards => area.height / 2,
+        })
+    }
+}
+
 /// Draws a table, with a hint if some rows do not fit.
 pub(crate) fn draw_with_overflow_hint(
     canvas: &mut Canvas<'_>,
@@ -216,25 +226,62 @@ pub(crate) fn draw_with_overflow_hint(
     form: TableLayout,
     row: impl Fn(usize) -> Vec<Span>,
 ) {
-    let fits = match form {
-        TableLayout::Rows => area.height.saturating_sub(1),
-        TableLayout::Cards => area.height / 2,
-    };
-    let (list, mark) = if table.rows > usize::from(fits) && area.height > 4 {
+    let (list, mark) = if table.rows > form.rows_that_fit(area) && area.height > 2 {
         split_bottom(area, 1)
     } else {
         (area, Rect::default())
     };
-    let below = match form {
-        TableLayout::Rows => draw_table(canvas, list, table, row),
-        TableLayout::Cards => draw_rows_as_cards(canvas, list, table, row),
-    };
+    let below = draw_in_form(canvas, list, table, form, row);
     let message = if below > 0 {
         format!("   {below} more below (G = last).")
     } else {
         "   More above (g = first).".to_owned()
     };
     canvas.draw_line(mark, &Line::new(StyleRole::Dim, message));
+}
+
+/// Draws a table that reaches down to the frame of its panel. That frame says how many rows do not fit, so that the
+/// hint takes no row.
+pub(crate) fn draw_down_to_frame(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    table: Table<'_>,
+    form: TableLayout,
+    row: impl Fn(usize) -> Vec<Span>,
+) {
+    if !Panel::has_frame(canvas) || area.is_empty() {
+        return draw_with_overflow_hint(canvas, area, table, form, row);
+    }
+    let below = draw_in_form(canvas, area, table, form, row);
+    let above = table.rows.saturating_sub(below + form.rows_that_fit(area));
+    let hint = match (above, below) {
+        (0, 0) => return,
+        (0, _) => format!(" {below} more below "),
+        (_, 0) => format!(" {above} more above "),
+        _ => format!(" {above} more above, {below} below "),
+    };
+    let frame = Rect {
+        y: area.bottom(),
+        height: 1,
+        ..area
+    };
+    let width = u16::try_from(hint.len() + 1).unwrap_or(u16::MAX);
+    let (_, place) = split_columns(frame, width);
+    canvas.draw_over(place, &Line::new(StyleRole::Dim, hint));
+}
+
+/// Returns the number of rows below the visible ones.
+fn draw_in_form(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    table: Table<'_>,
+    form: TableLayout,
+    row: impl Fn(usize) -> Vec<Span>,
+) -> usize {
+    match form {
+        TableLayout::Rows => draw_table(canvas, area, table, row),
+        TableLayout::Cards => draw_rows_as_cards(canvas, area, table, row),
+    }
 }
 
 /// Returns the marker of the selected row, so that selection does not depend on colour alone.
