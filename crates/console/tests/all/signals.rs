@@ -156,11 +156,14 @@ fn a_rate_that_is_not_shown_to_fall_stays_an_alarm() {
 }
 
 #[test]
-fn a_reused_key_is_never_recovering() {
+fn a_reused_key_is_neither_recovering_nor_usual() {
     let mismatches = |age| if storm(age) == 409 { 422 } else { 201 };
     Console::showing(with_422s(finished(10, mismatches), Some("k"), 90))
         .shows("One key of acme was refused repeatedly")
         .shows_not("recovering");
+    Console::showing(with_422s(responding(1, mismatches), Some("k"), 90))
+        .shows("One key of acme was refused repeatedly")
+        .shows_not("[normal]");
 }
 
 #[test]

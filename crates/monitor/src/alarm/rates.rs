@@ -71,12 +71,14 @@ impl<'s> Rate<'s> {
         let count = self.judged.count();
         let share = self.judged.share()?;
         let since = self.start();
+        // No line of `[normal]` accepts a key that is refused again and again.
+        let may_be_usual = reused_key.is_none();
         let mut sentences = Vec::from_iter(reused_key.or_else(|| self.describe_main_client()));
         if since.is_some_and(|since| self.is_start_of_data(since)) {
             sentences.push("The rate is high as far back as it was read.".to_owned());
         }
         let facts = sentences.join(" ");
-        let consequence = if is_high {
+        let consequence = if may_be_usual {
             let advice = self.describe_accepting_line();
             Consequence::MayBeUsual { facts, advice }
         } else {
