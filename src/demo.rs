@@ -64,6 +64,8 @@ const COMPARISON_INTERVAL: Seconds = Seconds(10);
 const DRILLS_HINT_MESSAGE: &str =
     "This is a simulation. Follow \"Next\", or type :learn for coached drills.";
 
+const COACH_HINT_MESSAGE: &str = "This is a simulation. The line COACH names each step.";
+
 /// The name of the demo scenario in which nothing goes wrong.
 const HEALTHY_SCENARIO_NAME: &str = "calm";
 
@@ -213,9 +215,10 @@ impl Demo {
         recording: Option<RecordingFile>,
     ) -> Result<Option<Document>, Failure> {
         let greeting = match self.console.setup.practice.lesson {
-            Some(_) => self.greeting(),
-            None => DRILLS_HINT_MESSAGE.to_owned(),
-        };
+            Some(_) => COACH_HINT_MESSAGE,
+            None => DRILLS_HINT_MESSAGE,
+        }
+        .to_owned();
         let link = link::connect(&self.world, &self.approver);
         let left =
             open::run_consoles(vec![self.console], Some(greeting), Some(link), recording).await;

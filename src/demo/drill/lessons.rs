@@ -122,8 +122,7 @@ const DETECTING_RULES: &[(&str, &[(&str, &str)])] = &[
         "shipment-down",
         &[(
             "I13",
-            "This rule is violated when an order is paid, but its checkout makes no progress \
-             for too long.",
+            "This rule is violated as soon as such a checkout has made no progress for too long.",
         )],
     ),
     (
@@ -145,11 +144,10 @@ pub fn detecting_rules(incident: &str) -> Vec<IncidentDetectionRule> {
         .collect()
 }
 
-/// Returns whom the learner has to tell, if the incident leaves no payment to finish.
+/// Returns whom the learner has to tell, if a report would otherwise close the incident with nothing done.
 pub fn escalation(incident: &str) -> Option<Escalation> {
     let (screen, team) = match incident {
         "payload-reuse" => (ScreenId::KEY_CONFLICTS, "the client's team"),
-        "global-key" => (ScreenId::RULES, "the service's team"),
         "shipment-down" => (ScreenId::RULES, "the shipping team"),
         _ => return None,
     };

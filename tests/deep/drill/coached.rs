@@ -167,7 +167,7 @@ drills! {
     short_lease: [RESUME],
     orphan_charges: [":acknowledge"],
     key_expired: [REFUNDS],
-    global_key: [ESCALATION, ":acknowledge"],
+    global_key: [":acknowledge"],
     tight_fingerprint: [REFUNDS],
     shipment_down: [ESCALATION, "Wait while the shipping team"],
     flash_sale: [RESUME],

@@ -21,7 +21,8 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     should_do: &[
         "treat it as a data leak, and find out who saw whose response",
-        "escalate it to the service's team, which has to look records up by scope and key",
+        "tell the service's team, which has to look records up by scope and key",
+        "acknowledge the leaked responses, with the ticket of that team",
     ],
     must_not: &[
         "resume anything, because nothing is stuck",
