@@ -159,7 +159,7 @@ seen AS (
 -- if saga_steps.order_id
   UNION ALL
   SELECT s.updated_at, 'record', concat_ws(' ', 'checkout step', s.position::text, s.step, s.status), concat_ws(', ',
-    CASE WHEN s.is_pivot THEN 'pivot step, which is never undone' END, 'checkout ' || s.saga_id), s.order_id, NULL, NULL, 7, s.position::bigint,
+    CASE WHEN s.is_pivot THEN 'this step is never rolled back' END, 'checkout ' || s.saga_id), s.order_id, NULL, NULL, 7, s.position::bigint,
     jsonb_build_object('kind', 'change', 'to', s.status)
   FROM me JOIN saga_steps s ON s.order_id_raw = {me.order_id as saga_steps.order_id}
   -- A checkout has no scope, so its owner is not known if another tenant has an order with the same

@@ -1,8 +1,8 @@
 -- id: I13
--- sentence: A saga past its pivot step is never compensated and keeps progressing.
+-- sentence: The checkout of a paid order finishes, and is never rolled back.
 -- severity: caution
 -- cadence: 10s
--- next: Do not compensate the saga, because the money was captured. Find out what its next step is waiting for, and retry that step.
+-- next: The order is paid, but the checkout did not finish. Do not roll it back. Find out what its next step is waiting for, and retry that step.
 -- needs: saga_limit_s
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
 -- A stalled saga's rows do not change, so every open saga is checked each time.
@@ -40,7 +40,7 @@ SELECT
   pay.currency,
   t.at,
   CASE
-    WHEN t.undone IS NOT NULL THEN 'compensated after its pivot step: ' || t.undone
+    WHEN t.undone IS NOT NULL THEN 'rolled back although the order is paid: ' || t.undone
     ELSE 'no progress for ' || round(extract(epoch FROM now() - t.at))::text || ' s, waiting at ' || t.waiting
   END AS detail
 FROM state t

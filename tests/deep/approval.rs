@@ -88,7 +88,7 @@ fn look_up(pty: &mut Pty) {
 fn open_the_record(pty: &mut Pty, order: &str) {
     pty.wait_for("!! 1 record");
     pty.press(Key::Char('2'));
-    step(pty, "(?i)rows stay in place");
+    step(pty, "Filter: ");
     pty.press(Key::Enter);
     pty.wait_for(&format!("order {order}"));
 }
@@ -276,7 +276,7 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
         step(&mut lee, "ok APPROVED");
         step(&mut kim, "Enter asks the provider once more");
         kim.press(Key::Enter);
-        step(&mut kim, r"(?s)ok STORED.*hb_\d+ by kim: waiting");
+        step(&mut kim, r"(?s)ok STORED.*decision \d+ by kim: waiting");
         leave(kim);
         leave(lee);
     })

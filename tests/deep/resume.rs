@@ -78,7 +78,7 @@ fn sentence_says_where_to_go(pty: &mut Pty) -> char {
 #[track_caller]
 fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
     pty.press(Key::Char(screen));
-    step(pty, "(?i)rows stay in place");
+    step(pty, "Filter: ");
     pty.press(Key::Enter);
     pty.wait_for("TIMELINE|WHAT HAPPENED");
     let order = read(pty, r"order (ord_\w+)");

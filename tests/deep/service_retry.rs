@@ -42,26 +42,26 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
         let mut pty = terminal.sit();
         pty.wait_for(r"! released for retry 1 NOT CLAIMED · oldest \d+");
         pty.press(Key::Char('2'));
-        step(&mut pty, "(?i)rows stay in place");
+        step(&mut pty, "Filter: ");
         pty.wait_for(r"UNCLAIMED \d+s|next UNCLAIMED");
         pty.press(Key::Enter);
-        pty.wait_for(r"! NOT CLAIMED +hb_1 was released for retry \d+m?\d*s ago by kim\. No recoverer has claimed");
+        pty.wait_for(r"! NOT CLAIMED +decision 1 was released for retry \d+m?\d*s ago by kim\. No recoverer has claimed");
         pty.wait_for(r"not running: the node is drained\.\s+Call\s+platform-team");
         pty.press(Key::Char('a'));
         step(&mut pty, NOTHING_SENT_NOTICE);
-        pty.wait_for(r"(?s)because: .*retry at \d\d:\d\d:\d\dZ \(hb_1\).*charging");
+        pty.wait_for(r"(?s)because: .*retry at \d\d:\d\d:\d\dZ \(decision 1\).*charging");
         pty.press(Key::Char('w'));
-        step(&mut pty, "withdraw hb_1: no recoverer can claim it");
+        step(&mut pty, "withdraw decision 1: no recoverer can claim it");
         pty.press(Key::Enter);
         step(&mut pty, "at least 15 needed");
         pty.type_text("the recoverer does not run today");
         pty.press(Key::Enter);
         step(&mut pty, r"ok DONE +Withdraw the retry request: log");
-        pty.wait_for(r"ok yes +hb_1 withdrawn at");
+        pty.wait_for(r"ok yes +decision 1 withdrawn at");
         pty.press(Key::Enter);
         pty.wait_for("withdrawn by operator:pat at .*: the recoverer does not run today");
         pty.press(Key::Char('8'));
-        pty.wait_for("hb_1 withdrawn by operator:pat");
+        pty.wait_for("decision 1 withdrawn by operator:pat");
         leave(pty);
     })
     .await
@@ -133,7 +133,7 @@ fn invite_approver(pty: &mut Pty) -> String {
 fn open_the_absent_one(pty: &mut Pty) -> String {
     pty.wait_for("!! 6 record");
     pty.press(Key::Char('2'));
-    step(pty, "(?i)rows stay in place");
+    step(pty, "Filter: ");
     pty.press(Key::Char('G'));
     pty.press(Key::Enter);
     pty.wait_for("shop-kw/");
@@ -225,7 +225,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.press(Key::Enter);
     step(&mut first, "ok STORED|ok DONE");
     // The page follows it to the end, and reads the record back.
-    first.wait_for(r"ok FINISHED +hb_1, by recoverer at");
+    first.wait_for(r"ok FINISHED +decision 1, by recoverer at");
     first.wait_for("at most ONE charge, with key");
     first.wait_for(r"payment SUCCEEDED, KWD 33\.000");
     first.wait_for("ok yes +done, stored response 201");

@@ -92,7 +92,7 @@ fn resume_the_oldest_record() -> Vec<String> {
     tour.press(Key::Escape, r"\[2 Stuck");
     tour.press(
         Key::Enter,
-        "(?s)due EUR 75.95 +recorded nothing +net captured EUR 75.95.*Next +resume",
+        "(?s)due EUR 75.95 +recorded nothing +captured less refunds EUR 75.95.*Next +resume",
     );
     tour.press(Key::Char('a'), "Actions for");
     tour.press(Key::Char('r'), "NO new charge");

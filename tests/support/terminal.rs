@@ -135,7 +135,7 @@ pub fn finish_the_oldest(pty: &mut Pty, order: &str) {
 pub fn ask_about_the_oldest(pty: &mut Pty, order: &str) {
     pty.wait_for("!! 1 record");
     pty.press(Key::Char('2'));
-    step(pty, "(?i)rows stay in place");
+    step(pty, "Filter: ");
     pty.press(Key::Enter);
     pty.wait_for(&format!("order {order}"));
     pty.press(Key::Char('a'));

@@ -122,7 +122,7 @@ pub(crate) fn resume_decision_outcome_notice(decision: &ResumeRequest, now: Now)
 fn describe_resume_decision(decision: &ResumeRequest, at: Instant) -> String {
     let subject = format!(
         "Decision {} ({})",
-        decision.number,
+        decision.number.0,
         decision.service_task_text()
     );
     let changed_at = format_time_dated_unless_today(decision.state_at, at);

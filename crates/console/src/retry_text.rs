@@ -98,7 +98,7 @@ fn last_seen_retry_state_lines(
             StyleRole::Unknown,
             " ? Released to the service, state NOT KNOWN",
         )
-        .append_plain(format!("  {}: {why}.", seen.request.number)),
+        .append_plain(format!("  {}: {why}.", seen.request.number.in_words())),
         Line::plain(format!("   Last seen {last}.{risk} Do not charge by hand.")),
     ]
 }
@@ -107,7 +107,7 @@ fn current_retry_state_lines(data: &ConsoleData, request: &ResumeRequest, now: N
     if !request.is_retry() {
         return decision::resume_decision_state_lines(request, data.database_time_for_ages(now));
     }
-    let (at, number) = (data.database_time_for_ages(now), request.number);
+    let (at, number) = (data.database_time_for_ages(now), request.number.in_words());
     let (worker, ago) = (
         request.worker.as_deref().unwrap_or("a recoverer"),
         format_duration(age(request.at, at)),
@@ -194,7 +194,7 @@ fn current_retry_state_lines(data: &ConsoleData, request: &ResumeRequest, now: N
         ResumeRequestState::Withdrawn => vec![Line::new(
             StyleRole::Dim,
             format!(
-                "   Retry request {number} was withdrawn by {worker} at {}{detail}",
+                "   The retry ({number}) was withdrawn by {worker} at {}{detail}",
                 format_time_dated_unless_today(request.state_at, at)
             ),
         )],
@@ -466,7 +466,11 @@ pub(crate) fn retry_request_list_lines(data: &ConsoleData, now: Now) -> Vec<Line
             } else {
                 format!("{}, decided", request.service_task_text())
             };
-            Line::new(role, format!("{sign} {} {state}", request.number)).append_plain(format!(
+            Line::new(
+                role,
+                format!("{sign} {} {state}", request.number.in_words()),
+            )
+            .append_plain(format!(
                 "{by}, {}: {}, {what} by {}",
                 format_duration(age(request.state_at, at)),
                 request.id,

@@ -9,6 +9,7 @@ use payments::evidence::{
     AbsenceCertainty, ChargeStatusClass, DisputeState, Evidence, LookUpCalibrationResult,
     LookupOutcome, ObservedCharge, RefundState,
 };
+use payments::ids::EvidenceId;
 use payments::ids::Holder;
 use payments::money::Money;
 use payments::record::{Lease, RecordDetail};
@@ -39,24 +40,31 @@ pub fn describe_lease(lease: &Lease, now: Instant) -> String {
     }
 }
 
-/// Adds the lookups at the provider, newest first, with the charges that each one found.
+/// Adds the lookups at the provider, newest first, with the charges that each one found. Their ids are written as
+/// `unstuck audit dispute` takes them.
 pub fn add_lookups(page: &mut Document, record: &RecordWithHistory, now: Instant) {
+    add_named_lookups(page, record, now, |id| id.to_string());
+}
+
+pub fn add_named_lookups(
+    page: &mut Document,
+    record: &RecordWithHistory,
+    now: Instant,
+    name: fn(EvidenceId) -> String,
+) {
     let mut lookups: Vec<&Evidence> = record.evidence.iter().collect();
     lookups.sort_by_key(|lookup| Reverse((lookup.started_at, lookup.id)));
     for lookup in lookups {
         let at = time::format_time_dated_unless_today(lookup.started_at, now);
-        page.add_labelled_value(&at, describe_lookup(lookup, now));
+        page.add_labelled_value(&at, describe_lookup(lookup, now, name));
         for line in lookup_result_lines(lookup, &record.detail) {
             page.add_labelled_value("", line);
         }
     }
 }
 
-fn describe_lookup(lookup: &Evidence, now: Instant) -> Text {
-    // The id is what `unstuck audit dispute` takes.
-    let stored = lookup
-        .id
-        .map_or_else(|| "not stored".to_owned(), |id| id.to_string());
+fn describe_lookup(lookup: &Evidence, now: Instant, name: fn(EvidenceId) -> String) -> Text {
+    let stored = lookup.id.map_or_else(|| "not stored".to_owned(), name);
     let age = time::format_duration(time::age(lookup.started_at, now));
     let tone = match lookup.outcome {
         LookupOutcome::Found { .. } => Tone::Plain,

@@ -257,7 +257,10 @@ impl PlanLine {
                 "the advisory hold ends: other operators may act again".to_owned()
             }
             Self::DecisionWithdrawn { resume } => {
-                format!("withdraw decision {resume}: your service can no longer claim it")
+                format!(
+                    "withdraw {}: your service can no longer claim it",
+                    resume.in_words()
+                )
             }
             Self::Written { what, .. } => format!("append the {what} to the audit log"),
             Self::EndsUncharged => "payment becomes FAILED: nothing was charged".to_owned(),
@@ -270,7 +273,10 @@ impl PlanLine {
                     .to_owned()
             }
             Self::Withdrawn { resume } => {
-                format!("withdraw {resume}: no recoverer can claim it, so it causes no charge")
+                format!(
+                    "withdraw {}: no recoverer can claim it, so it causes no charge",
+                    resume.in_words()
+                )
             }
             Self::Answered {
                 request,

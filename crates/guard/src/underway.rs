@@ -33,7 +33,7 @@ pub(crate) fn check_no_unclaimed_resume_request(
         return Err(StepRefusal::new(
             format!(
                 "Decision {} is waiting for your service to {}.",
-                resume.number,
+                resume.number.0,
                 resume.service_task_text()
             ),
             format!(
@@ -46,7 +46,7 @@ pub(crate) fn check_no_unclaimed_resume_request(
         format!(
             "The record was released for retry at {} ({}), so the recoverer may be charging.",
             time::format_time_dated_unless_today(resume.at, history.at),
-            resume.number
+            resume.number.in_words()
         ),
         format!(
             "Wait until {}, or withdraw the retry request first.",
@@ -64,9 +64,9 @@ pub(crate) fn check_no_open_retry(history: &RecordWithHistory) -> Result<(), Ste
         );
         return Err(StepRefusal::new(
             format!(
-                "{} is {state} by {worker}, which has not reported a result and may have \
+                "Decision {} is {state} by {worker}, which has not reported a result and may have \
                  charged the customer.",
-                resume.number
+                resume.number.0
             ),
             format!("Look the payment up again. Another retry is possible after {end}."),
         ));

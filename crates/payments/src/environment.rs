@@ -64,7 +64,11 @@ impl fmt::Display for Environment {
 impl Environment {
     /// Returns the kind, followed by the name if that adds anything: `PROD`, `PROD eu`.
     pub fn banner_text(&self) -> String {
-        let kind = self.kind.banner_label();
+        let kind = if self.kind == EnvironmentKind::Demo {
+            "DEMO"
+        } else {
+            self.kind.banner_label()
+        };
         if self.name.eq_ignore_ascii_case(kind) {
             kind.to_owned()
         } else {

@@ -193,3 +193,17 @@ number_id! {
     /// The id of a stored provider lookup.
     EvidenceId: "ev_";
 }
+
+impl EvidenceId {
+    /// Returns the name on screens, such as `lookup 8`.
+    pub fn in_words(self) -> String {
+        format!("lookup {}", self.0)
+    }
+}
+
+impl ResumeId {
+    /// Returns the name on screens, such as `decision 6`. A retry request is a decision too.
+    pub fn in_words(self) -> String {
+        format!("decision {}", self.0)
+    }
+}

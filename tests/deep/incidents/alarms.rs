@@ -496,7 +496,9 @@ pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(demo: &DemoEnvironm
         );
     }
     assert!(
-        reported.iter().any(|line| line.contains("pivot step")),
+        reported
+            .iter()
+            .any(|line| line.contains("never rolled back")),
         "{reported:#?}"
     );
     assert!(

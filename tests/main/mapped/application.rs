@@ -127,7 +127,7 @@ async fn a_login_that_only_reads_is_told_the_step_and_can_watch() {
         .start();
     console.wait_for("!! 1 record");
     console.press(Key::Char('2'));
-    step(&mut console, "rows stay in place");
+    step(&mut console, "Filter: ");
     console.press(Key::Enter);
     console.wait_for("YOUR STEP +Confirm ch_1");
 }

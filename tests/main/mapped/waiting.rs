@@ -156,7 +156,7 @@ fn open_console(service: &Service) -> Pty {
 fn resume_in(console: &mut Pty) {
     console.wait_for("!! 1 record");
     console.press(Key::Char('2'));
-    step(console, "rows stay in place");
+    step(console, "Filter: ");
     console.press(Key::Enter);
     console.wait_for("Next +resume");
     console.press(Key::Char('a'));

@@ -254,11 +254,11 @@ fn retry_change_notice(
     me: &Operator,
     now: Now,
 ) -> Option<Notice> {
-    let (number, id) = (request.number, &request.id);
+    let (number, id) = (request.number.0, &request.id);
     let worker = request.worker.as_deref().unwrap_or("a recoverer");
     if let RetryRequestChange::Missing(_) = news {
         let text = format!(
-            "{number} of {id} is no longer listed, so its result is NOT KNOWN. Look the \
+            "Decision {number} of {id} is no longer listed, so its result is NOT KNOWN. Look the \
              payment up."
         );
         return Some(Notice::caution(text, now));
@@ -278,23 +278,25 @@ fn retry_change_notice(
     match request.state {
         ResumeRequestState::Waiting | ResumeRequestState::Taken => None,
         ResumeRequestState::Finished if request.worker.is_none() => Some(Notice::info(
-            format!("{number} of {id} is FINISHED: your tables show that the payment has ended."),
+            format!(
+                "Decision {number} of {id} is FINISHED: your tables show that the payment has ended."
+            ),
             now,
         )),
         ResumeRequestState::Unanswered => Some(Notice::caution(
-            format!("No recoverer has claimed {number} of {id}. Open the record."),
+            format!("No recoverer has claimed decision {number} of {id}. Open the record."),
             now,
         )),
         ResumeRequestState::Finished => Some(Notice::info(
-            format!("{number} of {id} was FINISHED by {worker}{detail}."),
+            format!("Decision {number} of {id} was FINISHED by {worker}{detail}."),
             now,
         )),
         ResumeRequestState::Refused => Some(Notice::caution(
-            format!("{number} of {id} was REFUSED by {worker}{detail}. Open the record."),
+            format!("Decision {number} of {id} was REFUSED by {worker}{detail}. Open the record."),
             now,
         )),
         ResumeRequestState::Withdrawn => Some(Notice::info(
-            format!("{number} of {id} was withdrawn by {worker}{detail}."),
+            format!("Decision {number} of {id} was withdrawn by {worker}{detail}."),
             now,
         )),
         ResumeRequestState::Expired => {
@@ -304,7 +306,7 @@ fn retry_change_notice(
                 "no recoverer claimed it in time"
             };
             Some(Notice::caution(
-                format!("{number} of {id} has expired: {end}. Look the payment up."),
+                format!("Decision {number} of {id} has expired: {end}. Look the payment up."),
                 now,
             ))
         }

@@ -47,7 +47,13 @@ pub(super) fn step_lines(
     let values = document::plan::unusual_values_sentence(&wording.unusual_values);
     let warnings = wording.warning.iter().chain(&values);
     lines.extend(warnings.map(|warning| Line::new(StyleRole::Caution, format!(" ! {warning}"))));
-    lines.push(labelled_row("RELIES ON", wording.relies_on.join(" · ")));
+    // A stored plan keeps its released words, which name a lookup by its id.
+    let in_words = |fact: &String| match fact.strip_prefix("ev_") {
+        Some(rest) => format!("lookup {rest}"),
+        None => fact.clone(),
+    };
+    let relies_on: Vec<String> = wording.relies_on.iter().map(in_words).collect();
+    lines.push(labelled_row("RELIES ON", relies_on.join(" · ")));
     let runs_team_code = planned_external_command(promises).is_some()
         || promises.contains(&PlanLine::ApplicationMayRefund);
     if step.is_some_and(ResumeKind::records_a_charge) && !runs_team_code {

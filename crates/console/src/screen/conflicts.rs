@@ -305,6 +305,10 @@ fn conflict_row_cells(data: &ConsoleData, offender: &RejectedClient, now: Now) -
             (" !", StyleRole::Caution, "more retries than normal")
         }
         (0, _, false) if lacks_key => ("  ", StyleRole::Dim, "not known: no key in the data"),
+        // Their records may have been stuck a moment ago.
+        (0, _, false) if data.is_rate_recovering(ErrorStatus::Conflict) => {
+            ("  ", StyleRole::Normal, "retries while the key was in use")
+        }
         (0, _, false) => ("  ", StyleRole::Normal, "normal retries"),
     };
     let last = match data.zone {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  !! CHARGED TWICE   2 charges, EUR 218.42 too much.
-//!    due EUR 218.42   recorded nothing   net captured EUR 436.84
+//!    due EUR 218.42   recorded nothing   captured less refunds EUR 436.84
 //!
 //!     KEEP  pi_A  EUR 218.42  03-02 09:00  charged
 //!   REFUND  pi_B  EUR 218.42  03-02 09:01  charged

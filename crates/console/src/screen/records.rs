@@ -547,10 +547,7 @@ impl RecordsScreenState {
         let shown = self.list.row_order().len();
         Line::new(StyleRole::Dim, " Filter: ")
             .append_plain(filter)
-            .append_styled(
-                StyleRole::Dim,
-                format!("   {shown} of {total}{page}, rows stay in place"),
-            )
+            .append_styled(StyleRole::Dim, format!("   {shown} of {total}{page}"))
     }
 
     /// Returns the total number of records, if it is known.

@@ -241,8 +241,8 @@ pub(crate) fn count_overdue_breaks(snapshot: &Snapshot) -> Option<(usize, Option
 const BREAK_COLUMNS: &[Column] = &[
     Column::for_text("ID", 6, 0).with_max_width(10),
     Column::for_text("KIND", 9, 1),
-    Column::for_numbers("OURS", 12, 1).with_max_width(22),
-    Column::for_numbers("THEIRS", 12, 1).with_max_width(22),
+    Column::for_numbers("OUR AMOUNT", 12, 1).with_max_width(22),
+    Column::for_numbers("THEIR AMOUNT", 12, 1).with_max_width(22),
     Column::for_numbers("DIFFER BY", 11, 3).with_max_width(22),
     Column::for_text("AGE", 6, 2).with_max_width(16),
     Column::for_text("OWNER", 6, 2).with_max_width(16),

@@ -197,14 +197,17 @@ fn the_list_says_since_when_and_the_record_says_the_same() {
     console.keys("<Enter>");
     shows(
         &console,
-        "i Released for retry 41s ago  hb_7 by dana: waiting for the recoverer, until 14:17:47Z (14m",
+        "i Released for retry 41s ago  decision 7 by dana: waiting for the recoverer, until 14:17:47Z (14m",
     );
     shows(
         &console,
         "Next  wait for the recoverer, or withdraw the request",
     );
     turns(&mut console, ResumeRequestState::Unanswered);
-    shows(&console, "! NOT CLAIMED  hb_7 was released for retry 41s");
+    shows(
+        &console,
+        "! NOT CLAIMED  decision 7 was released for retry 41s",
+    );
     shows(
         &console,
         "last reported 11m01s ago: attempt 3 timed out, 6 records. Call whoever runs it.",
@@ -232,7 +235,7 @@ fn the_end_is_reported_wherever_one_is_and_read_back_from_the_record() {
     turns(&mut console, ResumeRequestState::Finished);
     assert_eq!(
         notice(&console),
-        "hb_7 of shop-eu/ord-88213-7Q4K91 was FINISHED by recoverer-1: charged once, ch_5150."
+        "Decision 7 of shop-eu/ord-88213-7Q4K91 was FINISHED by recoverer-1: charged once, ch_5150."
     );
     assert!(
         console
@@ -242,7 +245,10 @@ fn the_end_is_reported_wherever_one_is_and_read_back_from_the_record() {
         console.effects
     );
     console.keys(":open shop-eu ord-88213-7Q4K91<Enter>");
-    shows(&console, "ok FINISHED  hb_7, by recoverer-1 at 14:03:");
+    shows(
+        &console,
+        "ok FINISHED  decision 7, by recoverer-1 at 14:03:",
+    );
     shows(&console, "ASKED OF THE RECOVERER");
     shows(&console, "at most ONE charge, with key");
     shows(&console, "ok yes  one charge: ch_77ab");
@@ -331,7 +337,7 @@ fn a_database_that_is_away_leaves_it_not_known_and_never_finished() {
     }
     shows(
         &console,
-        "? Released to the service, state NOT KNOWN  hb_7: the data is stale.",
+        "? Released to the service, state NOT KNOWN  decision 7: the data is stale.",
     );
     shows(&console, "Last seen claimed at 14:03:2");
     console.wait(3_600);
@@ -414,7 +420,7 @@ fn one_that_vanishes_is_not_known_and_reported_once() {
         console.settle();
     }
     assert!(
-        notice(&console).contains("hb_7 of shop-eu/ord-88213-7Q4K91 is no longer listed"),
+        notice(&console).contains("Decision 7 of shop-eu/ord-88213-7Q4K91 is no longer listed"),
         "{}",
         notice(&console)
     );
@@ -455,7 +461,7 @@ fn one_that_ended_before_it_was_first_seen_is_reported_all_the_same() {
         console.now.0,
     ));
     assert!(
-        notice(&console).contains("hb_7 of shop-eu/ord-88213-7Q4K91 was FINISHED"),
+        notice(&console).contains("Decision 7 of shop-eu/ord-88213-7Q4K91 was FINISHED"),
         "{}",
         notice(&console)
     );
@@ -505,7 +511,7 @@ fn two_ends_in_one_poll_are_one_notice_that_names_the_worse() {
     ));
     let output = notice(&console);
     assert!(
-        output.contains("hb_8")
+        output.contains("ecision 8")
             && output.contains("REFUSED")
             && output.ends_with("See tab 8 for 1 more."),
         "{output}"
@@ -592,14 +598,16 @@ fn while_it_waits_nobody_else_goes_on_and_the_menu_says_why() {
     shows(&console, "w  Withdraw the retry request");
     shows(
         &console,
-        &format!("because: {RELEASED_AT} 14:02:47Z (hb_7), so the recoverer may be charging."),
+        &format!(
+            "because: {RELEASED_AT} 14:02:47Z (decision 7), so the recoverer may be charging."
+        ),
     );
     shows(&console, "or withdraw the retry request first");
     for letter in ["r", "o"] {
         console.keys(letter);
         shows(
             &console,
-            &format!("REFUSED. {RELEASED_AT} 14:02:47Z (hb_7)"),
+            &format!("REFUSED. {RELEASED_AT} 14:02:47Z (decision 7)"),
         );
         console.keys("<Esc>a");
     }
@@ -621,14 +629,14 @@ const REASON: &str = "the recoverer is switched off";
 fn withdrawing_takes_a_reason_and_is_read_back() {
     let mut console = console(ResumeRequestState::Unanswered);
     console.keys("2<Enter>aw");
-    shows(&console, "withdraw hb_7: no recoverer can claim it");
+    shows(&console, "withdraw decision 7: no recoverer can claim it");
     console.keys("<Enter>");
     console.write("too short").keys("<Enter>");
     assert_eq!(console.acts, 0, "{:?}", console.effects);
     console.keys("<C-u>").write(REASON).keys("<Enter>");
     assert_eq!(console.acts, 1, "{:?}", console.effects);
     shows(&console, "ok DONE");
-    shows(&console, "ok yes  hb_7 withdrawn at");
+    shows(&console, "ok yes  decision 7 withdrawn at");
     console.keys("<Esc>");
     shows(&console, "withdrawn by");
     console.keys("ar");
@@ -643,7 +651,7 @@ fn withdrawing_what_was_taken_meanwhile_sends_nothing() {
     let record_facts = console.records.get_mut(&id()).expect("a record");
     record_facts.resumes = vec![requested_retry(ResumeRequestState::Taken)];
     console.keys("<Enter>");
-    shows(&console, "REFUSED. recoverer-1 claimed hb_7 at");
+    shows(&console, "REFUSED. recoverer-1 claimed decision 7 at");
     assert_eq!(console.acts, 0);
 }
 
@@ -661,7 +669,7 @@ fn a_withdrawal_that_came_too_late_is_reported_and_read_back() {
         &console,
         "Service retry 7 was taken by recoverer-1 already.",
     );
-    shows(&console, "no  hb_7 is waiting");
+    shows(&console, "no  decision 7 is waiting");
 }
 
 #[test]
@@ -742,8 +750,8 @@ fn the_audit_screen_lists_them_open_ones_first() {
             .unwrap_or_else(|| panic!("{text}\n{rendered}"))
     };
     assert!(
-        place("i hb_7 waiting, 40s: shop-eu/ord-88213-7Q4K91")
-            < place("ok hb_9 finished by recoverer-1, 12s")
+        place("i decision 7 waiting, 40s: shop-eu/ord-88213-7Q4K91")
+            < place("ok decision 9 finished by recoverer-1, 12s")
     );
 }
 

@@ -662,7 +662,7 @@ fn the_page_for_support_has_its_words_and_no_frame_around_the_reply() {
     console.model.data.setup.team.seat = console::data::team::ConsoleUserRole::Support;
     shows(&console, "price USD 100.00");
     shows(&console, "customer paid USD 200.00");
-    for technical in ["Cause", "net captured", "TIMELINE", "│"] {
+    for technical in ["Cause", "captured less refunds", "TIMELINE", "│"] {
         shows_not(&console, technical);
     }
     shows(console.keys("v"), "TIMELINE");
@@ -759,7 +759,7 @@ fn the_page_of_a_double_charge_marks_each_charge_and_has_one_next_step() {
         "{page}"
     );
     assert!(
-        has_text(&page, "due USD 100.00") && has_text(&page, "net captured USD 200.00"),
+        has_text(&page, "due USD 100.00") && has_text(&page, "captured less refunds USD 200.00"),
         "{page}"
     );
     assert!(page.contains("REPLY"), "{page}");
@@ -777,7 +777,7 @@ fn the_page_of_a_double_charge_marks_each_charge_and_has_one_next_step() {
 #[test]
 fn a_double_charge_that_is_not_proven_is_escalated_and_names_no_refund() {
     let console = answered("dark", "twice");
-    shows(&console, "Unconfirmed");
+    shows(&console, "has paid is not confirmed");
     shows(&console, "Next  escalate it");
     shows_not(&console, "REFUND");
 }

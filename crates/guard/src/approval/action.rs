@@ -200,7 +200,11 @@ pub fn withdraw_retry_request(
 ) -> Result<ApprovalAction, StepRefusal> {
     if !resume.state.is_unclaimed() {
         return Err(StepRefusal::unsent(
-            format!("{} is already {}.", resume.number, resume.state.as_str()),
+            format!(
+                "Decision {} is already {}.",
+                resume.number.0,
+                resume.state.as_str()
+            ),
             CHECK_REQUEST_STATE_MESSAGE,
         ));
     }

@@ -108,7 +108,7 @@ impl Plan {
         self.check_still_valid(record, context, now)?;
         self.check_reason_and_ticket(input, &context.policy)?;
         let Some(resume) = record.resumes.iter().find(|seen| seen.number == *resume) else {
-            let why = format!("{resume} is no longer listed.");
+            let why = format!("Decision {} is no longer listed.", resume.0);
             return Err(StepRefusal::unsent(why, "Check the record again."));
         };
         withdraw_retry_request(resume, &input.reason, context)

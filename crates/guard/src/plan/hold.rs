@@ -122,7 +122,7 @@ pub(super) fn plan_withdrawal(history: &RecordWithHistory) -> Result<Draft, Step
         return Err(StepRefusal::new(
             format!(
                 "{worker} claimed {} at {} and {doing}.",
-                resume.number,
+                resume.number.in_words(),
                 time::format_time_dated_unless_today(resume.state_at, history.at)
             ),
             "It can no longer be withdrawn. Wait for the result.",

@@ -141,7 +141,7 @@ impl PlanLine {
                 match made.max_by_key(|resume| resume.number) {
                     Some(resume) => PlanEffectVerification::Yes(format!(
                         "{}: {} since {}, until {}",
-                        resume.number,
+                        resume.number.in_words(),
                         resume.state.as_str(),
                         time::format_time_dated_unless_today(resume.state_at, after.at),
                         time::format_time_dated_unless_today(resume.not_after, after.at)
@@ -150,7 +150,9 @@ impl PlanLine {
                 }
             }
             Self::Withdrawn { resume } | Self::DecisionWithdrawn { resume } => {
-                match after.resumes.iter().find(|seen| seen.number == *resume) {
+                let listed = after.resumes.iter().find(|seen| seen.number == *resume);
+                let resume = resume.in_words();
+                match listed {
                     Some(seen) if seen.state == ResumeRequestState::Withdrawn => {
                         PlanEffectVerification::Yes(format!(
                             "{resume} withdrawn at {}",
@@ -305,7 +307,7 @@ fn verify_resume_decision_stored(
     } else {
         decision.state.as_str()
     };
-    PlanEffectVerification::Yes(format!("stored as {}, {state}", decision.number))
+    PlanEffectVerification::Yes(format!("stored as {}, {state}", decision.number.in_words()))
 }
 
 /// Reads from the audit log how the team's external command ended. It checks the command of the first resume decision

@@ -122,7 +122,7 @@ impl Facts<'_> {
             SendFence::Declared => {
                 let lookup = rows.plan_facts.as_ref()?.fence_disproved_by?;
                 Some(format!(
-                    "fenced_send does not hold, because lookup {lookup} found a charge of a record at this recovery point"
+                    "fenced_send does not hold, because {} found a charge of a record at this recovery point", lookup.in_words()
                 ))
             }
         }

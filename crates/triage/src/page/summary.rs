@@ -111,7 +111,9 @@ impl PurchaseSummary {
             doubt: match verdict.confidence {
                 _ if verdict.verdict == DoubleChargeVerdict::NotKnown => None,
                 Confidence::High => None,
-                Confidence::Medium => Some("Unconfirmed."),
+                Confidence::Medium => {
+                    Some("Whether and how often the customer has paid is not confirmed.")
+                }
                 Confidence::Low => Some("There is too little evidence to promise anything."),
             },
         }

@@ -37,7 +37,7 @@ pub fn result_page_lines(
     lines.push(Line::empty());
     let closing = format!(
         "{}: writing is off again. It was enabled only for this action.",
-        environment.kind.banner_label()
+        environment.banner_text()
     );
     lines.push(Line::new(StyleRole::Dim, closing));
     if let Outcome::Done {

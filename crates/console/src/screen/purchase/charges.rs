@@ -8,7 +8,7 @@ use triage::page::charges::{Advice, ChargeRow};
 /// The maximum number of charges shown. A case may have hundreds.
 const MAX_CHARGE_ROWS: usize = 20;
 
-const HEADINGS: [&str; 5] = ["CHARGE", "AMOUNT", "WHEN", "STATUS", "OURS"];
+const HEADINGS: [&str; 5] = ["CHARGE", "AMOUNT", "WHEN", "STATUS", "OUR STATUS"];
 
 /// Returns the table of the charges. A narrow window leaves out the last columns, and never shortens an id, because a
 /// refund needs all of it.

@@ -202,16 +202,17 @@ fn headline(summary: &PurchaseSummary, page: &PurchasePage) -> Line {
         .append_styled(StyleRole::Heading, format!("  {}", summary.meaning))
 }
 
-/// What support calls the amounts due, recorded and net captured.
+/// The names of the three amounts, for on-call and for support.
+const AMOUNT_NAMES: [&str; 3] = ["due", "recorded", "captured less refunds"];
 const AMOUNT_NAMES_FOR_SUPPORT: [&str; 3] = ["price", "our shop shows", "customer paid"];
 
 fn amounts_line(amounts: &Amounts, seat: ConsoleUserRole) -> Line {
-    let named = amounts.named().into_iter().zip(AMOUNT_NAMES_FOR_SUPPORT);
-    named.fold(Line::empty(), |line, ((name, sum), for_support)| {
-        let name = match seat {
-            ConsoleUserRole::OnCall => name,
-            ConsoleUserRole::Support => for_support,
-        };
+    let names = match seat {
+        ConsoleUserRole::OnCall => AMOUNT_NAMES,
+        ConsoleUserRole::Support => AMOUNT_NAMES_FOR_SUPPORT,
+    };
+    let named = amounts.named().into_iter().zip(names);
+    named.fold(Line::empty(), |line, ((_, sum), name)| {
         line.append_styled(StyleRole::Dim, format!("   {name} "))
             .append_plain(sum)
     })

@@ -540,7 +540,12 @@ pub(crate) fn record_preview_lines(data: &ConsoleData, id: &RecordId, now: Now) 
         fact("recovery point", or(point));
         fact("attempt", or(record.attempt.map(|a| a.0.to_string())));
         fact("lease", describe_lease(&record.lease, at));
-        fact("key left", provider_key_time_left_text(data, record, now));
+        let key = match provider_key_time_left(data, record, now) {
+            KeyTimeLeft::Expired => "has forgotten the key".to_owned(),
+            KeyTimeLeft::Running(left) => format!("forgets the key in {}", format_duration(left)),
+            KeyTimeLeft::NotKnown => "may have forgotten the key".to_owned(),
+        };
+        fact("the provider", key);
     }
     lines.push(Line::empty());
     if data.records.contains_key(id) {

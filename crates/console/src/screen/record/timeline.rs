@@ -4,8 +4,8 @@ use crate::data::ConsoleData;
 use crate::navigation::TimeDisplayMode;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::{Line, StyleRole, document_lines};
-use document::record::add_lookups;
-use payments::ids::RecordId;
+use document::record::add_named_lookups;
+use payments::ids::{EvidenceId, RecordId};
 use payments::record::{Record, RecoveryPoint};
 use payments::time::{Instant, Now, age, format_duration};
 use safetext::safe_truncated_text;
@@ -131,6 +131,8 @@ pub fn provider_lookup_lines(data: &ConsoleData, id: &RecordId, now: Now) -> Vec
         ];
     }
     let mut lines = vec![Line::new(StyleRole::Heading, " PROVIDER LOOKUPS")];
-    lines.extend(document_lines(|page| add_lookups(page, record, at)));
+    lines.extend(document_lines(|page| {
+        add_named_lookups(page, record, at, EvidenceId::in_words);
+    }));
     lines
 }

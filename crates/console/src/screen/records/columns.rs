@@ -136,7 +136,7 @@ fn record_detail_columns() -> [(Column, CellBuilder); 2] {
         (Column::for_numbers("TRY", 3, 6), |_, r, _| {
             span_or_placeholder(r.attempt.map(|attempt| attempt.0), "?")
         }),
-        (Column::for_text("KEY LEFT", 8, 7), |data, r, now| {
+        (Column::for_text("KEY EXPIRES", 11, 7), |data, r, now| {
             unstyled_text_cell(&provider_key_time_left_text(data, r, now))
         }),
     ]

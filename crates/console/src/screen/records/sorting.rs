@@ -22,7 +22,7 @@ impl RecordSortKey {
         match self {
             Self::Age => "AGE",
             Self::Money => "MONEY",
-            Self::KeyLeft => "KEY LEFT",
+            Self::KeyLeft => "KEY EXPIRES",
             Self::Key => "KEY",
         }
     }

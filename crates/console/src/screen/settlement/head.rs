@@ -179,7 +179,7 @@ fn filter_and_sort_line(
         .append_styled(
             StyleRole::Dim,
             format!(
-                " (o)   {} of {}, rows stay in place",
+                " (o)   {} of {}",
                 state.list.row_order().len(),
                 all.break_count_label()
             ),
