@@ -5,6 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::str::FromStr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use demo::cluster::{Cluster, PostgresServerSource};
@@ -22,7 +23,7 @@ use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 use store::options::StoreOptions;
 
-use crate::support::acting::act;
+use crate::support::acting::{act, described};
 use crate::support::cluster;
 use crate::support::command::{Place, Ran};
 use crate::support::keys::Key;
@@ -406,4 +407,66 @@ async fn when_the_clock_of_this_machine_jumps_the_console_goes_on_and_compares_n
         console.press(Key::Char(digit));
         step(&mut console, &format!(r"\[{digit} "));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_scan_gives_way_to_a_migration_that_the_standby_replays() {
+    const MAPPING: &str = r#"
+        [schemas.shop.tables.payments]
+        from = "public.pays"
+        id = "id"
+        amount = "cents"
+        currency = { value = "EUR" }
+        status = "state"
+        open = ["open"]
+        succeeded = ["paid"]
+        failed = ["failed"]
+        created_at = "made"
+    "#;
+    let primary = cluster::own().await;
+    let mut ground = Ground::on_cluster(&primary, Tables::Plain).await;
+    ground
+        .run(
+            "CREATE TABLE pays (id int PRIMARY KEY, cents bigint, state text, made timestamptz);
+             INSERT INTO pays SELECT n, 900, 'failed', now() - interval '7 days' FROM generate_series(1, 40000) n;
+             CREATE TABLE brake (seconds int); GRANT SELECT ON pays, brake TO PUBLIC;
+             CREATE FUNCTION slowly(id int) RETURNS boolean STABLE COST 1 LANGUAGE plpgsql AS
+               'BEGIN IF id = 20000 THEN PERFORM pg_sleep(seconds) FROM public.brake; END IF; RETURN true; END';
+             ALTER TABLE pays ENABLE ROW LEVEL SECURITY; CREATE POLICY slow ON pays USING (slowly(id)); ANALYZE",
+        )
+        .await;
+    let standby = Standby::from_cluster(&primary, Vec::new()).expect("the system's PostgreSQL");
+    let login = standby.reach(PgConnectOptions::from_str(&ground.url()).unwrap());
+    let mut options = StoreOptions::new(login);
+    options.mapping = Some(Arc::new(described(MAPPING)));
+    let store = Arc::new(ServiceStore::new(options));
+    store.poll().await.unwrap();
+    let admin = standby.reach(ground.database.admin_options());
+    let mut server = admin.connect().await.unwrap();
+    let mut wait_for = async |query: &'static str| {
+        let exists = || sqlx::query_scalar::<_, bool>(query);
+        while !exists().fetch_one(&mut server).await.unwrap() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    ground.run("INSERT INTO brake VALUES (600)").await;
+    wait_for("SELECT EXISTS (SELECT FROM brake)").await;
+
+    let background = Arc::clone(&store);
+    let scanning = tokio::spawn(async move { background.run_next_background_task().await });
+    let sleeping = "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep')";
+    tokio::time::timeout(Duration::from_mins(2), wait_for(sleeping))
+        .await
+        .expect("a scan");
+    ground
+        .run("ALTER TABLE pays ADD note text, DISABLE ROW LEVEL SECURITY")
+        .await;
+    scanning.await.unwrap().unwrap();
+
+    let snapshot = store.poll().await.unwrap();
+    let why = snapshot.signals.not_known_reason().unwrap();
+    assert!(
+        why.contains("another session waited to lock the table"),
+        "{why}"
+    );
 }

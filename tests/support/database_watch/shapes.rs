@@ -80,7 +80,7 @@ const OWN_ANYWHERE: &[&str] = &[
     "SELECT 1",
     "SELECT pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.current_setting('transaction_read_only') = 'on' AS read_only, EXISTS (SELECT 1 FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client') AS direct, pg_catalog.pg_backend_pid() AS pid",
     "SELECT pg_catalog.pg_cancel_backend($1)",
-    "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_locks w WHERE CASE WHEN NOT w.granted AND w.locktype = 'relation' THEN $1 = ANY (pg_catalog.pg_blocking_pids(w.pid)) END)",
+    "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_locks w JOIN pg_catalog.pg_locks h ON h.locktype = w.locktype AND h.database = w.database AND h.relation = w.relation WHERE w.locktype = 'relation' AND w.mode = 'AccessExclusiveLock' AND NOT w.granted AND h.granted AND h.pid = $1)",
     "SELECT pg_catalog.set_config('client_connection_check_interval', '200ms', true) WHERE pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL",
     // Not the console: PgBouncer, as it gives the server connection to another client of `deep::pooler`.
     "SET application_name='theirs';",

@@ -15,8 +15,11 @@ use crate::options::{CONSOLE_APPLICATION_NAME, StoreOptions};
 const FIRST_LOOK: Duration = Duration::from_millis(750);
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
+/// Only one lock mode conflicts with a read. `pg_blocking_pids` would miss a standby's startup process, which waits there
+/// in place of the migration.
 const IS_BLOCKING_SQL: &str = "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_locks w \
-    WHERE CASE WHEN NOT w.granted AND w.locktype = 'relation' THEN $1 = ANY (pg_catalog.pg_blocking_pids(w.pid)) END)";
+    JOIN pg_catalog.pg_locks h ON h.locktype = w.locktype AND h.database = w.database AND h.relation = w.relation \
+    WHERE w.locktype = 'relation' AND w.mode = 'AccessExclusiveLock' AND NOT w.granted AND h.granted AND h.pid = $1)";
 
 /// Watches one server process from a connection of its own.
 #[derive(Default)]
