@@ -10,7 +10,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::alarm::decided;
-use crate::locks::{Session, TableLock};
+use crate::locks::{Locks, Session, TableLock};
 use crate::rates::start_of_minute;
 use crate::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::ids::{Key, ProviderName, RecordId, Scope};
@@ -49,6 +49,10 @@ const RECOVERY_WORKER_OFF_PHRASES: &[&str] = &[
 /// A deploy or other change is shown as possibly related if it happened at most this long before
 /// the first unresolved record.
 const RELATED_CHANGE_WINDOW: Seconds = Seconds(600);
+
+/// The time after a record's last change in which its worker would have written again. It allows for a slow call to the
+/// provider. A transaction that began later has not stopped the record.
+const NEXT_WRITE_WITHIN: Seconds = Seconds(120);
 
 pub(super) const ONE_DAY: Seconds = Seconds(86_400);
 
@@ -91,6 +95,23 @@ impl Cause {
     /// Whether this says why the records are unresolved, and does not only describe them.
     pub fn is_explanation(&self) -> bool {
         self.rank() < Rank::Description
+    }
+
+    fn may_follow_from_lock(&self) -> bool {
+        match self {
+            Self::AwaitingService
+            | Self::LockedTable(_)
+            | Self::LockedRow(_)
+            | Self::UndeliveredWebhook(_)
+            | Self::ServiceError(_)
+            | Self::ServerErrors
+            | Self::Stopped => true,
+            Self::WorkerExit { .. }
+            | Self::ShortLease
+            | Self::OlderThanDay
+            | Self::SlowProvider(_)
+            | Self::FailingProvider(_) => false,
+        }
     }
 
     fn rank(&self) -> Rank {
@@ -179,6 +200,25 @@ impl RecordsWithSameCause {
             cause,
             unlisted: 0,
         })
+    }
+
+    /// A lock that has not stopped these records still keeps a resume from writing.
+    fn mention_later_lock(&mut self, locks: &Locks) {
+        if self.cause.rank() == Rank::Lock {
+            return;
+        }
+        let mut rows = locks.rows.iter();
+        let (what, holder) = if let Some(lock) = &locks.table {
+            (format!("table {}", lock.table), &lock.holder)
+        } else if let Some(lock) = rows.find(|lock| self.records.contains(&lock.id)) {
+            ("a row".to_owned(), &lock.holder)
+        } else {
+            return;
+        };
+        self.description = format!(
+            "{}; {what} is now also locked by {holder}",
+            self.description
+        );
     }
 
     pub fn is_single(&self) -> bool {
@@ -313,11 +353,7 @@ pub fn group_records_by_cause(
     }
     let error_minutes = facts::minutes_with_server_errors(snapshot);
     for record in waiting {
-        let cause = if let Some(lock) = &snapshot.locks.table {
-            Cause::LockedTable(lock.clone())
-        } else if let Some(lock) = snapshot.locks.rows.iter().find(|lock| lock.id == record.id) {
-            Cause::LockedRow(lock.holder.clone())
-        } else if decided.contains(&record.id) {
+        let cause = if decided.contains(&record.id) {
             Cause::AwaitingService
         } else if let Some(why) = undelivered.get(&record.id) {
             Cause::UndeliveredWebhook((*why).to_owned())
@@ -330,6 +366,7 @@ pub fn group_records_by_cause(
                 .find(|change| is_exit_of_lease_holder(change, record));
             most_specific_cause(record, ended, &error_minutes, &short_leases, snapshot)
         };
+        let cause = lock_as_cause(&snapshot.locks, record, &cause).unwrap_or(cause);
         by_cause.entry(cause).or_default().push(record);
     }
     for (why, record) in &rowless {
@@ -349,8 +386,29 @@ pub fn group_records_by_cause(
         .filter_map(|(cause, records)| RecordsWithSameCause::new(cause, &records, snapshot.db_now))
         .map(|group| RecordsWithSameCause { unlisted, ..group })
         .collect();
+    for group in &mut groups {
+        group.mention_later_lock(&snapshot.locks);
+    }
     groups.sort_by_key(|group| (group.cause.rank(), Reverse(group.records.len())));
     groups
+}
+
+/// Returns the lock that has stopped a record, which takes the place of its `other` cause.
+fn lock_as_cause(locks: &Locks, record: &Record, other: &Cause) -> Option<Cause> {
+    let next_write = NEXT_WRITE_WITHIN.after(record.changed_at);
+    let has_stopped_it = |holder: &Session| match holder.since {
+        Some(since) => since <= next_write,
+        // A lock of a hidden age may be new, so it gives way to a cause that no lock brings about.
+        None => other.may_follow_from_lock(),
+    };
+    if let Some(lock) = &locks.table
+        && has_stopped_it(&lock.holder)
+    {
+        return Some(Cause::LockedTable(lock.clone()));
+    }
+    let mut rows = locks.rows.iter();
+    let lock = rows.find(|lock| lock.id == record.id && has_stopped_it(&lock.holder))?;
+    Some(Cause::LockedRow(lock.holder.clone()))
 }
 
 /// Returns the list positions of the records that are stuck or have an unknown outcome, with each

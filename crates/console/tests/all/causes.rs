@@ -1,7 +1,7 @@
 //! Why payments wait: only what the evidence proves is called a cause.
 
 use monitor::cause::{self, RecordsWithSameCause, change_events_before_incident};
-use monitor::locks::{RowLock, Session};
+use monitor::locks::{RowLock, Session, TableLock};
 use monitor::snapshot::{ChangeEvent, ProviderHealth, Signal, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Holder, ProviderName};
@@ -292,15 +292,49 @@ fn a_held_row_comes_first_and_is_forgotten_with_its_lock() {
             pid: Some(4_711),
             login: None,
             application: Some("billing".to_owned()),
-            since: Some(ago(720)),
+            since: Some(ago(1_500)),
         },
     });
     assert_eq!(
         groups(&held)[0].description,
-        "row locked by process 4711 (billing), in a transaction for 12 min"
+        "row locked by process 4711 (billing), in a transaction for 25 min"
     );
     let mut console = Console::showing(held);
     console.shows("process 4711");
     console.poll(free);
     console.shows_not("process 4711");
+}
+
+#[test]
+fn a_lock_is_the_cause_only_of_the_payments_that_it_can_have_stopped() {
+    let records = vec![
+        held_by("pod-a", "k1", 1_800),
+        held_by("pod-b", "k2", 1_700),
+        held_by("pod-c", "k3", 200),
+    ];
+    let mut snapshot = snapshot_with(records, &[(1_790, "pod", "pod-a was killed")]);
+    let mut locked_keys = |since| {
+        snapshot.locks.table = Some(TableLock {
+            table: "payments".to_owned(),
+            holder: Session {
+                pid: Some(4_711),
+                login: None,
+                application: None,
+                since,
+            },
+            waiter: None,
+        });
+        let mut locked = groups(&snapshot);
+        locked.retain(|group| matches!(group.cause, cause::Cause::LockedTable(_)));
+        let ids = locked.iter().flat_map(|group| &group.records);
+        ids.map(|id| id.key.to_string()).collect::<Vec<_>>()
+    };
+    assert_eq!(locked_keys(Some(ago(2_000))), ["k1", "k2", "k3"]);
+    assert_eq!(locked_keys(Some(ago(300))), ["k3"]);
+    assert!(locked_keys(Some(ago(5))).is_empty());
+    assert_eq!(locked_keys(None), ["k2", "k3"]);
+    assert_eq!(
+        groups(&snapshot)[1].description,
+        "pod-a was killed, after calling acme-psp; table payments is now also locked by process 4711"
+    );
 }
