@@ -393,7 +393,7 @@ pub(super) fn seq_scanned_tables(plan: &[String], from_cost: f64) -> Vec<String>
 
 /// Parses the table name and the cost from an EXPLAIN line such as
 /// `Seq Scan on transfers t (cost=0.00..2041.00 rows=3 width=9)`.
-fn parse_seq_scan_line(line: &str) -> Option<(&str, f64)> {
+pub(super) fn parse_seq_scan_line(line: &str) -> Option<(&str, f64)> {
     let (table, rest) = line.split_once("Seq Scan on ")?.1.split_once(' ')?;
     let cost: f64 = rest.split_once("..")?.1.split(' ').next()?.parse().ok()?;
     Some((table, cost % DISABLED_SCAN_COST))

@@ -10,7 +10,7 @@ use strum::VariantArray as _;
 
 use crate::catalog::CatalogColumn;
 use crate::database::Database;
-use crate::indexes::{SMALL_TABLE_SCAN_COST, seq_scanned_tables};
+use crate::indexes::{SMALL_TABLE_SCAN_COST, parse_seq_scan_line};
 use crate::profile::SchemaInstallLevel;
 use crate::relation::MappedRelation;
 use crate::schema::column_sql;
@@ -191,15 +191,17 @@ impl Schema {
 
 /// Reads the plan of `indexes.sql`, in which each entry begins with a line such as `CTE open_payments`.
 fn unindexed_searches(plan: &[String]) -> BTreeSet<(Relation, Search)> {
-    let mut unindexed = BTreeSet::new();
+    // Many small partitions cost as much as one large table.
+    let mut costs: BTreeMap<(Relation, Search), f64> = BTreeMap::new();
     let mut entry = None;
     for line in plan {
         entry = parse_entry_name(line).or(entry);
-        if !seq_scanned_tables(std::slice::from_ref(line), SMALL_TABLE_SCAN_COST).is_empty() {
-            unindexed.extend(entry);
+        if let (Some(entry), Some((_, cost))) = (entry, parse_seq_scan_line(line)) {
+            *costs.entry(entry).or_default() += cost;
         }
     }
-    unindexed
+    costs.retain(|_, cost| *cost > SMALL_TABLE_SCAN_COST);
+    costs.into_keys().collect()
 }
 
 fn parse_entry_name(line: &str) -> Option<(Relation, Search)> {
@@ -255,5 +257,23 @@ impl MappedRelation<'_> {
             self.filtered_from_clause_sql(),
             conditions.join(" AND ")
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_scans_of_small_partitions_add_up() {
+        let scan = "->  Seq Scan on pays_1 p  (cost=0.00..30.00 rows=3 width=4)";
+        let mut plan = vec!["CTE open_payments"];
+        plan.extend([scan; 10]);
+        plan.extend(["CTE charge_payments", scan]);
+        let plan: Vec<String> = plan.into_iter().map(str::to_owned).collect();
+        assert_eq!(
+            unindexed_searches(&plan),
+            BTreeSet::from([(Relation::Payments, Search::Open)])
+        );
     }
 }
