@@ -39,6 +39,7 @@ async fn a_paid_charge_is_asked_about_its_disputes() {
         for (status, disputes, class, is_unread) in [
             (200, vec![], "Succeeded", false),
             (200, vec![dispute("9", "pending")], "Disputed", false),
+            (200, vec![dispute("9", "resolved")], "Disputed", false),
             (200, vec![dispute("9", "lost")], if_lost, false),
             (200, vec![dispute("8", "lost")], "Succeeded", true),
             (403, vec![], "Succeeded", true),
