@@ -4,6 +4,7 @@ mod bad_items;
 mod catching_up;
 mod check;
 mod closing;
+mod connected;
 mod databases;
 mod failed_calls;
 mod findings;

@@ -22,8 +22,10 @@ pub enum Fault {
     Outage,
     /// The API key may not read the paths that contain this text.
     Forbidden(&'static str),
-    /// The paths that contain this text answer with a server error.
-    Broken(&'static str),
+    /// The paths that contain this text get a server error.
+    Failing(&'static str),
+    /// The API key may read nothing of this connected account.
+    NoAccess(&'static str),
     /// Search is not available in the account's country.
     NoSearch,
     /// The account's API version is older than `latest_charge`.
@@ -117,6 +119,11 @@ impl Stripe {
         self.account().add(object);
     }
 
+    /// Adds a connected account to the platform's list.
+    pub fn connect(&self, account: &str) {
+        self.add(json!({"id": account, "object": "account", "created": 0}));
+    }
+
     /// Replaces all objects.
     pub fn set_objects(&self, objects: Vec<Value>) {
         let mut account = self.account();
@@ -195,6 +202,15 @@ impl Stripe {
             assert_eq!(request.method, "GET", "{request:?}");
         }
         requests.len()
+    }
+
+    /// Returns how many of the product's requests since the last call had this path.
+    pub fn take_requests_to(&self, path: &str) -> usize {
+        let requests = self.for_product.take_requests();
+        requests
+            .iter()
+            .filter(|request| request.path == path)
+            .count()
     }
 
     /// Returns how many of the product's requests since the last call listed the events of this type.

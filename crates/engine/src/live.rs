@@ -22,7 +22,7 @@ pub(crate) use databases::SharedDatabases;
 use databases::SlowDatabasePolicy;
 use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
-pub(crate) use listing::list_charges_for_lookup;
+pub(crate) use listing::{list_accounts_for_lookup, list_charges_for_lookup};
 use monitor::snapshot::OperatorAttentionLevel;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::finding::{FindingAcknowledgementKey, FindingKind};
@@ -38,6 +38,7 @@ use slices::SliceQueue;
 use steps::{ListingUser, ReconciliationWorker, Stretch};
 pub(crate) use storage::ReconciliationStorage;
 pub use storage::storage_key;
+pub(crate) use turns::CONCURRENT_ACCOUNTS;
 
 mod by_request_key;
 mod by_row;
@@ -50,6 +51,7 @@ pub mod sample;
 mod slices;
 mod steps;
 mod storage;
+mod turns;
 
 /// The time limit of one reconciliation round. Work that has not started by then is left for the
 /// next round.
@@ -249,6 +251,9 @@ impl Reconciler {
         &mut self,
         now: Instant,
     ) -> Vec<LiveReconciliationSummary> {
+        if self.cadence == ReconciliationRunMode::UntilComplete {
+            self.scope.audited_to = Some(self.scope.every.before(now));
+        }
         self.load_earlier_runs(now).await;
         let has_candidates = self.queue_rule_candidates(now).await;
         let is_due = has_candidates
@@ -419,7 +424,9 @@ impl Reconciler {
             };
             let is_listing = matches!(
                 step,
-                ReconciliationStep::List(_) | ReconciliationStep::AskRows(_)
+                ReconciliationStep::List(_)
+                    | ReconciliationStep::AskRows(_)
+                    | ReconciliationStep::TakeTurns(_)
             );
             let mut saving = None;
             if is_listing && has_listed {

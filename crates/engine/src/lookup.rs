@@ -7,6 +7,7 @@
 pub mod account;
 pub mod ask_provider;
 pub mod calibration;
+pub(crate) mod connected;
 pub(crate) mod missed_event;
 pub(crate) mod other_purchases;
 pub(crate) mod paid_siblings;

@@ -28,7 +28,7 @@ mod unknown_id;
 pub use attribution::LinkedRowIds;
 pub use calibration::LookUpCalibrationResult;
 pub use details::{
-    ChargeDetails, ChargeExtras, ChargeMatchBasis, DisputeState, Refund, RefundState,
+    ChargeDetails, ChargeExtras, ChargeMatchBasis, ChargeOrigin, DisputeState, Refund, RefundState,
     RefundVisibility, RepeatedPurchase, RowStoringChargeId,
 };
 pub use events::{

@@ -51,6 +51,15 @@ impl HttpProvider {
         Ok(ids.await?.into_iter().map(ProviderRef::new).collect())
     }
 
+    /// Whether Stripe refuses to list customers with this key.
+    pub async fn are_customers_forbidden(&self) -> bool {
+        if !self.is_stripe() {
+            return false;
+        }
+        let nobody = self.read_ids(STRIPE_CUSTOMER_LIST_PATH, "email", "nobody@example.invalid");
+        nobody.await == Err(ListNotRead::Forbidden)
+    }
+
     /// Whether the provider's list by time shows the payers' addresses.
     pub fn lists_addresses(&self) -> bool {
         let mut objects = self.declared.objects.iter();

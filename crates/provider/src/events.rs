@@ -15,7 +15,10 @@ use crate::adapter::template::{RequestPathTemplate, percent_encoded};
 use crate::http::HttpProvider;
 use crate::response::answer::classify_response;
 use crate::response::json::{Json, JsonPointer};
-use crate::transport::get_only::{LookupRequestKind, OnRateLimit, PacedRequest};
+use crate::transport::breaker::Unanswered;
+use crate::transport::get_only::{
+    LookupRequestKind, OnRateLimit, PacedRequest, ProviderHttpResponse,
+};
 
 pub(crate) use endpoints::STRIPE_ENDPOINTS_PATH;
 pub use request_keys::CreatingRequest;
@@ -110,11 +113,11 @@ impl HttpProvider {
         Err(ListNotRead::Failed)
     }
 
-    pub(crate) async fn read_list_page(
+    pub(crate) async fn request_list_page(
         &self,
         target: &str,
         account: Option<&ProviderAccount>,
-    ) -> Result<Json, ListNotRead> {
+    ) -> Result<ProviderHttpResponse, Unanswered> {
         let header = self.declared.account_header.as_ref();
         let request = PacedRequest {
             call: LookupRequestKind::Get,
@@ -124,11 +127,16 @@ impl HttpProvider {
             consistency: None,
             on_rate_limit: OnRateLimit::Retry,
         };
-        let reply = self
-            .client
-            .send(request)
-            .await
-            .map_err(|_| ListNotRead::Failed)?;
+        self.client.send(request).await
+    }
+
+    pub(crate) async fn read_list_page(
+        &self,
+        target: &str,
+        account: Option<&ProviderAccount>,
+    ) -> Result<Json, ListNotRead> {
+        let reply = self.request_list_page(target, account).await;
+        let reply = reply.map_err(|_| ListNotRead::Failed)?;
         if reply.status == 403 {
             return Err(ListNotRead::Forbidden);
         }

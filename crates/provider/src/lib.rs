@@ -13,6 +13,7 @@
 //! let provider = HttpProvider::open(lab, &variable, ProviderRequestLimits::default());
 //! ```
 
+mod accounts;
 mod adapter;
 mod calibrate;
 mod clock;

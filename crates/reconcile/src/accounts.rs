@@ -14,6 +14,11 @@ pub(super) fn account_name(account: Option<&ProviderAccount>) -> &str {
     account.map_or("", ProviderAccount::as_str)
 }
 
+/// The reverse of [`account_name`].
+pub(super) fn named_account(name: &str) -> Option<ProviderAccount> {
+    (!name.is_empty()).then(|| ProviderAccount::new(name))
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct AccountProgress {

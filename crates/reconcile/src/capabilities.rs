@@ -77,6 +77,8 @@ pub enum ReconciliationBlindSpot {
     UnknownRows { count: usize },
     RefusedList { name: String },
     JustPaid { count: usize },
+    QuietAccounts { count: usize, since: Instant },
+    UnlistedAccounts,
 }
 
 impl ReconciliationBlindSpot {
@@ -95,6 +97,13 @@ impl ReconciliationBlindSpot {
             }
             Self::JustPaid { count } => {
                 format!("pending charges that are now paid and may still be recorded ({count})")
+            }
+            Self::QuietAccounts { count, since } => format!(
+                "charges since {} on accounts without a recent payment ({count})",
+                format_timestamp(*since)
+            ),
+            Self::UnlistedAccounts => {
+                "connected accounts, if there are any (their list did not arrive)".to_owned()
             }
             Self::LateChanges => "refunds and disputes of older payments".to_owned(),
             Self::RefusedList { name } => {

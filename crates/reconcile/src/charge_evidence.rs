@@ -321,6 +321,11 @@ impl ProviderChargeCache {
         }
     }
 
+    /// Forgets which periods of one account were listed.
+    pub(super) fn forget_account(&mut self, account: Option<&ProviderAccount>) {
+        self.listed.remove(account_name(account));
+    }
+
     pub(super) fn has_charge(&self, id: &ProviderRef) -> bool {
         self.open.contains_key(id)
     }

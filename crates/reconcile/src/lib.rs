@@ -14,6 +14,7 @@ mod asked_rows;
 mod capabilities;
 mod charge_evidence;
 mod comparison;
+mod connected;
 mod coverage;
 mod ended;
 mod failed_calls;
@@ -52,6 +53,7 @@ pub use charge_evidence::{
     AbsenceProofRequest, AbsenceUnprovenReason, CandidateCharge, CandidateMatchStrength,
     ChargeQueryMethod, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
 };
+pub use connected::{AccountListFailure, AccountNaming, AccountPage};
 pub use coverage::merge_touching_windows;
 pub use ended::EndedFinding;
 pub use failed_calls::{
@@ -71,8 +73,9 @@ pub use open_violations::{
 };
 pub use periods::PaidRowChecksum;
 pub use round::{
-    ChangeListPage, ChangeListRequest, ChargeListingPurpose, ChargePeriodToList, ListedCharge,
-    ListedPeriod, ListingReach, ReconciliationRound, ReconciliationStep,
+    AccountTurn, ChangeListPage, ChangeListRequest, ChargeListingPurpose, ChargePeriodToList,
+    ListedCharge, ListedPeriod, ListingReach, ReconciliationRound, ReconciliationStep,
+    TURNS_PER_STEP, TurnOutcome,
 };
 pub use rows::{
     BookedRefund, BookedRefundSelection, ChargeRowMatch, ChargeTie, DatabaseRowMatches,

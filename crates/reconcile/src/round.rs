@@ -10,6 +10,7 @@ mod changes;
 mod for_look_up;
 mod listing;
 mod planning;
+mod quiet;
 mod reading;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,10 +33,11 @@ use payments::ids::{PaymentId, ProviderAccount, ProviderRef};
 use payments::links::ChargeMetadataFields;
 use payments::query::TimeWindow;
 use payments::record::Choice;
-use payments::time::{Instant, Seconds};
+use payments::time::{Instant, Seconds, age};
 
 pub use changes::{ChangeListPage, ChangeListRequest};
 pub use listing::ListedPeriod;
+pub use quiet::{AccountTurn, TURNS_PER_STEP, TurnOutcome};
 
 /// The length of the newest period whose charges are listed again, because a charge can appear in the provider's list
 /// late and clocks differ.
@@ -90,6 +92,12 @@ pub enum ReconciliationStep {
     /// The caller reads the payment rows grouped by payment method and provider account, and passes the groups to
     /// [`ReconciliationRound::apply_method_groups`]. An account is in use if it has a payment since this time.
     ReadGroups(Instant),
+    /// The caller reads the page of connected accounts at this cursor, and passes it to
+    /// [`ReconciliationRound::add_account_page`].
+    ListAccounts(Option<String>),
+    /// The caller lists these quiet accounts, passes their charges to [`ReconciliationRound::process_charge_page`], and then
+    /// calls [`ReconciliationRound::end_turns`].
+    TakeTurns(Vec<AccountTurn>),
     /// The caller reads the checksums of these periods, and passes them to [`ReconciliationRound::verify_paid_rows`].
     VerifyRows(Vec<TimeWindow>),
     /// The caller lists the charges of a period, passes each page to [`ReconciliationRound::process_charge_page`], and then calls
@@ -124,6 +132,8 @@ enum Stage {
     Calibration,
     /// Reads which payment methods and accounts are in use.
     Groups,
+    /// Reads the first page of the connected accounts.
+    Accounts,
     /// Checks whether the paid rows of periods that were compared earlier have changed since.
     Checksums,
     /// Lists the newest charges.
@@ -153,9 +163,12 @@ pub struct ReconciliationRound<'r> {
     is_stalled: bool,
     /// The accounts that are listed in this round. One that fails leaves them.
     accounts: BTreeSet<Option<ProviderAccount>>,
-    /// The accounts that are in use, but left out of this round because they are quiet.
+    /// The accounts that are in use, but left out of this round because they have no new payment.
     resting: BTreeSet<Option<ProviderAccount>>,
     failed_accounts: BTreeSet<Option<ProviderAccount>>,
+    /// The time since the previous round began.
+    pause: Seconds,
+    turns: quiet::Turns,
     /// The first failure that did not end the round.
     failure: Option<ReconciliationFailure>,
     /// The start of the oldest period that this round compares.
@@ -219,6 +232,10 @@ impl ReconciliationState {
         for account in self.accounts.values_mut() {
             account.covered.clip_to_window(past);
         }
+        for account in self.connected.accounts.values_mut() {
+            account.compared.from = account.compared.from.min(end);
+            account.compared.to = account.compared.to.min(end);
+        }
     }
 }
 
@@ -233,7 +250,7 @@ impl<'r> ReconciliationRound<'r> {
         // A round lists from one overlap before this position, so a first round begins at the start of the window.
         let start = CHARGE_LISTING_OVERLAP.after(window.from);
         state.compared_to = (state.compared_to.or(state.items.compared_to)).or(Some(start));
-        state.round_at = Some(now);
+        let previous = state.round_at.replace(now);
         state.round_back = Some(scope.back);
         state.requests = 0;
         if state.phase == LiveReconciliationPhase::NotStarted {
@@ -253,6 +270,8 @@ impl<'r> ReconciliationRound<'r> {
             is_stalled: false,
             resting: BTreeSet::new(),
             failed_accounts: BTreeSet::new(),
+            pause: previous.map_or(Seconds(0), |at| age(at, now)),
+            turns: quiet::Turns::default(),
             failure: None,
             since: window.from,
             lists_whole_window: false,
@@ -310,9 +329,11 @@ impl<'r> ReconciliationRound<'r> {
     pub fn apply_method_groups(&mut self, databases: Vec<Option<Vec<PaymentMethodGroup>>>) {
         self.refund_databases = (0..databases.len()).collect();
         self.store_groups(databases);
+        self.expire_sales();
         self.choose_accounts();
+        self.hand_over_positions();
         self.since = self.state.wanted_period(self.scope, self.now).from;
-        self.stage = Stage::Checksums;
+        self.stage = Stage::Accounts;
         self.plan_verifications();
         self.plan_listings();
         self.plan_change_lists();
@@ -334,12 +355,19 @@ impl<'r> ReconciliationRound<'r> {
         self.state.groups.extend(earlier);
     }
 
-    /// Forgets the connected accounts that are no longer in use, and leaves the quiet ones out of this round.
+    /// Forgets the connected accounts that are no longer in use, and lets those without a new payment rest in this round.
     fn choose_accounts(&mut self) {
         let in_use: BTreeSet<&str> = (self.state.groups.iter())
             .map(|group| crate::accounts::account_name(group.account.as_ref()))
             .collect();
-        (self.state.accounts).retain(|name, _| name.is_empty() || in_use.contains(name.as_str()));
+        let connected = &self.state.connected.accounts;
+        self.state.accounts.retain(|name, _| {
+            name.is_empty()
+                || in_use.contains(name.as_str())
+                || connected
+                    .get(name)
+                    .is_some_and(|account| account.sold_at.is_some())
+        });
         let (state, scope, now) = (&*self.state, self.scope, self.now);
         (self.resting, self.accounts) = (state.accounts_to_list(scope).into_iter())
             .partition(|account| state.is_resting(account.as_ref(), scope, now));

@@ -17,11 +17,12 @@ use std::ops::Deref;
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::AccountProgress;
+use crate::accounts::{AccountProgress, named_account};
 use crate::asked_rows::RowLookupHistory;
 use crate::capabilities::{ListingCapabilities, ReconciliationBlindSpot};
 use crate::charge_evidence::ProviderChargeCache;
 use crate::comparison::{ChargeComparer, ChargeComparisonOutcome};
+use crate::connected::{AccountNaming, ConnectedAccounts};
 use crate::coverage::CoveredTimeIntervals;
 use crate::ended::EndedFindings;
 use crate::finding::ReconciliationFinding;
@@ -86,6 +87,9 @@ pub struct LiveReconciliationSettings {
     pub failure_list: Option<String>,
     /// Whether the key is a live or a test one, if that is known before a request.
     pub mode: Option<payments::environment::LiveOrTestMode>,
+    pub accounts: AccountNaming,
+    /// The time up to which an audit wants every quiet account compared.
+    pub audited_to: Option<Instant>,
 }
 
 impl LiveReconciliationSettings {
@@ -123,11 +127,12 @@ pub enum LiveReconciliationPhase {
 }
 
 /// The work that live reconciliation still has to do. Values are compared first by the length of the period whose
-/// charges are not listed yet, then by the number of charge ids not fetched yet.
+/// charges are not listed yet, then by the number of charge ids not fetched yet, and then by the quiet accounts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RemainingReconciliationWork {
     pub(super) unlisted: TimeDelta,
     pub(super) unread_ids: usize,
+    pub(super) overdue_accounts: usize,
 }
 
 /// The reason why a round of live reconciliation could not be finished.
@@ -219,6 +224,8 @@ pub struct ReconciliationState {
     pub(super) compared_to: Option<Instant>,
     #[serde(default)]
     pub(super) accounts: BTreeMap<String, AccountProgress>,
+    #[serde(default, skip_serializing_if = "ConnectedAccounts::is_empty")]
+    pub(super) connected: ConnectedAccounts,
     #[serde(default)]
     pub(super) periods: Periods,
     #[serde(default)]
@@ -308,6 +315,10 @@ impl ReconciliationState {
             .extend(found.map(TrackedCharge::id_with_account));
         self.evidence
             .merge_except_newest_period_ends(more, scope.capabilities.list, now);
+        self.note_addition(now);
+    }
+
+    pub(super) fn note_addition(&mut self, now: Instant) {
         self.added_at = Some(now);
     }
 
@@ -323,6 +334,7 @@ impl ReconciliationState {
             self.evidence = ProviderChargeCache::default();
             self.covered = CoveredTimeIntervals::default();
             self.accounts.clear();
+            self.connected = ConnectedAccounts::default();
             self.periods = Periods::default();
         }
         self.calibration = Some(report);
@@ -392,7 +404,12 @@ impl ReconciliationState {
             LiveReconciliationPhase::Current if !self.history_gaps(scope, last).is_empty() => {
                 return None;
             }
-            LiveReconciliationPhase::Current if self.count_just_paid() > 0 => {
+            LiveReconciliationPhase::Current if self.has_accounts_to_catch_up(scope) => {
+                return None;
+            }
+            LiveReconciliationPhase::Current
+                if self.count_just_paid() > 0 || self.connected.has_failure_to_retry() =>
+            {
                 every.min(RECONCILIATION_RETRY_DELAY)
             }
             LiveReconciliationPhase::Current
@@ -429,7 +446,7 @@ impl ReconciliationState {
         }
     }
 
-    /// Returns the provider accounts whose charges are listed. `None` is the API key's own account.
+    /// Returns the accounts in use, whose charges are listed together. `None` is the API key's own account.
     pub(crate) fn accounts_to_list(
         &self,
         scope: &LiveReconciliationSettings,
@@ -446,6 +463,9 @@ impl ReconciliationState {
         if accounts.is_empty() {
             accounts.insert(None);
         }
+        let connected = self.connected.accounts.iter();
+        let selling = connected.filter(|(_, account)| account.sold_at.is_some());
+        accounts.extend(selling.map(|(name, _)| named_account(name)));
         accounts
     }
 
@@ -640,6 +660,12 @@ impl ReconciliationState {
                 why: problem.to_string(),
             },
             (None, LiveReconciliationPhase::Current) => self.status_after_whole_round(scope),
+            (None, LiveReconciliationPhase::CatchingUp)
+                if self.has_covered_window(scope)
+                    && let Some(why) = self.left_out_accounts(scope) =>
+            {
+                LiveReconciliationStatus::NotKnown { why }
+            }
             (None, LiveReconciliationPhase::CatchingUp) if self.unread.is_empty() => {
                 LiveReconciliationStatus::CatchingUp
             }
@@ -681,10 +707,18 @@ impl ReconciliationState {
         }
     }
 
+    fn has_covered_window(&self, scope: &LiveReconciliationSettings) -> bool {
+        let window = self.round_at.map(|at| scope.comparison_window(at));
+        window.is_some_and(|window| self.covered.newest_gap(window).is_none())
+    }
+
     fn status_after_whole_round(
         &self,
         scope: &LiveReconciliationSettings,
     ) -> LiveReconciliationStatus {
+        if let Some(why) = self.left_out_accounts(scope) {
+            return LiveReconciliationStatus::NotKnown { why };
+        }
         // A charge that stays unreadable is given up when it leaves the window, unless it has a finding.
         let since = self.round_at.map(|at| scope.comparison_window(at).from);
         let mut obstacles = self
@@ -739,6 +773,7 @@ impl ReconciliationState {
         gaps.extend((count > 0).then_some(ReconciliationBlindSpot::JustPaid { count }));
         let refused = self.refused_lists().into_iter().cloned();
         gaps.extend(refused.map(|name| ReconciliationBlindSpot::RefusedList { name }));
+        gaps.extend(self.blind_spot_of_accounts(scope));
         gaps
     }
 

@@ -258,6 +258,10 @@ impl TrackedCharge {
         &self.charge.provider_ref
     }
 
+    pub(super) fn was_found(&self) -> bool {
+        self.presence == ChargePresenceAtProvider::Found
+    }
+
     pub(super) fn id_with_account(&self) -> ChargeId {
         ChargeId {
             id: self.id().clone(),

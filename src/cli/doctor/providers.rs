@@ -11,6 +11,7 @@ use payments::evidence::LookUpCalibrationResult;
 use payments::ids::ProviderName;
 use pgconnect::EnvVarReader;
 use provider::{Adapter, HttpProvider, KeyReadPermission, ProviderSetupError};
+use reconcile::AccountListFailure;
 
 /// Checks every configured provider and returns the results. `store` is absent when the database could not be reached.
 pub(super) async fn check_providers(
@@ -29,7 +30,12 @@ pub(super) async fn check_providers(
     let mut findings = Vec::new();
     let mut stripe = None;
     for (adapter, (name, opened)) in settings.providers.iter().zip(opened) {
-        findings.extend(report_adapter_requests(adapter));
+        let mut refused = Vec::new();
+        if let Ok(provider) = &opened {
+            refused = Box::pin(find_refused_objects(provider, store)).await;
+        }
+        findings.extend(report_adapter_requests(adapter, &refused));
+        findings.extend(refused.into_iter().map(|objects| objects.finding));
         let provider = match opened {
             Ok(provider) => provider,
             Err(error) => {
@@ -68,13 +74,75 @@ pub(super) async fn check_providers(
     findings
 }
 
+/// A kind of object that most shops can do without, and that the key cannot read.
+struct RefusedObjects {
+    /// The beginning of the requests for them.
+    request: &'static str,
+    finding: DoctorFinding,
+}
+
+async fn find_refused_objects(
+    provider: &HttpProvider,
+    store: Option<&ServiceStore>,
+) -> Vec<RefusedObjects> {
+    let name = provider.name();
+    let mut refused = Vec::new();
+    if provider.are_customers_forbidden().await {
+        refused.push(RefusedObjects {
+            request: "GET /v1/customers",
+            finding: unavailable(format!(
+                "provider {name}: the API key may not read customers, so a ticket cannot search \
+                 them for an e-mail address"
+            )),
+        });
+    }
+    if provider.can_list_accounts()
+        && let Err(AccountListFailure::Refused(why)) = provider.list_accounts(None).await
+    {
+        let finding = if store.is_some_and(ServiceStore::knows_provider_accounts) {
+            DoctorFinding::check_failed(
+                format!(
+                    "provider {name}: cannot list connected accounts, so check is NOT KNOWN: {why}"
+                ),
+                "let the API key read accounts",
+            )
+        } else {
+            unavailable(format!(
+                "provider {name}: the API key may not list connected accounts, which only a \
+                 platform needs"
+            ))
+        };
+        refused.push(RefusedObjects {
+            request: "GET /v1/accounts",
+            finding,
+        });
+    }
+    refused
+}
+
+fn unavailable(what: String) -> DoctorFinding {
+    DoctorFinding {
+        standing: DoctorCheckOutcome::Off,
+        what,
+        fix: None,
+    }
+}
+
 /// Lists every request that the provider adapter can send, and warns if the API key can do more than those.
-fn report_adapter_requests(adapter: &Adapter) -> Vec<DoctorFinding> {
+fn report_adapter_requests(adapter: &Adapter, refused: &[RefusedObjects]) -> Vec<DoctorFinding> {
     let name = &adapter.name;
-    let line =
-        |request| DoctorFinding::check_passed(format!("provider {name}: can send {request}"));
-    let mut findings: Vec<DoctorFinding> =
-        adapter.possible_requests().into_iter().map(line).collect();
+    let mut findings = Vec::new();
+    for request in adapter.possible_requests() {
+        let what = format!("provider {name}: can send {request}");
+        let mut refused = refused.iter();
+        findings.push(
+            if refused.any(|objects| request.starts_with(objects.request)) {
+                unavailable(format!("{what}, which is refused"))
+            } else {
+                DoctorFinding::check_passed(what)
+            },
+        );
+    }
     let warning = adapter.auth.as_ref().and_then(|auth| auth.warning.as_ref());
     findings.extend(warning.map(|warning| DoctorFinding {
         standing: DoctorCheckOutcome::Warning,
@@ -118,14 +186,10 @@ fn report_provider_lookup_test(
             ),
             why,
         ),
-        LookUpCalibrationResult::NoPaidRows => DoctorFinding {
-            standing: DoctorCheckOutcome::Off,
-            what: format!(
-                "provider {name}: {mode}; there is no paid payment to test the account with, \
-                 so verdicts have at most MEDIUM confidence"
-            ),
-            fix: None,
-        },
+        LookUpCalibrationResult::NoPaidRows => unavailable(format!(
+            "provider {name}: {mode}; there is no paid payment to test the account with, \
+             so verdicts have at most MEDIUM confidence"
+        )),
     }];
     if !report.links.is_empty() {
         let links = &report.links;

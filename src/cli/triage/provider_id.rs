@@ -38,6 +38,14 @@ pub(super) async fn find_charge_named_in_text(
         )));
     }
     let rowless = found.matches;
+    for account in providers {
+        if let (true, Some(why)) = (rowless.is_empty(), account.left_out_accounts()) {
+            return Err(TriageSearchError::NotKnown(format!(
+                "it is not certain whether anything matches {what:?}. Charges at {} are not compared: {why}.",
+                account.name()
+            )));
+        }
+    }
     if rowless.len() > 1 {
         return Err(Search::with_matches(
             Question {

@@ -32,6 +32,8 @@ const WAY: &[&str] = &[
     "crates/engine/src/lookup/ask_provider.rs",
     "crates/engine/src/lookup/ask_provider/",
     "crates/engine/src/lookup/calibration.rs",
+    "crates/engine/src/lookup/connected.rs",
+    "crates/provider/src/accounts.rs",
     "crates/store/src/act.rs",
     "crates/store/src/act/",
     "crates/store/src/operations/attribution.rs",
@@ -254,6 +256,26 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "crates/engine/src/lookup/ask_provider/order_search.rs",
         "listing",
         "runs steps of live reconciliation, whose requests are steps",
+    ),
+    (
+        "crates/engine/src/lookup/ask_provider/other_accounts.rs",
+        "listing",
+        "runs steps of live reconciliation, whose requests are steps",
+    ),
+    (
+        "crates/engine/src/lookup/connected.rs",
+        "ensure_state_loaded",
+        "reads the saved evidence, whose requests are steps",
+    ),
+    (
+        "crates/engine/src/lookup/connected.rs",
+        "save_state",
+        "saves the list of accounts, which changes no payment",
+    ),
+    (
+        "crates/engine/src/lookup/connected.rs",
+        "join_all",
+        "runs calls that lead on at the same time",
     ),
     (
         "crates/provider/src/lookup/ask/prefetch.rs",

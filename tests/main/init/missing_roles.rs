@@ -107,7 +107,7 @@ async fn an_address_is_found_on_a_listed_charge_or_a_guests_session() {
     assert!(guest.contains("\"payment\":\"2\""), "{guest}");
 
     shop.stripe
-        .set_fault(Some(Fault::Broken("checkout/sessions")));
+        .set_fault(Some(Fault::Failing("checkout/sessions")));
     let failed = found_by(&shop, "Payer2@example.org");
     assert!(failed.contains("Sessions could not be read"), "{failed}");
 }

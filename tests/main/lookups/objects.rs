@@ -102,6 +102,42 @@ async fn a_connected_account_is_asked_where_the_row_names_one() {
 }
 
 #[tokio::test]
+async fn a_payment_whose_row_names_no_account_is_followed_to_the_one_that_has_it() {
+    let mut shop = Shop::open().await;
+    for account in ["acct_1", "acct_2"] {
+        shop.stripe.connect(account);
+    }
+    shop.add_row(1, "new", "pi_a", 600).await;
+    shop.pay("a", 600, &json!({"account": "acct_2"}));
+    assert_eq!(charges(&shop.look_up(1).await), ["pi_a Succeeded"]);
+
+    shop.add_row(2, "new", "", 300).await;
+    shop.ground
+        .run("UPDATE shop.payments SET psp_id = nullif(psp_id, '')")
+        .await;
+    assert_eq!(
+        absence(&shop.look_up(2).await),
+        AbsenceCertainty::Consistent
+    );
+    shop.stripe.set_fault(Some(Fault::NoAccess("acct_1")));
+    assert_eq!(
+        absence(&shop.look_up(2).await),
+        AbsenceCertainty::MayHaveMissed
+    );
+    shop.stripe.set_fault(None);
+
+    // A charge that has only the amount is not taken for the payment's, and is not overlooked either.
+    shop.pay("b", 300, &json!({"account": "acct_1"}));
+    assert_eq!(
+        absence(&shop.look_up(2).await),
+        AbsenceCertainty::MayHaveMissed
+    );
+    let metadata = json!({"metadata": {"payment_id": "2", "order_id": "102"}});
+    shop.stripe.change_both("b", &metadata);
+    assert_eq!(charges(&shop.look_up(2).await), ["pi_b Succeeded"]);
+}
+
+#[tokio::test]
 async fn disputes_refunds_and_holds_are_read() {
     let mut shop = Shop::open().await;
     let ends = [

@@ -57,8 +57,10 @@ impl Account {
     }
 
     pub fn with_prefix(&self, prefix: &'static str) -> impl Iterator<Item = &Value> {
-        self.objects
-            .iter()
-            .filter(move |object| object["id"].as_str().unwrap().starts_with(prefix))
+        self.objects.iter().filter(move |object| {
+            let id = object["id"].as_str().unwrap();
+            // A payment without a card is a charge too.
+            id.starts_with(prefix) || (prefix == "ch_" && id.starts_with("py_"))
+        })
     }
 }

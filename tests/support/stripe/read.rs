@@ -9,7 +9,8 @@ use super::{Fault, error, not_found, seconds_ago};
 use crate::support::http::{Parameters, Request, Response};
 
 /// The path of each kind of object, and the prefix of its ids.
-const RESOURCES: [(&str, &str); 10] = [
+const RESOURCES: [(&str, &str); 11] = [
+    ("/v1/accounts", "acct_"),
     ("/v1/charges", "ch_"),
     ("/v1/checkout/sessions", "cs_"),
     ("/v1/customers", "cus_"),
@@ -40,6 +41,15 @@ pub fn respond(account: &Account, request: &Request) -> Response {
     };
     let query = &request.query;
     let connected = request.header("stripe-account");
+    if let Some(Fault::NoAccess(refused)) = account.fault
+        && connected == Some(refused)
+    {
+        return error(
+            403,
+            Some("account_invalid"),
+            "The key has no access to that account.",
+        );
+    }
     let mut objects = account
         .with_prefix(prefix)
         .filter(|object| object["account"].as_str() == connected);
@@ -78,10 +88,11 @@ fn fault_response(fault: Fault, request: &Request) -> Option<Response> {
             .path
             .contains(part)
             .then(|| (403, json!({"error": {"code": "forbidden"}}))),
-        Fault::Broken(part) => request
+        Fault::Failing(part) => request
             .path
             .contains(part)
-            .then(|| error(500, None, "Something went wrong.")),
+            .then(|| error(500, None, "Try again later.")),
+        Fault::NoAccess(_) => None,
         Fault::NoSearch => request
             .path
             .ends_with("/search")

@@ -6,9 +6,9 @@ use payments::evidence::ObservedCharge;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 use reconcile::{
-    ChargeListingPurpose, ChargePeriodToList, ListingReach, ProviderChargeCache,
+    AccountTurn, ChargeListingPurpose, ChargePeriodToList, ListingReach, ProviderChargeCache,
     ReconciliationFailure, ReconciliationRound, ReconciliationState, ReconciliationStep,
-    merge_touching_windows,
+    TURNS_PER_STEP, TurnOutcome, merge_touching_windows,
 };
 
 use super::databases::SlowDatabasePolicy;
@@ -77,7 +77,7 @@ pub async fn list_charges_for_lookup(
     };
     Box::pin(lister.run_during(listing)).await?;
     if provider.can_fetch_charge_by_id() {
-        let ids = round.sample_charge_ids_missing_from_list();
+        let ids = round.sample_charge_ids_missing_from_list(listed_account.as_ref());
         worker
             .run_step(ReconciliationStep::Read(ids), &mut round)
             .await?;
@@ -88,4 +88,65 @@ pub async fn list_charges_for_lookup(
         }
     }
     round.finish_listing()
+}
+
+#[derive(Default)]
+pub struct ListedAccounts {
+    pub evidence: ProviderChargeCache,
+    /// The accounts that have too many charges to be listed beside the others.
+    pub too_long: Vec<AccountTurn>,
+    pub failure: Option<String>,
+}
+
+/// Lists one period on each of many accounts, until `budget` is used up.
+pub async fn list_accounts_for_lookup(
+    account: &ProviderAccountContext,
+    state: &ReconciliationState,
+    turns: Vec<AccountTurn>,
+    budget: Duration,
+) -> ListedAccounts {
+    let elapsed = clock::stopwatch();
+    let (provider, scope, now) = (account.provider(), &account.scope, clock::now().0);
+    let mut state = state.empty_state_for_charge_listing(scope, None);
+    let mut round = ReconciliationRound::begin(&mut state, scope, now);
+    let mut databases = account.databases();
+    databases.slow_databases = SlowDatabasePolicy::Await;
+    // A turn lists its pages directly, so nothing is ever queued.
+    let (mut slices, _) = SliceQueue::new(provider);
+    let mut worker = ReconciliationWorker {
+        account,
+        provider,
+        databases: &mut databases,
+        now,
+        slices: &mut slices,
+        stretch: Stretch::FIRST_OF_LOOKUP,
+        user: ListingUser::Lookup,
+    };
+    let mut listed = ListedAccounts::default();
+    for turns in turns.chunks(TURNS_PER_STEP) {
+        let outcomes = match Box::pin(worker.take_turns(turns.to_vec(), &mut round)).await {
+            Ok(outcomes) => outcomes,
+            Err(failure) => {
+                listed.failure = Some(failure.to_string());
+                break;
+            }
+        };
+        let have_all_failed =
+            (outcomes.iter()).all(|(_, outcome)| matches!(outcome, TurnOutcome::Failed(_)));
+        for (turn, outcome) in outcomes {
+            match outcome {
+                TurnOutcome::Listed(_) => round.note_listed_account(turn.account, turn.window),
+                TurnOutcome::TooLong => listed.too_long.push(turn),
+                TurnOutcome::Failed(why) => listed.failure = Some(why),
+            }
+        }
+        if have_all_failed || elapsed() >= budget {
+            break;
+        }
+    }
+    match round.finish_listing() {
+        Ok(evidence) => listed.evidence = evidence,
+        Err(failure) => listed.failure = Some(failure.to_string()),
+    }
+    listed
 }

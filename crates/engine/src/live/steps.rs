@@ -80,6 +80,14 @@ impl ReconciliationWorker<'_> {
             ReconciliationStep::ReadGroups(since) => {
                 self.read_payment_methods_and_accounts(since, round).await;
             }
+            ReconciliationStep::ListAccounts(cursor) => {
+                let page = Box::pin(self.provider.list_accounts(cursor.as_deref())).await;
+                round.add_account_page(cursor.as_deref(), page);
+            }
+            ReconciliationStep::TakeTurns(turns) => {
+                let outcomes = Box::pin(self.take_turns(turns, round)).await?;
+                round.end_turns(outcomes);
+            }
             ReconciliationStep::VerifyRows(run) => {
                 let checksums = self.read_checksums(&run).await;
                 round.verify_paid_rows(&run, &checksums);
@@ -213,11 +221,15 @@ impl ReconciliationWorker<'_> {
             ListingUser::Lookup => Vec::new(),
         };
         let checksums = self.read_checksums(&parts).await;
+        // All accounts are queued at once, so that their requests go out side by side.
+        let mut queued = Vec::new();
         for account in &listing.accounts {
-            let pages = begun.take().unwrap_or_else(|| {
+            queued.push(begun.take().unwrap_or_else(|| {
                 self.slices
                     .list(self.slice_cursors(account.as_ref(), window, &paid, round))
-            });
+            }));
+        }
+        for (account, pages) in listing.accounts.iter().zip(queued) {
             self.list_ahead(&listing, rest, round).await;
             match self
                 .compare_pages(pages, account.as_ref(), &listing, round)
@@ -328,7 +340,7 @@ impl ReconciliationWorker<'_> {
         result
     }
 
-    async fn compare_with_rows(
+    pub async fn compare_with_rows(
         &mut self,
         mut page: Vec<ListedCharge>,
         account: Option<&ProviderAccount>,

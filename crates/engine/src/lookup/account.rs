@@ -4,21 +4,21 @@
 //! The evidence is the charges that no paid row records, and the periods that were listed completely. A period remembers
 //! whether this process listed it, so a lookup for a change can ignore the saved ones.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::service_store::ServiceStore;
 use monitor::snapshot::StorageFaults;
 use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::ObservedCharge;
-use payments::ids::{PaymentId, ProviderName, ProviderRef};
+use payments::ids::{PaymentId, ProviderAccount, ProviderName, ProviderRef};
 use payments::policy::Policy;
 use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::HttpProvider;
 use reconcile::{
-    AccountCharge, ChargeItems, EndedFinding, LiveReconciliationSettings, ProviderChargeCache,
-    ReconciliationFinding, ReconciliationState,
+    AccountCharge, AccountNaming, ChargeItems, EndedFinding, LiveReconciliationSettings,
+    ProviderChargeCache, ReconciliationFinding, ReconciliationState,
 };
 
 use crate::clock;
@@ -67,6 +67,10 @@ struct SharedState {
     readings: ChargeReadings,
     /// The number of batches that follow the next lookup, and will use what it lists.
     later_batches: usize,
+    /// The connected accounts on which this process has found charges that it was asked about, by each of their ids.
+    found_on: BTreeMap<ProviderRef, ProviderAccount>,
+    /// The ids for which this process has asked the connected accounts in vain.
+    not_found: BTreeSet<ProviderRef>,
 }
 
 pub struct ProviderAccountContext {
@@ -97,6 +101,14 @@ impl ProviderAccountContext {
             &policy.compare_filter.fingerprint_text(),
             &policy.mode.map(|mode| mode.to_string()).unwrap_or_default(),
         ]);
+        let mut stores = setup.databases.iter().map(|(_, store)| store);
+        let accounts = if !setup.provider.can_list_accounts() {
+            AccountNaming::NoList
+        } else if stores.any(|store| store.knows_provider_accounts()) {
+            AccountNaming::Mapped
+        } else {
+            AccountNaming::Unmapped
+        };
         let scope = LiveReconciliationSettings {
             provider: setup.provider.name().clone(),
             others: setup.other_providers,
@@ -108,6 +120,8 @@ impl ProviderAccountContext {
             change_lists: setup.provider.change_list_names(),
             failure_list: setup.provider.failure_list_name(),
             mode: setup.provider.mode_of_key(),
+            accounts,
+            audited_to: None,
         };
         Arc::new(Self {
             storage: match &setup.persistence {
@@ -128,6 +142,8 @@ impl ProviderAccountContext {
                 is_loaded: false,
                 readings: ChargeReadings::new(),
                 later_batches: 0,
+                found_on: BTreeMap::new(),
+                not_found: BTreeSet::new(),
             }),
             key_ties: RecentTies::default(),
             purchases: RecentPurchases::default(),
@@ -191,6 +207,40 @@ impl ProviderAccountContext {
 
     pub(crate) fn tracked_charge(&self, id: &ProviderRef) -> Option<AccountCharge> {
         self.lock().state.tracked_charge(id)
+    }
+
+    /// Returns the connected account on which a charge has been seen.
+    pub(crate) fn account_of_charge(&self, id: &ProviderRef) -> Option<ProviderAccount> {
+        let shared = self.lock();
+        let found = shared.found_on.get(id).cloned();
+        found.or_else(|| shared.state.account_of_charge(id))
+    }
+
+    pub(crate) fn remember_account_of(&self, charge: &ObservedCharge, account: &ProviderAccount) {
+        let ids = charge.aliases.iter().chain([&charge.provider_ref]);
+        let found = ids.map(|id| (id.clone(), account.clone()));
+        self.lock().found_on.extend(found);
+    }
+
+    pub(super) fn note_search_in_vain(&self, id: &ProviderRef) {
+        self.lock().not_found.insert(id.clone());
+    }
+
+    pub(super) fn was_searched_for(&self, id: &ProviderRef) -> bool {
+        self.lock().not_found.contains(id)
+    }
+
+    /// Says which connected accounts the last comparison has left out.
+    pub fn left_out_accounts(&self) -> Option<String> {
+        self.lock().state.left_out_accounts(&self.scope)
+    }
+
+    pub(super) fn read_state<T>(&self, read: impl FnOnce(&ReconciliationState) -> T) -> T {
+        read(&self.lock().state)
+    }
+
+    pub(super) fn adopt_account_list(&self, read: &ReconciliationState, now: Instant) {
+        self.lock().state.adopt_account_list(read, now);
     }
 
     /// Returns the saved charges with these ids that no paid row records.

@@ -41,6 +41,7 @@ mod fresh_list;
 mod from_lists;
 mod open_charges;
 mod order_search;
+mod other_accounts;
 
 pub(crate) use fresh_list::{ChargeReadings, read_charges_ahead};
 pub(crate) use from_lists::MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
@@ -63,6 +64,7 @@ pub enum EvidenceFreshness {
 }
 
 /// A payment that is being looked up.
+#[derive(Clone)]
 struct PaymentBeingLookedUp<'q> {
     own: &'q ProviderLookUpQuery,
     /// The lookup query for the payment, with its ids in the form in which the service sent them to the provider.
@@ -83,6 +85,8 @@ struct PartialLookup<'q> {
     unlinked_declines: Vec<ObservedCharge>,
     /// How completely `search` and the charge lists together cover the order's charges.
     order_search: Option<OrderChargeSearchCoverage>,
+    /// The reason why a connected account may have a charge that this lookup has not seen.
+    left_out: Option<String>,
 }
 
 /// One provider lookup of several payments.
@@ -100,6 +104,8 @@ struct BatchLookup<'a> {
     learned: ProviderChargeCache,
     /// The reason why the provider's charges could not be listed for some periods.
     list_failure: Option<ReconciliationFailure>,
+    /// The reason why a connected account could not be listed.
+    account_failure: Option<String>,
     /// The number of batches of the same plan that follow this one.
     later_batches: usize,
 }
@@ -136,9 +142,10 @@ pub async fn ask_provider_about_payments(
     let subjects = queries
         .iter()
         .zip(sent)
-        .map(PaymentBeingLookedUp::new)
+        .map(|(own, sent)| PaymentBeingLookedUp::new(own, sent, account))
         .collect();
     let mut all = Box::pin(lookup.find_each_payments_charges(subjects)).await;
+    Box::pin(lookup.follow_to_other_accounts(&mut all)).await;
     Box::pin(lookup.add_reported_charges(&mut all)).await;
     if !matches!(lookup.calibration, LookUpCalibrationResult::Failed { .. }) {
         Box::pin(lookup.search_order_charges(&mut all)).await;
@@ -151,13 +158,23 @@ pub async fn ask_provider_about_payments(
     if lookup.learned != ProviderChargeCache::default() {
         account.add_evidence(&lookup.learned).await;
     }
+    for found in &all {
+        store.remember_account(&found.subject.own.id, found.subject.sent.account.as_ref());
+    }
     all.into_iter()
         .map(|found| found.finish(freshness, &report.calibration))
         .collect()
 }
 
 impl<'q> PaymentBeingLookedUp<'q> {
-    fn new((own, sent): (&'q ProviderLookUpQuery, LookUpQueryWithIdsAsSent)) -> Self {
+    fn new(
+        own: &'q ProviderLookUpQuery,
+        mut sent: LookUpQueryWithIdsAsSent,
+        account: &ProviderAccountContext,
+    ) -> Self {
+        if let (None, Some(id)) = (&sent.query.account, &own.provider_ref) {
+            sent.query.account = account.account_of_charge(id);
+        }
         // An order without times may have been charged at any time. The extra day keeps the margins before `began_at`
         // after the epoch, and with the earlier `changed_at` no list counts as outdated by a change of the order.
         let always = OrderTimeSpan {
@@ -193,7 +210,8 @@ impl PartialLookup<'_> {
         let stays_unproven = may_have_missed
             && freshness != EvidenceFreshness::Saved
             && self.has_only_charges_of_siblings();
-        let mut evidence = match self.order_search {
+        let left_out = (self.left_out).map(|why| OrderChargeSearchCoverage::Incomplete { why });
+        let mut evidence = match left_out.or(self.order_search) {
             Some(search) => self.evidence.with_order_search(search),
             None => self.evidence,
         };
@@ -238,6 +256,7 @@ impl<'a> BatchLookup<'a> {
             state,
             learned: ProviderChargeCache::default(),
             list_failure: None,
+            account_failure: None,
             later_batches: account.take_later_batches(),
         }
     }
@@ -303,6 +322,7 @@ impl<'a> BatchLookup<'a> {
                 unconfirmed: Vec::new(),
                 unlinked_declines: Vec::new(),
                 order_search: None,
+                left_out: None,
             };
             all.push((position, found));
         }
@@ -323,6 +343,7 @@ impl<'a> BatchLookup<'a> {
                     unconfirmed: reply.unconfirmed,
                     unlinked_declines: reply.unlinked_declines,
                     order_search: None,
+                    left_out: None,
                 };
                 all.push((position, found));
             }

@@ -132,11 +132,7 @@ async fn read_charges(account: &ProviderAccountContext, ids: &[ProviderRef]) -> 
     for some in ids.chunks(CONCURRENT_READS) {
         let mut reads = Vec::new();
         for id in some {
-            reads.push(async move {
-                let connected = account.tracked_charge(id).and_then(|saved| saved.account);
-                let provider = account.provider();
-                provider.inspect_charge(id, connected.as_ref()).await
-            });
+            reads.push(Box::pin(account.read_charge_on_any_account(id)));
         }
         for reading in join_all(reads).await {
             match reading {

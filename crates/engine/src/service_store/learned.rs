@@ -4,9 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::ServiceStore;
+use monitor::store_error::StoreError;
 use payments::balance::ChargeOwner;
 use payments::evidence::{ChargeStatusClass, Evidence, ObservedCharge};
-use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderName, RecordId};
+use payments::ids::{OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderName, RecordId};
+use payments::links::ChargeFieldLinks;
+use payments::query::ProviderLookUpQuery;
 use payments::record::{PaymentWithSameIdempotencyKey, RecordDetail, RecordStatus};
 use store::operations::known_ids::{ChargeWithoutRow, KnownIds};
 
@@ -14,16 +17,26 @@ use store::operations::known_ids::{ChargeWithoutRow, KnownIds};
 const MAX_OPERATIONS: usize = 20_000;
 
 #[derive(Debug, Default)]
-pub(super) struct LearnedIds(Mutex<BTreeMap<RecordId, KnownIds>>);
+pub(super) struct LearnedIds {
+    operations: Mutex<BTreeMap<RecordId, KnownIds>>,
+    /// The connected account on which each operation was last looked up.
+    accounts: Mutex<BTreeMap<RecordId, ProviderAccount>>,
+}
 
 impl LearnedIds {
     pub fn of(&self, id: &RecordId) -> KnownIds {
-        let operations = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let operations = self
+            .operations
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         operations.get(id).cloned().unwrap_or_default()
     }
 
     fn update(&self, id: &RecordId, change: impl FnOnce(&mut KnownIds)) {
-        let mut operations = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut operations = self
+            .operations
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         if operations.len() >= MAX_OPERATIONS && !operations.contains_key(id) {
             operations.clear();
         }
@@ -32,6 +45,34 @@ impl LearnedIds {
 }
 
 impl ServiceStore {
+    pub(crate) fn remember_account(&self, id: &RecordId, account: Option<&ProviderAccount>) {
+        let accounts = self.learned.accounts.lock();
+        let mut accounts = accounts.unwrap_or_else(PoisonError::into_inner);
+        if accounts.len() >= MAX_OPERATIONS {
+            accounts.clear();
+        }
+        match account {
+            Some(account) => accounts.insert(id.clone(), account.clone()),
+            None => accounts.remove(id),
+        };
+    }
+
+    /// Rewrites queries to use the ids that were sent to the provider. Where no row names a payment's account, it is
+    /// the one to which the last lookup has led.
+    pub(crate) async fn translate_to_provider_ids(
+        &self,
+        queries: &[ProviderLookUpQuery],
+        links: &ChargeFieldLinks,
+    ) -> Result<Vec<ProviderLookUpQuery>, StoreError> {
+        let mut sent = self.store.translate_to_provider_ids(queries, links).await?;
+        let accounts = self.learned.accounts.lock();
+        let accounts = accounts.unwrap_or_else(PoisonError::into_inner);
+        for query in sent.iter_mut().filter(|query| query.account.is_none()) {
+            query.account = accounts.get(&query.id).cloned();
+        }
+        Ok(sent)
+    }
+
     /// Makes a charge without a row readable as an operation. Returns whether this changes what is read.
     pub fn remember_rowless_charge(
         &self,

@@ -52,7 +52,7 @@ impl ServiceStore {
             || self.maps(Relation::Orders, "email")
     }
 
-    pub(crate) fn knows_provider_accounts(&self) -> bool {
+    pub fn knows_provider_accounts(&self) -> bool {
         self.maps(Relation::Payments, "provider_account")
     }
 

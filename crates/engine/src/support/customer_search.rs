@@ -14,6 +14,7 @@ use crate::support::find_charge::{has_finding, match_of_charge};
 use monitor::store_error::StoreError;
 use payments::balance::PAYER_HISTORY;
 use payments::evidence::ObservedCharge;
+use payments::ids::ProviderAccount;
 use payments::names::PaymentDisplayInfo;
 use payments::policy::ChargeFilter;
 use payments::query::TimeWindow;
@@ -117,38 +118,69 @@ impl ChargesOfAddress {
             return;
         }
         calibrate_provider(store, provider).await;
+        let known = Box::pin(account.connected_accounts()).await;
         let (elapsed, to, back) = (clock::stopwatch(), clock::now().0, account.scope.back);
-        let mut rest = Some(ChargeListCursor::from(TimeWindow {
+        let window = TimeWindow {
             from: back.before(to),
             to,
-        }));
-        while let Some(cursor) = rest {
-            if elapsed() > LISTING_TIME {
-                self.gap = Some("there was only time for its newest charges".to_owned());
-                return;
-            }
-            let page = match Box::pin(provider.list_next_charge_pages(cursor.page_by_page())).await
-            {
-                Ok(page) => page,
-                Err(failure) => {
-                    self.gap = Some(failure.why);
+        };
+        let all = known.accounts.len();
+        let accounts = [None].into_iter().chain(known.accounts.iter().map(Some));
+        for (nth, listed) in accounts.enumerate() {
+            let mut rest = Some(ChargeListCursor::from(window).in_account(listed.cloned()));
+            while let Some(cursor) = rest {
+                if elapsed() > LISTING_TIME {
+                    self.gap = Some(match nth.checked_sub(1) {
+                        None => "there was only time for its newest charges".to_owned(),
+                        Some(done) => {
+                            format!(
+                                "there was only time for {done} of its {all} connected accounts"
+                            )
+                        }
+                    });
                     return;
                 }
-            };
-            for charge in page.charges {
-                let own = charge.details.email.as_deref();
-                if own.is_some_and(|own| own.to_lowercase() == address.to_lowercase()) {
-                    self.add(charge);
-                }
+                rest = self.add_from_page(account, listed, cursor, address).await;
             }
-            rest = page.rest;
         }
+        self.gap = self.gap.take().or(known.gap);
         if self.charges.is_empty() && !store.knows_addresses() {
             self.gap.get_or_insert(format!(
                 "the mapping has no `email`, and only the charges of the last {} were listed",
                 format_duration_for_prose(back)
             ));
         }
+    }
+
+    /// Keeps the charges of one page that have this address. Returns the cursor of the next page.
+    async fn add_from_page(
+        &mut self,
+        account: &ProviderAccountContext,
+        listed: Option<&ProviderAccount>,
+        cursor: ChargeListCursor,
+        address: &str,
+    ) -> Option<ChargeListCursor> {
+        let page = account
+            .provider()
+            .list_next_charge_pages(cursor.page_by_page());
+        let page = match Box::pin(page).await {
+            Ok(page) => page,
+            Err(failure) => {
+                self.gap = Some(failure.why);
+                return None;
+            }
+        };
+        for charge in page.charges {
+            let own = charge.details.email.as_deref();
+            if own.is_none_or(|own| own.to_lowercase() != address.to_lowercase()) {
+                continue;
+            }
+            if let Some(listed) = listed {
+                account.remember_account_of(&charge, listed);
+            }
+            self.add(charge);
+        }
+        page.rest
     }
 }
 

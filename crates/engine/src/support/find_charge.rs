@@ -53,7 +53,7 @@ pub async fn find_charge(
         // The calibration learns which fields of a charge name our orders.
         let calibration = calibrate_provider(store, provider).await.calibration;
         let asked_at = clock::now().0;
-        match provider.inspect_charge(id, None).await {
+        match Box::pin(account.read_charge_on_any_account(id)).await {
             Ok(Some(inspected)) => {
                 let mut charge = inspected.charge;
                 let charges = std::slice::from_mut(&mut charge);

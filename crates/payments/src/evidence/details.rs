@@ -26,6 +26,9 @@ pub struct ChargeDetails {
     /// The payer's e-mail address. It is never stored.
     #[serde(skip)]
     pub email: Option<String>,
+    /// Who made the charge. That is needed only while it is listed.
+    #[serde(skip)]
+    pub origin: ChargeOrigin,
     #[serde(skip_serializing_if = "ChargeExtras::is_empty")]
     pub extras: ChargeExtras,
     /// The price before tax and discounts, in minor units, where the charge's checkout or invoice states another one.
@@ -89,6 +92,17 @@ pub struct ChargeDetails {
     /// The address of the charge in the provider's dashboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dashboard: Option<String>,
+}
+
+/// What shows that a charge on a connected account is no sale of the platform.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum ChargeOrigin {
+    #[default]
+    Unstated,
+    /// The money came from another account at the provider, and not from a customer.
+    Transfer,
+    /// The holder of the account made the charge, and no platform did.
+    AccountHolder,
 }
 
 /// The values of a charge that only `[finish]` uses. The fields have the names of their placeholders.

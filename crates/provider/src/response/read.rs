@@ -10,8 +10,8 @@ mod value;
 use std::collections::BTreeMap;
 
 use payments::evidence::{
-    ChargeAmounts, ChargeDetails, ChargeExtras, ChargeStatusClass, DisputeState, ObservedCharge,
-    Refund, RefundState,
+    ChargeAmounts, ChargeDetails, ChargeExtras, ChargeOrigin, ChargeStatusClass, DisputeState,
+    ObservedCharge, Refund, RefundState,
 };
 use payments::ids::{NO_ORDER_PLACEHOLDERS, OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::links::{ChargeMetadataFields, further_ids};
@@ -128,6 +128,11 @@ pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json)
     {
         charge.details.further_ids = further_ids(&adapter.further_links, &link_fields);
     }
+    if let Ok((charge, _)) = &mut whole
+        && adapter.is_stripe()
+    {
+        charge.details.origin = stripe_origin(json);
+    }
     let needs_capture_time = matches!(whole, Ok((_, HoldRelease::Assumed)));
     let is_incomplete = (object.follow_up.is_some() && class == ChargeStatusClass::Succeeded)
         || !object.payments.is_empty()
@@ -151,6 +156,18 @@ pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json)
         created_at: time_at(adapter, json, fields.created.as_ref()),
         updated_at: time_at(adapter, json, fields.updated.as_ref()),
         whole: whole.map(|(whole, _)| whole),
+    }
+}
+
+/// A transfer arrives as a `py_` payment. So does a customer's direct debit, which is why the prefix does not tell.
+fn stripe_origin(json: &Json) -> ChargeOrigin {
+    let Json::Object(members) = json else {
+        return ChargeOrigin::Unstated;
+    };
+    match (members.get("source_transfer"), members.get("application")) {
+        (Some(transfer), _) if *transfer != Json::Null => ChargeOrigin::Transfer,
+        (_, Some(Json::Null)) => ChargeOrigin::AccountHolder,
+        _ => ChargeOrigin::Unstated,
     }
 }
 

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use super::ProviderChargeCache;
 use crate::tracked::{ChargePresenceAtProvider, PurchaseKey, TrackedCharge};
 use payments::evidence::{ChargeStatusClass, ObservedCharge, OrderTimeSpan};
+use payments::ids::ProviderAccount;
 use payments::links::{ChargeFieldLinks, LinkedIdKind};
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
@@ -56,6 +57,18 @@ impl ProviderChargeCache {
             .collect();
         candidates.sort_by_key(|one| (Reverse(one.claim), one.charge.created_at));
         candidates
+    }
+
+    /// Returns the account of each such charge, whichever account the payment is looked up on.
+    pub fn candidates_on_all_accounts(
+        &self,
+        inquiry: &LookedUpPayment<'_>,
+    ) -> Vec<(CandidateMatchStrength, Option<ProviderAccount>)> {
+        let found = self.open.values();
+        found
+            .filter(|charge| charge.was_found() && !charge.is_filtered)
+            .filter_map(|charge| Some((inquiry.match_strength(charge)?, charge.account.clone())))
+            .collect()
     }
 }
 

@@ -6,6 +6,7 @@ use crate::charge_evidence::{ChargeQueryMethod, ProviderChargeCache};
 use crate::state::ReconciliationFailure;
 use crate::tracked::ChargeId;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 use payments::time::Instant;
 
@@ -28,10 +29,16 @@ impl ReconciliationRound<'_> {
         self.state.is_payment_method_of_provider(self.scope, method)
     }
 
-    /// Returns a few provider ids of paid rows for which the provider's list showed no charge.
-    pub fn sample_charge_ids_missing_from_list(&self) -> Vec<ChargeId> {
+    /// Returns a few provider ids of paid rows for which the list of an account showed no charge. Those of other accounts
+    /// say nothing about that list.
+    pub fn sample_charge_ids_missing_from_list(
+        &self,
+        account: Option<&ProviderAccount>,
+    ) -> Vec<ChargeId> {
         let unread = self.state.unread.iter();
-        let unmatched = unread.filter(|one| self.unmatched.contains(&one.id));
+        let unmatched = unread.filter(|charge| {
+            charge.account.as_ref() == account && self.unmatched.contains(&charge.id)
+        });
         unmatched.take(UNMATCHED_ID_SAMPLE_SIZE).cloned().collect()
     }
 

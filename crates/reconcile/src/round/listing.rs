@@ -137,13 +137,14 @@ impl ReconciliationRound<'_> {
         let owners = match_to_purchases(page.len(), databases);
         for (listed, owner) in page.into_iter().zip(owners) {
             self.listed_ids.add_charge_ids(&listed.charge);
+            let is_wanted = self.is_wanted(&listed, account);
             let mut charge = TrackedCharge::new(listed.charge, account.cloned(), self.now);
             if purpose == ChargeListingPurpose::Compare {
                 self.note_compared(&charge, &owner);
             }
             let is_stored = matches!(&owner, ChargeAttribution::Purchase(owned) if owned.best.tie == RowMatchStrength::Stored);
             let is_accepted = self.scope.filter.accepts(&listed.fields);
-            charge.is_filtered = !is_accepted;
+            charge.is_filtered = !is_wanted;
             self.state.evidence.keep_or_remove_charge(&charge, &owner);
             self.listed_ours += usize::from(matches!(
                 owner,
@@ -154,10 +155,11 @@ impl ReconciliationRound<'_> {
             } else if is_stored && self.state.filter_check == ChargeFilterValidity::NoneSeen {
                 self.state.filter_check = ChargeFilterValidity::RejectsAll(charge.id().clone());
             }
-            if !is_stored && !is_accepted {
+            if !is_stored && !is_wanted {
                 self.state.untrack(charge.id(), self.now);
                 continue;
             }
+            self.note_sale(&charge);
             self.state.newest_charge = self.state.newest_charge.max(charge.charge.created_at);
             if let ChargeAttribution::Purchase(owned) = &owner
                 && owned.best.tie >= RowMatchStrength::Payment
@@ -388,7 +390,7 @@ impl ReconciliationRound<'_> {
         Some(periods)
     }
 
-    fn queue_unmatched_rows(&mut self, rows: Vec<(usize, PaymentRow)>) {
+    pub(super) fn queue_unmatched_rows(&mut self, rows: Vec<(usize, PaymentRow)>) {
         for (database, row) in rows {
             let is_free = row.money.as_ref().is_some_and(|money| money.minor == 0);
             let Some(id) = row.provider_ref.filter(|_| !is_free) else {

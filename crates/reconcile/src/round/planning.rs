@@ -3,7 +3,7 @@
 //! Where the window takes more than two requests, a round lists only the newest minutes, with the new refunds and
 //! disputes. Without a usable list of those, the window is listed again every hour, or less often in a large shop. At most
 //! 1,000 periods before the window are watched. At Square and Razorpay, disputes are read once for every six pages of
-//! charges. With more than five connected accounts, one without a payment in the last hour is listed once an hour.
+//! charges. With more than five accounts in use, one without a payment in the last hour is listed once an hour.
 
 use chrono::TimeDelta;
 
@@ -48,6 +48,12 @@ impl ReconciliationRound<'_> {
                 .compared_to
                 .map_or(from, |stopped| stopped.min(from));
             return Some(ReconciliationStep::ReadGroups(since));
+        }
+        if self.stage == Stage::Accounts {
+            self.stage = Stage::Checksums;
+            if self.state.is_account_list_due(self.scope, self.now) {
+                return Some(ReconciliationStep::ListAccounts(None));
+            }
         }
         if self.stage == Stage::Checksums {
             if let Some(run) = self.verifications.pop() {
@@ -98,14 +104,20 @@ impl ReconciliationRound<'_> {
                 self.next_booked_refunds()
                     .map(ReconciliationStep::ReadBookedRefunds)
             })
-            .or_else(|| {
-                let optional = self
-                    .next_history_listing()
-                    .or_else(|| self.next_due_listing());
-                optional
-                    .filter(|_| !self.is_stalled)
-                    .map(ReconciliationStep::List)
-            })
+            .or_else(|| self.next_step_after_window())
+    }
+
+    /// Returns the next step once the accounts in use are compared.
+    fn next_step_after_window(&self) -> Option<ReconciliationStep> {
+        if self.is_stalled {
+            return None;
+        }
+        self.next_quiet_step().or_else(|| {
+            let optional = self
+                .next_history_listing()
+                .or_else(|| self.next_due_listing());
+            optional.map(ReconciliationStep::List)
+        })
     }
 
     /// Decides which compared periods this round lists again.
@@ -241,6 +253,7 @@ impl ReconciliationRound<'_> {
                 .map(|one| one.to - one.from)
                 .sum::<TimeDelta>(),
             unread_ids: state.unread.len() + state.changed.len() + self.due_rows.len(),
+            overdue_accounts: self.count_overdue_accounts(),
         }
     }
 }

@@ -295,9 +295,10 @@ impl ReconciliationRound<'_> {
         }
         self.state.resolved.insert(asked.id, resolved);
         self.add_known_aliases(std::slice::from_mut(&mut listed));
+        let is_wanted = self.is_wanted(&listed, asked.account.as_ref());
         let mut charge = TrackedCharge::new(listed.charge, asked.account, self.now);
         charge.source = ChargeFetchMethod::Id;
-        charge.is_filtered = !self.scope.filter.accepts(&listed.fields);
+        charge.is_filtered = !is_wanted;
         self.track_charge(charge);
     }
 }

@@ -46,7 +46,7 @@ impl ReconciliationState {
 
     /// Returns the window, extended back to where the comparison has stopped. What precedes the oldest paid row counts as
     /// archived.
-    fn period_since(
+    pub(crate) fn period_since(
         &self,
         stopped: Option<Instant>,
         scope: &LiveReconciliationSettings,
@@ -100,7 +100,9 @@ impl ReconciliationState {
     ) -> bool {
         let recently = QUIET_ACCOUNT_INTERVAL.before(scope.comparison_window(now).to);
         let mut own = (self.groups.iter()).filter(|group| group.account.as_ref() == account);
+        let connected = self.connected.accounts.get(account_name(account));
         account.is_some()
+            && connected.and_then(|account| account.sold_at) < Some(recently)
             && self.accounts.len() > MAX_ACCOUNTS_TO_ALWAYS_LIST
             && self.progress_of(account).and_then(|one| one.compared_to) > Some(recently)
             && own.all(|group| group.newest < Some(recently))

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use futures_util::future::try_join_all;
 
-use payments::evidence::{ChargeStatusClass, LookupTraceEntry, ObservedCharge};
+use payments::evidence::{ChargeOrigin, ChargeStatusClass, LookupTraceEntry, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::links::ChargeMetadataFields;
 use payments::query::TimeWindow;
@@ -173,6 +173,12 @@ impl LookupRunner<'_> {
         list: &mut ChargeListCursor,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<(), Completeness> {
+        // A transfer has no checkout, and asking for each would take a request.
+        let mut charges: Vec<&mut ParsedCharge> = charges.iter_mut().collect();
+        charges.retain(|charge| {
+            let whole = charge.whole.as_ref();
+            !whole.is_ok_and(|whole| whole.details.origin == ChargeOrigin::Transfer)
+        });
         let times = charges.iter().filter_map(|charge| charge.created_at);
         let (oldest, newest) = (times.clone().min(), times.max());
         if charges.len() > MAX_INDIVIDUAL_FETCHES

@@ -1,0 +1,275 @@
+//! A platform's connected accounts, also those that no recent row names.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use engine::clock;
+use engine::live::{Reconciler, ReconciliationRunMode};
+use engine::lookup::account::ProviderAccountContext;
+use engine::service_store::ServiceStore;
+use payments::time::Seconds;
+use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary, ReconciliationBlindSpot};
+use serde_json::{Value, json};
+
+use super::check::{check, run};
+use super::{HOUR, MAPPING, Shop, findings, found, reconciler, setup, update};
+use crate::support::acting::described;
+use crate::support::stripe::{Fault, seconds_ago};
+
+const NONE: [&str; 0] = [];
+
+impl Shop {
+    async fn platform(accounts: usize) -> Self {
+        let shop = Self::open().await;
+        for number in 1..=accounts {
+            shop.stripe.connect(&format!("acct_{number}"));
+        }
+        shop
+    }
+
+    fn pay_on(&self, account: &str, name: &str, order: Option<u32>, ago: i64) {
+        self.pay(name, order, ago);
+        self.stripe.change_both(name, &json!({"account": account}));
+    }
+
+    fn unmapped_reconciler(&self) -> Reconciler {
+        let mut options = self.ground.options();
+        let mapping = MAPPING.replace("provider_account = \"account\"\n", "");
+        options.mapping = Some(Arc::new(described(&mapping)));
+        let store = Arc::new(ServiceStore::new(options));
+        reconciler(&self.stripe, vec![("shop".to_owned(), store)])
+    }
+}
+
+#[track_caller]
+fn why_not_known(summary: &LiveReconciliationSummary) -> &str {
+    let LiveReconciliationStatus::NotKnown { why } = &summary.status else {
+        panic!("{:?}", summary.status);
+    };
+    why
+}
+
+async fn one_run(reconciler: &mut Reconciler, later: u64) -> LiveReconciliationSummary {
+    let now = Seconds(later).after(clock::now().0);
+    let mut summaries = reconciler.reconcile_if_due_and_summarise(now).await;
+    summaries.remove(0)
+}
+
+#[tokio::test]
+async fn the_lost_sale_of_a_quiet_seller_is_found_with_and_without_a_mapped_account() {
+    let shop = Shop::platform(3).await;
+    for mut reconciler in [shop.reconciler(), shop.unmapped_reconciler()] {
+        assert_eq!(found(&mut reconciler, 0).await, NONE);
+    }
+    let mut earlier = shop.reconciler();
+    found(&mut earlier, 0).await;
+    shop.stripe.connect("acct_new");
+    shop.pay_on("acct_new", "lost", None, HOUR);
+    for mut reconciler in [shop.reconciler(), shop.unmapped_reconciler(), earlier] {
+        for later in [400, 800] {
+            assert_eq!(
+                found(&mut reconciler, later).await,
+                ["pi_lost not_recorded"]
+            );
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_own_account_of_a_platform_can_be_the_quiet_one() {
+    let mut shop = Shop::platform(1).await;
+    shop.ground.run("UPDATE pays SET account = 'acct_1'").await;
+    for order in 1..=5 {
+        let account = json!({"account": "acct_1"});
+        shop.stripe.change_both(&order.to_string(), &account);
+    }
+    shop.pay("lost", None, HOUR);
+    assert_eq!(
+        found(&mut shop.reconciler(), 0).await,
+        ["pi_lost not_recorded"]
+    );
+}
+
+#[tokio::test]
+async fn a_transfer_and_a_sellers_own_business_are_no_sales_but_a_debit_is() {
+    let mut shop = Shop::platform(2).await;
+    shop.sell(10, HOUR).await;
+    shop.set(10, "account = 'acct_1'").await;
+    shop.stripe.change_both("10", &json!({"account": "acct_1"}));
+    let add = |id: &str, account: &str, transfer: Value, application: Value| {
+        shop.stripe.add(json!({
+            "id": id, "object": "charge", "account": account, "created": seconds_ago(HOUR), "livemode": false,
+            "status": "succeeded", "captured": true, "amount": 450, "amount_captured": 450, "amount_refunded": 0,
+            "currency": "eur", "metadata": {}, "source_transfer": transfer, "application": application,
+        }));
+    };
+    add("py_busy", "acct_1", json!("tr_1"), json!("ca_1"));
+    add("py_quiet", "acct_2", json!("tr_2"), json!("ca_1"));
+    add("ch_own", "acct_2", Value::Null, Value::Null);
+    assert_eq!(found(&mut shop.reconciler(), 0).await, NONE);
+    add("py_debit", "acct_2", Value::Null, json!("ca_1"));
+    assert_eq!(
+        found(&mut shop.reconciler(), 0).await,
+        ["py_debit not_recorded"]
+    );
+}
+
+#[tokio::test]
+async fn a_refund_of_a_quiet_sellers_old_sale_is_found() {
+    let mut shop = Shop::platform(1).await;
+    shop.sell(10, 20 * 24 * HOUR).await;
+    shop.set(10, "account = 'acct_1'").await;
+    shop.stripe.change_both("10", &json!({"account": "acct_1"}));
+    shop.stripe.refund("10", 500);
+    shop.stripe
+        .change("re_10_500", &json!({"created": seconds_ago(HOUR)}));
+    assert_eq!(found(&mut shop.reconciler(), 0).await, ["pi_10 refunded"]);
+}
+
+#[tokio::test]
+async fn only_a_mapped_account_needs_the_permission_to_list_them() {
+    let shop = Shop::platform(1).await;
+    shop.stripe.set_fault(Some(Fault::Forbidden("/accounts")));
+    let summary = update(&mut shop.unmapped_reconciler(), 0).await.remove(0);
+    assert_eq!(summary.status, LiveReconciliationStatus::Compared);
+    assert_eq!(summary.not_covered, []);
+
+    shop.pay("lost", None, HOUR);
+    let summary = update(&mut shop.reconciler(), 0).await.remove(0);
+    assert!(why_not_known(&summary).contains("Let the key read accounts"));
+    assert_eq!(findings(&summary), ["pi_lost not_recorded"]);
+}
+
+#[tokio::test]
+async fn an_ordinary_shop_asks_for_accounts_once_an_hour_unless_that_fails() {
+    let shop = Shop::open().await;
+    let mut reconciler = shop.unmapped_reconciler();
+    shop.stripe.set_fault(Some(Fault::Failing("/accounts")));
+    let summary = one_run(&mut reconciler, 0).await;
+    assert!(why_not_known(&summary).contains("could not be listed"));
+    shop.stripe.set_fault(None);
+    assert_eq!(found(&mut reconciler, 100).await, NONE);
+    for (later, requests) in [(500, 0), (900, 0), (4_000, 1)] {
+        shop.stripe.take_requests();
+        found(&mut reconciler, later).await;
+        assert_eq!(shop.stripe.take_requests_to("/v1/accounts"), requests);
+    }
+}
+
+#[tokio::test]
+async fn an_account_that_fails_is_not_known_until_it_answers_and_hides_no_other() {
+    let shop = Shop::platform(3).await;
+    shop.pay_on("acct_3", "lost", None, HOUR);
+    shop.stripe.set_fault(Some(Fault::NoAccess("acct_2")));
+    let mut reconciler = shop.reconciler();
+    let summary = one_run(&mut reconciler, 0).await;
+    assert!(why_not_known(&summary).contains("account acct_2: 403"));
+    assert_eq!(findings(&summary), ["pi_lost not_recorded"]);
+    shop.stripe.set_fault(None);
+    assert_eq!(found(&mut reconciler, 100).await, ["pi_lost not_recorded"]);
+}
+
+#[tokio::test]
+async fn a_large_platform_is_compared_over_several_runs_and_then_in_turns() {
+    let shop = Shop::platform(250).await;
+    shop.pay_on("acct_99", "lost", None, HOUR);
+    let limit = Duration::from_millis(300);
+    let mut reconciler = shop.unmapped_reconciler().with_round_time_limit(limit);
+    let mut runs = 0;
+    let summary = loop {
+        runs += 1;
+        assert!(runs < 200);
+        let summary = one_run(&mut reconciler, runs).await;
+        if summary.status == LiveReconciliationStatus::Compared {
+            break summary;
+        }
+    };
+    assert_eq!(findings(&summary), ["pi_lost not_recorded"]);
+    let lists = shop.stripe.take_requests_to("/v1/charges");
+    let lists = u64::try_from(lists).unwrap();
+    assert!((250..300 + 8 * runs).contains(&lists), "{lists}");
+
+    let mut reconciler = reconciler.with_round_time_limit(Duration::from_mins(5));
+    shop.pay_on("acct_7", "later", None, 600);
+    let mut last = summary;
+    for run in 1..=12 {
+        last = one_run(&mut reconciler, runs + run * 300).await;
+        assert_eq!(last.status, LiveReconciliationStatus::Compared);
+        assert!(shop.stripe.take_requests() < 60);
+    }
+    assert!(findings(&last).contains(&"pi_later not_recorded".to_owned()));
+    assert!(matches!(
+        last.not_covered[..],
+        [ReconciliationBlindSpot::QuietAccounts { count: 200.., .. }]
+    ));
+}
+
+#[tokio::test]
+async fn an_audit_gives_every_account_its_turn() {
+    let shop = Shop::platform(30).await;
+    let databases = vec![("shop".to_owned(), shop.store())];
+    let context = ProviderAccountContext::new(setup(&shop.stripe, databases));
+    let mut plain = Reconciler::new(Arc::clone(&context), ReconciliationRunMode::Once);
+    assert_eq!(found(&mut plain, 0).await, NONE);
+    shop.pay_on("acct_9", "lost", None, HOUR);
+    let mut audit = Reconciler::new(context, ReconciliationRunMode::UntilComplete);
+    assert_eq!(found(&mut audit, 400).await, ["pi_lost not_recorded"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_ticket_finds_a_charge_on_a_quiet_account_or_says_that_it_cannot() {
+    let shop = Shop::platform(2).await;
+    shop.pay_on("acct_2", "3LostOnAQuietAccount01", Some(77), HOUR);
+    let payer = json!({"receipt_email": "ada@example.org"});
+    shop.stripe.change_both("3LostOnAQuietAccount01", &payer);
+    for what in ["pi_3LostOnAQuietAccount01", "ord-77", "ada@example.org"] {
+        let ran = run(
+            &shop.machine(""),
+            &["triage", what, "--lookup", "--json"],
+            1,
+        );
+        let answer: Value = serde_json::from_str(&ran.output).unwrap();
+        assert_eq!(answer["verdict"], "paid_not_recorded", "{what}");
+    }
+    shop.stripe.set_fault(Some(Fault::NoAccess("acct_2")));
+    for what in ["pi_3LostOnAQuietAccount01", "ord-77", "ada@example.org"] {
+        let ran = run(&shop.machine(""), &["triage", what, "--lookup"], 3);
+        assert!(format!("{ran:?}").contains("403"), "{ran:?}");
+    }
+    check(&shop.machine(""), 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_sales_of_other_accounts_raise_no_doubt_about_a_sellers_list() {
+    let mut shop = Shop::platform(2).await;
+    shop.stripe.set_fault(Some(Fault::NoSearch));
+    for (order, account) in [(10, "acct_1"), (11, "acct_2")] {
+        shop.sell(order, 2 * HOUR - i64::from(order)).await;
+        shop.set(order, &format!("account = '{account}'")).await;
+        shop.stripe
+            .change_both(&order.to_string(), &json!({"account": account}));
+    }
+    let ran = run(
+        &shop.machine(""),
+        &["triage", "ord-10", "--lookup", "--json"],
+        0,
+    );
+    let answer: Value = serde_json::from_str(&ran.output).unwrap();
+    assert_eq!(answer["verdict"], "charged_once");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn doctor_says_what_the_key_may_not_read() {
+    let shop = Shop::platform(1).await;
+    for (path, line) in [
+        ("/v1/customers", "may not read customers"),
+        ("/v1/accounts", "cannot list connected accounts"),
+    ] {
+        shop.stripe.set_fault(Some(Fault::Forbidden(path)));
+        let place = shop.machine("");
+        let output = tokio::task::block_in_place(|| place.run(&["doctor", "--verbose"])).output;
+        assert!(output.contains(line), "{output}");
+        let mut lines = output.lines().filter(|line| line.contains(path));
+        assert!(lines.all(|line| line.starts_with("--")), "{output}");
+    }
+}
