@@ -41,8 +41,10 @@ impl Snapshot {
                 total.money.add(money);
             }
         }
-        let prices: HashMap<&RecordId, &Money> =
-            priced.iter().map(|one| (&one.id, &one.money)).collect();
+        let prices: HashMap<&RecordId, &Money> = priced
+            .iter()
+            .map(|payment| (&payment.id, &payment.money))
+            .collect();
         let lists =
             [&mut self.stuck, &mut self.unknown].map(|list| Arc::make_mut(list).value_mut());
         for record in lists.into_iter().flatten().flatten() {

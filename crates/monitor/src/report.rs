@@ -271,7 +271,9 @@ impl IncidentReport {
     }
 
     pub fn open_payments(&self) -> impl Iterator<Item = &AffectedPayment> {
-        self.payments.iter().filter(|one| one.keeps_incident_open())
+        self.payments
+            .iter()
+            .filter(|payment| payment.keeps_incident_open())
     }
 
     /// Returns the times at which the first and the last payment of the incident were created. A stray payment from
@@ -279,38 +281,41 @@ impl IncidentReport {
     /// a guess that describes the incident, and never decide whether it is closed.
     pub fn incident_period(&self) -> Option<TimeWindow> {
         let times = |is_wanted: fn(&AffectedPayment) -> bool| -> Vec<Instant> {
-            let wanted = self.payments.iter().filter(|one| is_wanted(one));
-            wanted.map(|one| one.record.created_at).collect()
+            let wanted = self.payments.iter().filter(|payment| is_wanted(payment));
+            wanted.map(|payment| payment.record.created_at).collect()
         };
         incident::find_incident_period(
-            times(|one| !one.outcome.is_open_and_uncharged()),
+            times(|payment| !payment.outcome.is_open_and_uncharged()),
             &times(|_| true),
         )
     }
 
     /// Returns the time at which the last affected payment was finished, once the incident is closed.
     pub fn closed_at(&self) -> Option<Instant> {
-        let changed = self.payments.iter().map(|one| one.record.changed_at);
+        if !self.is_closed() {
+            return None;
+        }
+        let changed = self
+            .payments
+            .iter()
+            .map(|payment| payment.record.changed_at);
         let finished = self
             .work
             .iter()
             .filter(|work| is_resume_attempt(&work.first));
-        changed
-            .chain(finished.map(|work| work.last_at))
-            .max()
-            .filter(|_| self.is_closed())
+        changed.chain(finished.map(|work| work.last_at)).max()
     }
 
     /// Counts the customers of the affected payments, as far as the mapping names them.
     pub fn customer_count(&self) -> usize {
         let customers = (self.payments.iter())
-            .filter_map(|one| Some(one.names.customer_email_or_id()?.to_lowercase()));
+            .filter_map(|payment| Some(payment.names.customer_email_or_id()?.to_lowercase()));
         customers.collect::<BTreeSet<_>>().len()
     }
 
     /// Finds the causes of the unfinished payments. A finished one no longer shows which worker had left it.
     pub fn find_causes(&mut self, snapshot: &Snapshot) {
-        let records = self.payments.iter().map(|one| &one.record);
+        let records = self.payments.iter().map(|payment| &payment.record);
         let unfinished: Vec<&Record> = records
             .filter(|record| record.status != RecordStatus::Done && record.id.as_charge().is_none())
             .collect();
@@ -334,8 +339,11 @@ impl IncidentReport {
 
     pub fn totals_by_outcome(&self) -> BTreeMap<AffectedPaymentOutcome, PaymentTally> {
         let mut shares: BTreeMap<AffectedPaymentOutcome, PaymentTally> = BTreeMap::new();
-        for one in &self.payments {
-            shares.entry(one.outcome).or_default().add(&one.record);
+        for payment in &self.payments {
+            shares
+                .entry(payment.outcome)
+                .or_default()
+                .add(&payment.record);
         }
         shares
     }
@@ -367,6 +375,6 @@ pub fn group_operator_actions(actions: Vec<LogEntry>) -> Vec<OperatorActionGroup
         work.count += 1;
     }
     let mut work: Vec<OperatorActionGroup> = groups.into_values().collect();
-    work.sort_by_key(|one| one.first.id);
+    work.sort_by_key(|work| work.first.id);
     work
 }

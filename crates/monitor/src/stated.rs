@@ -25,7 +25,9 @@ impl Snapshot {
 
     /// Counts the payments that are marked as not charged on a person's word alone.
     pub fn remark_on_statements(&self, statements: &[AppliedStatement]) -> Option<Remark> {
-        let unconfirmed = statements.iter().filter(|one| self.leaves_unconfirmed(one));
+        let unconfirmed = statements
+            .iter()
+            .filter(|stated| self.leaves_unconfirmed(stated));
         let subject = match unconfirmed.count() {
             0 => return None,
             1 => "1 payment is".to_owned(),

@@ -29,15 +29,28 @@ pub fn customer_reply_text(
     language: &ReplyLanguage,
 ) -> String {
     let message = language.kind_or_stand_in(choose_reply_kind(case, triage));
+    let account = render_account(message, case, triage, language);
+    language.put_in_frame(&account, &Frame::new(message, triage))
+}
+
+/// Returns the part of a reply that explains the charges.
+fn render_account(
+    message: CustomerReplyKind,
+    case: &SupportCase,
+    triage: &SupportCaseVerdict,
+    language: &ReplyLanguage,
+) -> String {
+    // These texts never name an amount or a date, even if a team's own file has the placeholders.
+    if matches!(
+        message,
+        CustomerReplyKind::Checking | CustomerReplyKind::TwoOrders | CustomerReplyKind::Refunding
+    ) {
+        return language.render_reply(message, None, None);
+    }
     let made: Option<Vec<Instant>> = rows_of_charges(case, triage)
         .map(|charge| charge?.observed.created_at)
         .collect();
     let first = made.and_then(|made| made.into_iter().min());
-    // These texts never name an amount or a date, even if a team's own file has the placeholders.
-    let names_money = !matches!(
-        message,
-        CustomerReplyKind::Checking | CustomerReplyKind::TwoOrders | CustomerReplyKind::Refunding
-    );
     let amount = if matches!(
         message,
         CustomerReplyKind::AllBack | CustomerReplyKind::FoundRefunded
@@ -46,15 +59,12 @@ pub fn customer_reply_text(
     } else {
         amount_for_reply(case, triage)
     };
-    let amount = amount.filter(|paid| names_money && has_known_minor_units(paid));
-    let account = language.render_reply(
+    let amount = amount.filter(has_known_minor_units);
+    language.render_reply(
         message,
         amount.map(|sum| language.format_amount(&sum, &parts_of_payment(case, triage))),
-        first
-            .filter(|_| names_money)
-            .and_then(|at| language.format_date(at, case.zone.as_ref())),
-    );
-    language.put_in_frame(&account, &Frame::new(message, triage))
+        first.and_then(|at| language.format_date(at, case.zone.as_ref())),
+    )
 }
 
 /// Whether an amount can be shown to a customer, which needs a currency with known minor units.
@@ -175,11 +185,11 @@ fn reply_despite_loose_end(
 ) -> Option<CustomerReplyKind> {
     let has_whole_charges = (triage.orders.iter()).all(|order| order.charges.len() <= 1)
         && partial_refunds(case, triage).is_empty();
+    if !has_whole_charges {
+        return None;
+    }
     let has_refund = triage.orders.iter().any(|order| !order.refunded.is_empty());
-    match (
-        triage.loose_end.filter(|_| has_whole_charges)?,
-        triage.verdict,
-    ) {
+    match (triage.loose_end?, triage.verdict) {
         (
             LooseEnd::RepeatedOrder,
             DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders,
@@ -231,10 +241,13 @@ fn has_any_charge_taken_money(case: &SupportCase) -> bool {
 /// Returns what the provider has refunded for the orders of the verdict, if that is one sum.
 fn refunded_amount(triage: &SupportCaseVerdict) -> Option<Money> {
     let refunded: Totals = (triage.orders.iter())
-        .flat_map(|one| one.refunded.iter())
+        .flat_map(|order| order.refunded.iter())
         .collect();
     let mut sums = refunded.iter();
-    sums.next().filter(|_| sums.next().is_none())
+    match (sums.next(), sums.next()) {
+        (Some(only), None) => Some(only),
+        _ => None,
+    }
 }
 
 /// The refunded part of a charge, according to the provider or a settlement report.
@@ -347,7 +360,7 @@ pub fn message_to_on_call_engineer(triage: &SupportCaseVerdict) -> Option<String
         .map_or_else(|| "a payment".to_owned(), |order| format!("order {order}"));
     let refunds = triage.charges_to_refund();
     let refunds: Vec<String> = refunds
-        .map(|one| format!(", {} ({})", one.charge, one.money))
+        .map(|refund| format!(", {} ({})", refund.charge, refund.money))
         .collect();
     Some(format!(
         "A customer asks about {subject}: {}. {request}{}.",

@@ -116,7 +116,12 @@ pub fn describe_violations(report: &RuleReport) -> (String, Option<Consequence>)
         );
     };
     // Several paid rows without an amount are not confirmed as a double charge.
-    if report.rule.id == "I1" && report.violations().iter().any(|one| one.money.is_none()) {
+    if report.rule.id == "I1"
+        && report
+            .violations()
+            .iter()
+            .any(|violation| violation.money.is_none())
+    {
         let orders = if is_one { "order has" } else { "orders have" };
         return (
             format!("{count} {orders} several paid payment rows"),

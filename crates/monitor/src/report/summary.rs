@@ -116,7 +116,10 @@ fn what_happened(report: &IncidentReport) -> String {
 }
 
 fn what_happened_without_purchases(report: &IncidentReport) -> String {
-    let acknowledged = report.acknowledged.iter().map(|one| one.money.as_ref());
+    let acknowledged = report
+        .acknowledged
+        .iter()
+        .map(|finding| finding.money.as_ref());
     let others = join_present([
         tally(
             report.refunds.iter().map(|owed| Some(&owed.money)),
@@ -171,7 +174,9 @@ fn when(report: &IncidentReport) -> String {
         format!("For {length}, from {from} (first affected payment) to {to} (last).")
     }];
     let mut strays = needing_attention(report);
-    strays.retain(|one| !(period.from..=period.to).contains(&one.payment.record.created_at));
+    strays.retain(|purchase| {
+        !(period.from..=period.to).contains(&purchase.payment.record.created_at)
+    });
     if !strays.is_empty() {
         sentences.push(format!(
             "The report also counts {} from before or after that.",
@@ -201,7 +206,7 @@ fn customers_and_money(report: &IncidentReport) -> String {
     let names = || {
         purchases
             .iter()
-            .map(|one| one.payment.names.customer_email_or_id())
+            .map(|purchase| purchase.payment.names.customer_email_or_id())
     };
     let customers: BTreeSet<String> = names().flatten().map(str::to_lowercase).collect();
     let who = match (customers.len(), names().filter(Option::is_none).count()) {
@@ -255,7 +260,7 @@ fn cause(report: &IncidentReport) -> String {
         })
         .collect();
     if !sentences.is_empty() {
-        let explained: usize = named().map(|one| one.records.len()).sum();
+        let explained: usize = named().map(|group| group.records.len()).sum();
         let known: usize = explanations.iter().map(|group| group.records.len()).sum();
         if known > explained {
             sentences.push(format!("Other causes explain {} more.", known - explained));
@@ -312,19 +317,23 @@ fn still_open(report: &IncidentReport) -> String {
         report
             .payments
             .iter()
-            .filter(|one| !one.keeps_incident_open() && !one.is_acknowledged)
+            .filter(|payment| !payment.keeps_incident_open() && !payment.is_acknowledged)
     };
-    let uncharged = over().filter(|one| one.outcome.is_open_and_uncharged());
-    let not_final =
-        over().filter(|one| one.state == State::NotFinal && !one.outcome.is_open_and_uncharged());
+    let uncharged = over().filter(|payment| payment.outcome.is_open_and_uncharged());
+    let not_final = over().filter(|payment| {
+        payment.state == State::NotFinal && !payment.outcome.is_open_and_uncharged()
+    });
     let unconfirmed = over().filter(|payment| {
         payment.state == State::NotKnown && payment.outcome == AffectedPaymentOutcome::Unconfirmed
     });
-    let acknowledged = report.acknowledged.iter().map(|one| one.money.as_ref());
+    let acknowledged = report
+        .acknowledged
+        .iter()
+        .map(|finding| finding.money.as_ref());
     let apart = join_present([
         tally(acknowledged, "acknowledged finding", ""),
         tally(
-            not_final.map(|one| one.record.money.as_ref()),
+            not_final.map(|payment| payment.record.money.as_ref()),
             "payment",
             "not final at the provider",
         ),

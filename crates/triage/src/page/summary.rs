@@ -98,8 +98,11 @@ impl PurchaseSummary {
     pub fn new(case: &SupportCase, verdict: &SupportCaseVerdict) -> Self {
         let (tone, state, meaning) = headline(verdict);
         let cause = (verdict.cause).filter(|cause| *cause != DoubleChargeCause::Unknown);
-        let needs_person = verdict.purchase_step() == NextStep::Escalate;
-        let reason = verdict.because.first().filter(|_| needs_person);
+        let reason = if verdict.purchase_step() == NextStep::Escalate {
+            verdict.because.first()
+        } else {
+            None
+        };
         Self {
             tone,
             state,
@@ -145,9 +148,13 @@ fn amounts(case: &SupportCase, verdict: &SupportCaseVerdict) -> Option<Amounts> 
         && verdict.verdict != DoubleChargeVerdict::NotKnown
         && !verdict.orders.is_empty();
     is_known.then(|| Amounts {
-        due: orders().flat_map(|one| one.balance.due.iter()).collect(),
-        booked: orders().flat_map(|one| one.balance.booked.iter()).collect(),
-        kept: orders().flat_map(|one| one.taken.iter()).collect(),
+        due: orders()
+            .flat_map(|order| order.balance.due.iter())
+            .collect(),
+        booked: orders()
+            .flat_map(|order| order.balance.booked.iter())
+            .collect(),
+        kept: orders().flat_map(|order| order.taken.iter()).collect(),
     })
 }
 

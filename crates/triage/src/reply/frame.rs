@@ -41,11 +41,15 @@ impl Frame {
         let orders: Vec<&OrderVerdict> = triage.meant_orders().collect();
         let opening = choose_opening(kind, &orders);
         let can_name = orders.len() == 1 || opening == Opening::SeveralPaid;
-        let numbers: Option<Vec<&str>> = orders.iter().map(|order| known_number(order)).collect();
+        let numbers: Option<Vec<&str>> = if can_name {
+            orders.iter().map(|order| known_number(order)).collect()
+        } else {
+            None
+        };
         Self {
             opening,
             closing: choose_closing(kind, opening, triage.next),
-            order: numbers.filter(|_| can_name).map(|all| all.join(", ")),
+            order: numbers.map(|all| all.join(", ")),
         }
     }
 }

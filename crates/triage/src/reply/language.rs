@@ -253,16 +253,19 @@ impl ReplyLanguages {
         let codes = || {
             self.0
                 .iter()
-                .map(|one| one.code.as_str())
+                .map(|language| language.code.as_str())
                 .collect::<Vec<_>>()
                 .join(", ")
         };
-        self.0.iter().find(|one| one.code == code).ok_or_else(|| {
-            format!(
-                "there are no replies in the language {code}. Choose one of: {}",
-                codes()
-            )
-        })
+        self.0
+            .iter()
+            .find(|language| language.code == code)
+            .ok_or_else(|| {
+                format!(
+                    "there are no replies in the language {code}. Choose one of: {}",
+                    codes()
+                )
+            })
     }
 
     /// Returns the language at this position, wrapping around after the last.

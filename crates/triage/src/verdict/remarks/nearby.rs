@@ -97,12 +97,12 @@ pub(crate) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> 
         ) && nearby.confidence == Some(Confidence::High)
             && charges.len() == 1
             && nearby.note != Some(ChargedOnceNote::Refunded);
-        all.push(match need.filter(|_| is_all_clear) {
-            Some(need) => Remark::lead(sentence)
+        all.push(match need {
+            Some(need) if is_all_clear => Remark::lead(sentence)
                 .needs(need)
                 .unsure()
                 .only_about((is_separate && is_charged_once).then_some(LooseEnd::RepeatedOrder)),
-            None => Remark::detail(sentence),
+            Some(_) | None => Remark::detail(sentence),
         });
     }
     all

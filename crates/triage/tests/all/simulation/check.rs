@@ -136,7 +136,7 @@ impl Judged {
         for one in is
             .orders
             .iter()
-            .filter(|one| one.confidence == Confidence::High)
+            .filter(|order| order.confidence == Confidence::High)
         {
             let named = |order: &usize| {
                 one.order
@@ -251,7 +251,7 @@ impl Judged {
     /// Whoever gives back what is named leaves every purchase paid, once.
     fn pays_the_order(&self) -> Option<String> {
         let named: Vec<_> = self.triage.charges_to_refund().collect();
-        let is = |charge: &&&Charge| named.iter().any(|one| charge.is_called(&one.charge));
+        let is = |charge: &&&Charge| named.iter().any(|refund| charge.is_called(&refund.charge));
         let all: Vec<usize> = (0..self.history.orders.len()).collect();
         let leaves = |truth: Truth<'_>| {
             truth.paid().iter().all(|paid| {
@@ -259,7 +259,7 @@ impl Judged {
                     .charges
                     .iter()
                     .filter(is)
-                    .filter_map(|one| Some(one.at(truth.at)?.kept()))
+                    .filter_map(|charge| Some(charge.at(truth.at)?.kept()))
                     .sum();
                 back == 0 || paid.kept - back >= paid.price
             })
