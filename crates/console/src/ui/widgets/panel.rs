@@ -185,18 +185,16 @@ pub(crate) fn draw_scrolled_lines(
     from: usize,
 ) {
     let rows = wrap_lines(lines, usize::from(area.width), canvas);
-    let (body, foot) = split_bottom(area, u16::from(rows.len() > usize::from(area.height)));
-    let hidden = rows.len().saturating_sub(usize::from(body.height));
-    canvas.draw_lines(body, rows.get(from.min(hidden)..).unwrap_or_default());
-    if from < hidden {
-        canvas.draw_right_aligned(
-            foot,
-            &Line::new(
-                StyleRole::Key,
-                format!(" {}: j ", more_lines_label(hidden - from)),
-            ),
-        );
+    let last_from = rows.len().saturating_sub(usize::from(area.height));
+    if from >= last_from {
+        canvas.draw_lines(area, rows.get(last_from..).unwrap_or_default());
+        return;
     }
+    let (body, foot) = split_bottom(area, 1);
+    canvas.draw_lines(body, rows.get(from..).unwrap_or_default());
+    // The label takes the place of one more line.
+    let label = format!(" {}: j ", more_lines_label(last_from - from + 1));
+    canvas.draw_right_aligned(foot, &Line::new(StyleRole::Key, label));
 }
 
 /// Returns the maximum scroll position of these lines in a window of this size.
