@@ -30,7 +30,7 @@ pub fn customer_reply_text(
 ) -> String {
     let message = language.kind_or_stand_in(choose_reply_kind(case, triage));
     let account = render_account(message, case, triage, language);
-    language.put_in_frame(&account, &Frame::new(message, triage))
+    language.put_in_frame(&account, &Frame::new(message, case, triage))
 }
 
 /// Returns the part of a reply that explains the charges.
@@ -101,6 +101,13 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
     // This precedes the check of the confidence, because `Found` does not rule out a second charge. It confirms the
     // listed one, and asks the customer to report any other.
     if listed && is_one_charge && (is_orderless || case.steps.iter().any(is_limited)) {
+        return CustomerReplyKind::Found;
+    }
+    // Likewise for parts that add up to the price. Nobody is asked to check those, so the reply must not say so.
+    let is_left_as_it_is = triage.note.is_none()
+        && triage.next == NextStep::Nothing
+        && triage.confidence == Confidence::Medium;
+    if listed && is_unproven && is_left_as_it_is && triage.is_paid_in_parts() {
         return CustomerReplyKind::Found;
     }
     // Likewise for a refund, which is certain even where a further charge cannot be ruled out.

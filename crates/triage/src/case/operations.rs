@@ -7,7 +7,8 @@ use payments::balance::ReadRow;
 use payments::evidence::{AppliedStatement, ObservedCharge};
 use payments::ids::{OrderId, RecordId};
 use payments::record::{
-    ProviderIdempotencyKeyOwner, RecordDetail, RecordStatus, StoredPurchases, StoredRow,
+    OrderStatusCategory, ProviderIdempotencyKeyOwner, RecordDetail, RecordStatus, StoredPurchases,
+    StoredRow,
 };
 
 /// What ties a provider's idempotency keys to our rows. A bundle has none of it, so its keys are matched as text.
@@ -18,6 +19,8 @@ pub struct Operations {
     pub(crate) key_owners: Vec<ProviderIdempotencyKeyOwner>,
     /// The numbers that customers quote, of the orders that have no payment row.
     pub(crate) order_codes: BTreeMap<OrderId, OrderId>,
+    /// What the orders' own rows say. An order can be paid in a way that leaves no payment row.
+    pub(crate) order_standings: Vec<(OrderId, OrderStatusCategory)>,
 }
 
 impl IdempotencyKeyRecord {
@@ -32,6 +35,7 @@ impl Operations {
     pub(super) fn merge(&mut self, other: Self) {
         self.rows.extend(other.rows);
         self.order_codes.extend(other.order_codes);
+        self.order_standings.extend(other.order_standings);
         self.key_owners.extend(other.key_owners);
     }
 }
@@ -89,6 +93,11 @@ impl SupportCase {
             }
         }
         let operations = &mut self.operations;
+        if let (Some(id), Some(order)) = (&detail.record.order, &detail.rows.order) {
+            operations
+                .order_standings
+                .push((id.clone(), order.standing));
+        }
         operations.rows.push(ReadRow::of_operation(detail));
         (operations.key_owners).extend_from_slice(&detail.rows.key_owners);
     }

@@ -186,6 +186,11 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
             state.label(),
             "Charged once. Another charge was refunded, and its payment is still open.",
         ),
+        (_, Some((state @ State::RefundedStillOpen, _))) if keeps_money(verdict) => (
+            Tone::Caution,
+            state.label(),
+            "One charge was refunded, and its payment is still open.",
+        ),
         (DoubleChargeVerdict::ChargedOnce, Some((state, meaning))) => {
             return (
                 Tone::Caution,
@@ -266,6 +271,11 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
         ),
     };
     (tone, label, meaning.to_owned())
+}
+
+fn keeps_money(verdict: &SupportCaseVerdict) -> bool {
+    let mut taken = verdict.orders.iter().flat_map(|order| order.taken.iter());
+    taken.any(|sum| sum.minor > 0)
 }
 
 const NOT_RECORDED_MEANING: &str = "Our database does not show the charge.";

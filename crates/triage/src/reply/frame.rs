@@ -3,8 +3,10 @@
 use serde::Deserialize;
 
 use super::language::CustomerReplyKind;
+use crate::case::SupportCase;
 use crate::verdict::{OrderVerdict, SupportCaseVerdict};
 use payments::next_step::NextStep;
+use payments::record::OrderStatusCategory;
 
 /// A longer id, such as a UUID, is none that a customer knows.
 const MAX_ORDER_ID_CHARS: usize = 24;
@@ -36,10 +38,41 @@ pub(super) struct Frame {
     pub order: Option<String>,
 }
 
+/// What an order's own row says about paying it, the weightiest last.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Standing {
+    Payable,
+    Closed,
+    /// It may have been paid outside the provider, as by a bank transfer or a voucher.
+    MayBePaid,
+}
+
+impl Standing {
+    fn of(case: &SupportCase, orders: &[&OrderVerdict]) -> Self {
+        let is_meant = |id| orders.iter().any(|order| order.order.as_ref() == Some(id));
+        let known = case.operations.order_standings.iter();
+        let standings = known.filter(|(id, _)| is_meant(id));
+        let weightiest = standings.map(|(_, status)| Self::from(*status)).max();
+        weightiest.unwrap_or(Self::Payable)
+    }
+}
+
+impl From<OrderStatusCategory> for Standing {
+    fn from(status: OrderStatusCategory) -> Self {
+        use OrderStatusCategory as Status;
+        match status {
+            Status::Unpaid | Status::Missing => Self::Payable,
+            Status::Cancelled | Status::Expired => Self::Closed,
+            Status::Paid | Status::Later | Status::Advanced | Status::Unclear => Self::MayBePaid,
+        }
+    }
+}
+
 impl Frame {
-    pub fn new(kind: CustomerReplyKind, triage: &SupportCaseVerdict) -> Self {
+    pub fn new(kind: CustomerReplyKind, case: &SupportCase, triage: &SupportCaseVerdict) -> Self {
         let orders: Vec<&OrderVerdict> = triage.meant_orders().collect();
-        let opening = choose_opening(kind, &orders);
+        let standing = Standing::of(case, &orders);
+        let opening = choose_opening(kind, &orders, standing);
         let can_name = orders.len() == 1 || opening == Opening::SeveralPaid;
         let numbers: Option<Vec<&str>> = if can_name {
             orders.iter().map(|order| known_number(order)).collect()
@@ -48,16 +81,25 @@ impl Frame {
         };
         Self {
             opening,
-            closing: choose_closing(kind, opening, triage.next),
+            closing: choose_closing(kind, opening, triage.next, standing),
             order: numbers.map(|all| all.join(", ")),
         }
     }
 }
 
-fn choose_opening(kind: CustomerReplyKind, orders: &[&OrderVerdict]) -> Opening {
+fn choose_opening(
+    kind: CustomerReplyKind,
+    orders: &[&OrderVerdict],
+    standing: Standing,
+) -> Opening {
     use CustomerReplyKind as Kind;
     match kind {
         Kind::Checking | Kind::Refunding => Opening::Thanks,
+        Kind::Nothing | Kind::AllDeclined | Kind::DeclinedSoFar
+            if standing == Standing::MayBePaid =>
+        {
+            Opening::Thanks
+        }
         Kind::Nothing | Kind::AllDeclined => Opening::NotPaid,
         Kind::DeclinedSoFar => Opening::NotPaidSoFar,
         Kind::AllBack | Kind::FoundRefunded => Opening::Refunded,
@@ -93,16 +135,22 @@ fn is_paid_in_full(order: &OrderVerdict) -> bool {
 }
 
 /// The texts of the other replies already say what happens next.
-fn choose_closing(kind: CustomerReplyKind, opening: Opening, next: NextStep) -> Option<Closing> {
+fn choose_closing(
+    kind: CustomerReplyKind,
+    opening: Opening,
+    next: NextStep,
+    standing: Standing,
+) -> Option<Closing> {
     use CustomerReplyKind as Kind;
     if next != NextStep::Nothing {
         return None;
     }
     let asks_for_answer = matches!(kind, Kind::Found | Kind::TwoOrders | Kind::RepeatedOrder);
     match opening {
-        Opening::NotPaid => Some(Closing::MayPayAgain),
+        Opening::NotPaid if standing == Standing::Payable => Some(Closing::MayPayAgain),
         Opening::Paid if !asks_for_answer => Some(Closing::NothingToDo),
         Opening::Paid
+        | Opening::NotPaid
         | Opening::SeveralPaid
         | Opening::NotPaidSoFar
         | Opening::Refunded
