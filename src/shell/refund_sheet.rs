@@ -26,11 +26,12 @@ pub(crate) fn build_refund_export_table(found: &RefundSheet) -> ExportSheet {
             back.why,
             cell_text_or_empty(row.minor_units),
             cell_text_or_empty(row.account.as_ref()),
+            cell_text_or_empty(row.order_code.as_ref().or(row.order.as_ref())),
         ]
     };
     ExportSheet::new(
         "refunds",
-        "provider,charge,amount,currency,idempotency_key,order,why,amount_minor,account",
+        "provider,charge,amount,currency,idempotency_key,order,why,amount_minor,account,order_number",
         found.rows().map(row),
     )
     .with_exact_ids()

@@ -131,12 +131,14 @@ pub fn add_left_out(page: &mut Document, plan: &PlanSummary) {
         return;
     }
     page.add_heading("Not part of the plan");
-    let mut add = |count, state: &str, money| {
+    let mut add = |count, state: &str, money, unpaid| {
         let exception = plan.exceptions.iter().find(|group| group.label() == state);
         let step = if state == PaymentState::ChargedTwice.label() {
             Some("refund one charge")
+        } else if unpaid == count {
+            Some("unpaid, not at risk")
         } else {
-            exception.map(|group| group.step.label())
+            exception.map(Subtotal::step_label)
         };
         let is_charged = [PaymentState::Charged, PaymentState::ChargedTwice]
             .map(PaymentState::label)
@@ -154,12 +156,29 @@ pub fn add_left_out(page: &mut Document, plan: &PlanSummary) {
         });
     };
     for line in purchases {
-        add(line.count, &line.state, line.money.to_string());
+        add(
+            line.count,
+            &line.state,
+            line.money.to_string(),
+            line.unpaid_checkouts,
+        );
     }
     if purchases.is_empty() {
         for group in &plan.exceptions {
-            add(group.count, group.label(), group.money_text());
+            add(group.count, group.label(), group.money_text(), 0);
         }
+    }
+    let (planned, _) = plan.planned_count_and_amount();
+    if let Some(all) = plan.left_out.needing_attention
+        && all > planned
+        && planned > 0
+    {
+        let unpaid = match purchases.iter().map(|line| line.unpaid_checkouts).sum() {
+            0_usize => String::new(),
+            1 => "; 1 unpaid checkout does not".to_owned(),
+            count => format!("; {count} unpaid checkouts do not"),
+        };
+        page.add_remark(format!("In all, {all} purchases need attention{unpaid}."));
     }
 }
 

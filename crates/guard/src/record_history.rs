@@ -38,6 +38,14 @@ pub struct RecordWithHistory {
 pub(crate) const UNSTORED_LOOK_UP_ID: EvidenceId = EvidenceId(i64::MAX);
 
 impl RecordWithHistory {
+    /// Lets a lookup that was just made count, unless it has been stored and read back with the record.
+    pub fn add_unstored_lookup(&mut self, lookup: Evidence) {
+        if lookup.id.is_none() {
+            let id = Some(UNSTORED_LOOK_UP_ID);
+            self.evidence.insert(0, Evidence { id, ..lookup });
+        }
+    }
+
     /// Whether our database has the payment as failed, while the provider has shown neither a decline nor that there is
     /// no charge.
     pub fn is_failed_without_proof(&self) -> bool {

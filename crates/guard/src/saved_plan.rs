@@ -307,3 +307,8 @@ impl SavedPlan {
         ))
     }
 }
+
+/// A plan's id is a hash of its file, so a new count must be absent from the files of earlier releases.
+fn is_zero<T: Default + PartialEq>(count: &T) -> bool {
+    *count == T::default()
+}

@@ -36,21 +36,23 @@ pub enum ProofWait {
 pub struct Obstacle {
     pub next: NextStep,
     pub why: String,
+    /// Whether it waits for nothing but a plan of another step.
+    pub has_other_step: bool,
 }
 
 impl Obstacle {
-    fn wait(why: String) -> Self {
-        let next = NextStep::Wait;
-        Self { next, why }
+    fn new(next: NextStep, why: String) -> Self {
+        Self {
+            next,
+            why,
+            has_other_step: false,
+        }
     }
 }
 
 impl From<StepRefusal> for Obstacle {
     fn from(refusal: StepRefusal) -> Self {
-        Self {
-            next: NextStep::Escalate,
-            why: refusal.to_string(),
-        }
+        Self::new(NextStep::Escalate, refusal.to_string())
     }
 }
 
@@ -95,7 +97,7 @@ impl RecordWithHistory {
                 request.number,
                 request.state.as_str()
             );
-            return Err(Obstacle::wait(why));
+            return Err(Obstacle::new(NextStep::Wait, why));
         }
         let decision = self.decide_once_proven(step, context, at);
         check_resumable(detail, &decision.step)?;
@@ -117,10 +119,13 @@ impl RecordWithHistory {
             | RecoveryStep::LetRetry
             | RecoveryStep::Correct { .. } => {
                 let why = format!("Its step is to {}, in another plan.", next.label());
-                return Err(Obstacle::wait(why));
+                return Err(Obstacle {
+                    has_other_step: true,
+                    ..Obstacle::new(NextStep::Wait, why)
+                });
             }
         };
-        Err(Obstacle { next, why })
+        Err(Obstacle::new(next, why))
     }
 
     fn decide_once_proven(

@@ -16,9 +16,9 @@ use payments::policy::RuleParameters;
 use payments::record::FinishValues;
 use payments::terms::{
     BookedIn, ColumnWriteOnResume, Corrections, FinishViaApplicationConfig,
-    IdempotencyRecordWriteOnResume, NonProductionChargeModes, OrderPaymentModel, PaidState,
-    PaymentRowInsertTiming, PaymentsAllowedPerOrder, ServiceRowWriteSupport, TableMappingVersion,
-    UnchargedTerms,
+    IdempotencyRecordWriteOnResume, IdempotencyRecords, NonProductionChargeModes,
+    OrderPaymentModel, PaidState, PaymentRowInsertTiming, PaymentsAllowedPerOrder,
+    ServiceRowWriteSupport, TableMappingVersion, UnchargedTerms,
 };
 use payments::time::Seconds;
 use reconcile::rule::RuleMetadata;
@@ -131,6 +131,7 @@ pub struct WriteCapabilities {
     pub payment_row: PaymentRowInsertTiming,
     /// This holds for a record of which neither the payment nor the order is known.
     pub booked_in: BookedIn,
+    pub records: IdempotencyRecords,
     pub paid_state: PaidState,
     pub payments_name_order: bool,
     pub worker_life: Option<Seconds>,

@@ -28,6 +28,8 @@ pub struct MappingTerms {
     pub orders: OrderPaymentModel,
     pub payment_row: PaymentRowInsertTiming,
     pub booked_in: BookedIn,
+    #[serde(default)]
+    pub records: IdempotencyRecords,
     pub paid_state: PaidState,
     /// The time after a lease has expired during which its worker may still overwrite a resumed payment. It is `None`
     /// if the worker's final write is guarded against that.
@@ -197,6 +199,14 @@ pub enum PaymentRowInsertTiming {
     LastOrNever,
 }
 
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum IdempotencyRecords {
+    #[default]
+    Mapped,
+    NotMapped,
+}
+
 /// The row that says whether an operation was paid.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -257,6 +267,7 @@ impl Default for MappingTerms {
             orders: OrderPaymentModel::default(),
             payment_row: PaymentRowInsertTiming::default(),
             booked_in: BookedIn::default(),
+            records: IdempotencyRecords::default(),
             paid_state: PaidState::default(),
             worker_life: None,
             staging_charges: NonProductionChargeModes::Test,

@@ -98,6 +98,20 @@ async fn one_charge_before_the_send_disproves_the_fence_for_every_record() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_charged_payment_is_sent_to_the_plan_that_has_its_step() {
+    let service = KeyedService::start(FENCED).await;
+    service.strand(&["charged"], SENT).await;
+    service.charge("charged", "charged");
+    let words = ["resume", "--all", "--step", "not_charged", "--act"];
+    let text = service.place.run(&words).output;
+    assert!(
+        text.contains("run unstuck resume --all") && !text.contains("again later"),
+        "{text}"
+    );
+    assert_eq!(planned(&service.json(&["resume", "--all"])), ["charged"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_missing_setting_is_named_before_any_wait() {
     let service = KeyedService::start("").await;
     service.strand(&["a"], UNSENT).await;

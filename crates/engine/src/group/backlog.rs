@@ -99,6 +99,8 @@ pub struct BacklogJob<'a> {
     ids: Vec<RecordId>,
     /// Those among many abandoned payments that are asked about. They stay in the plan only if they get a step.
     tentative: HashSet<RecordId>,
+    /// The open payments that a comparison has found not at risk.
+    set_aside: HashSet<RecordId>,
     comparison: Option<Comparison>,
     gaps: Vec<String>,
     notes: BacklogNotes,
@@ -130,12 +132,14 @@ impl<'a> BacklogJob<'a> {
             ends_uncharged: matches!(step, Some(NamedStep::Uncharged(_))),
             ids: Vec::new(),
             tentative: HashSet::new(),
+            set_aside: HashSet::new(),
             comparison: None,
             gaps: Vec::new(),
             notes: BacklogNotes::default(),
         };
         let mut records = job.listed_records(&backlog)?;
         let set_aside = read_set_aside(session, &backlog).await?;
+        job.set_aside = set_aside.iter().map(|record| record.id.clone()).collect();
         let mut asked: Vec<&Record> = set_aside.iter().collect();
         if asked.len() > MAX_ABANDONED_TO_ASK_ABOUT {
             // A shop always has abandoned checkouts. Those of the incident may be declines that it failed to record.
@@ -239,6 +243,10 @@ impl<'a> BacklogJob<'a> {
         let mut proposals = self.planning.into_proposals(findings).await;
         self.gaps.append(&mut proposals.gaps);
         proposals.gaps = self.gaps;
+        let session = self.session;
+        session
+            .count_attention(&mut proposals, self.set_aside)
+            .await;
         (proposals, self.notes)
     }
 }

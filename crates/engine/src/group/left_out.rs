@@ -1,20 +1,73 @@
 //! Finds the charged payments that a plan for many leaves out. It asks no provider.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use guard::saved_plan::{BulkSelection, KnownFinding, LeftOut};
+use monitor::backlog::has_unknown_outcome;
 use monitor::incident::left_out_of_plan;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
+use payments::payment::PaymentStatus;
+use payments::record::Record;
+use payments::time::{Instant, Seconds};
 use reconcile::ReconciliationFinding;
 
+use super::BulkProposals;
 use crate::act::session::OperatorSession;
 use crate::clock;
 
 /// The number of findings whose rows are read again. The others are counted as the last comparison saw them.
 const MAX_FINDINGS_READ_AGAIN: usize = 200;
 
+/// The findings of an older comparison do not give the size of the incident.
+const MAX_COMPARISON_AGE: Seconds = Seconds(600);
+
 impl OperatorSession {
+    /// Tells the unpaid checkouts of a plan for all payments from the purchases that need attention, as `check` does.
+    /// `set_aside` has the open payments that a comparison of this process has found not at risk.
+    pub(super) async fn count_attention(
+        &self,
+        proposals: &mut BulkProposals,
+        mut set_aside: HashSet<RecordId>,
+    ) {
+        let compared_to = self.end_of_recent_comparison().await;
+        if let Some(at) = compared_to
+            && !self.store.sets_payments_aside()
+        {
+            let records = proposals.steps.iter().map(|proposal| &proposal.record);
+            let unpaid = records.filter(|record| self.was_no_failed_call(record, at));
+            set_aside.extend(unpaid.map(|record| record.id.clone()));
+        }
+        let left_out = &mut proposals.left_out;
+        let count = left_out.count_apart_from_unpaid(&proposals.steps, &set_aside);
+        if compared_to.is_some() && proposals.gaps.is_empty() {
+            left_out.needing_attention = count;
+        }
+    }
+
+    async fn end_of_recent_comparison(&self) -> Option<Instant> {
+        let mut ends = Vec::new();
+        for account in &self.providers {
+            account.ensure_state_loaded().await;
+            ends.push(account.last_compared_to()?);
+        }
+        let oldest = ends.into_iter().min();
+        oldest.filter(|end| MAX_COMPARISON_AGE.after(*end) > clock::now().0)
+    }
+
+    /// Whether the comparison up to `at` has judged this open row, and has not taken it for a failed call.
+    fn was_no_failed_call(&self, record: &Record, at: Instant) -> bool {
+        let Some(payment) = &record.payment else {
+            return false;
+        };
+        let mut accounts = self.providers.iter();
+        record.id.is_keyless_payment()
+            && record.payment_status != Some(PaymentStatus::Unknown)
+            && record.service_error.is_none()
+            && has_unknown_outcome(record, self.context.policy.stuck_after, at)
+            && !accounts.any(|account| account.is_failed_call(&self.store, payment))
+    }
+
     /// Counts what a plan leaves out.
     pub(super) async fn left_out(
         &self,
@@ -38,6 +91,7 @@ impl OperatorSession {
         Ok(LeftOut {
             purchases: left_out_of_plan(selection, &remaining, clock::now().0),
             charged: selection.charged_left_out(findings, &rows),
+            needing_attention: None,
         })
     }
 

@@ -200,6 +200,10 @@ impl ProviderAccountContext {
             .ended_findings(self.index_of_database(store))
     }
 
+    pub(crate) fn last_compared_to(&self) -> Option<Instant> {
+        self.lock().state.last_compared_to()
+    }
+
     pub(crate) fn is_failed_call(&self, store: &ServiceStore, payment: &PaymentId) -> bool {
         let database = self.index_of_database(store);
         self.lock().state.failed_calls(database).contains(payment)

@@ -29,13 +29,16 @@ impl VerifiedPlanStepOutcome {
         let says_retry = promises
             .iter()
             .any(|line| matches!(line, PlanLine::RecordDone { .. }));
-        let retry = ClientRetry::at(&after.detail, after.at);
-        match Self::verify(promises, after) {
+        let outcome = Self::verify(promises, after);
+        let Some(retry) = ClientRetry::at(&after.detail, after.at).phrase() else {
+            return outcome;
+        };
+        match outcome {
             Self::Done(text) if !says_retry => {
-                Self::Done(format!("{text}; the client's retry {}", retry.phrase()))
+                Self::Done(format!("{text}; the client's retry {retry}"))
             }
             Self::WaitingForService(text) => {
-                Self::WaitingForService(format!("{text} {}", retry.sentence()))
+                Self::WaitingForService(format!("{text} The client's retry {retry}."))
             }
             outcome @ (Self::Done(_)
             | Self::CommandFailed(_)

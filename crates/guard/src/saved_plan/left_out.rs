@@ -1,6 +1,6 @@
 //! Counts the charged payments that a plan for many leaves as they are.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +21,7 @@ pub enum LeftOutReason {
     CorrectionsOff,
     Refused,
     Waiting,
+    OtherStep,
     NotLookedUp,
     NoRow,
     Acknowledged,
@@ -40,6 +41,9 @@ pub struct PurchasesInState {
     pub state: String,
     pub count: usize,
     pub money: Totals,
+    /// How many of them are checkouts that were never paid, and so put no money at risk.
+    #[serde(default, skip_serializing_if = "super::is_zero")]
+    pub unpaid_checkouts: usize,
 }
 
 /// What a plan for many payments leaves out.
@@ -51,6 +55,62 @@ pub struct LeftOut {
     /// The reasons. They count payments and not purchases, as the released JSON does.
     #[serde(rename = "charged_left_out", skip_serializing_if = "Vec::is_empty")]
     pub charged: Vec<ChargedLeftOut>,
+    /// The purchases that need attention, planned or not. Only a plan for all payments knows them, after a comparison.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub needing_attention: Option<usize>,
+}
+
+impl LeftOut {
+    /// Marks the unpaid checkouts among the purchases that are left out, and returns how many of the plan's and of those
+    /// need attention, if the lookups show that. `set_aside` has the open payments that a comparison found not at risk.
+    pub fn count_apart_from_unpaid(
+        &mut self,
+        steps: &[ProposedRecoveryStep],
+        set_aside: &HashSet<RecordId>,
+    ) -> Option<usize> {
+        let mut planned = 0;
+        for proposal in steps {
+            let unpaid = proposal.state_if_unpaid_checkout(set_aside);
+            if proposal.planned.is_some() {
+                planned += usize::from(unpaid.is_none());
+            } else if let Some(state) = unpaid
+                && proposal.step != NextStep::Nothing
+                && let Some(line) =
+                    (self.purchases.iter_mut()).find(|line| line.state == state.label())
+            {
+                line.unpaid_checkouts += 1;
+            }
+        }
+        let lines = self.purchases.iter();
+        let left_out = lines.map(|line| line.count.saturating_sub(line.unpaid_checkouts));
+        // Only a comparison tells a debit that is on its way, or a shop's usual hold, from a stuck payment.
+        let is_certain = steps.iter().all(|proposal| {
+            let is_open_ended = matches!(
+                proposal.state,
+                Some(PaymentState::NotKnown | PaymentState::Held)
+            );
+            !is_open_ended && !proposal.is_acknowledged
+        });
+        is_certain.then(|| planned + left_out.sum::<usize>())
+    }
+}
+
+impl ProposedRecoveryStep {
+    fn state_if_unpaid_checkout(&self, set_aside: &HashSet<RecordId>) -> Option<PaymentState> {
+        use PaymentState::{Abandoned, Declined, InCheckout, NoCharge};
+        let (id, state) = (&self.record.id, self.state?);
+        // An open record blocks its client whatever the provider says, and a call may have failed without a charge.
+        let is_unpaid = match state {
+            Declined | InCheckout | Abandoned => id.is_keyless_payment() || set_aside.contains(id),
+            NoCharge => set_aside.contains(id),
+            PaymentState::Charged
+            | PaymentState::ChargedTwice
+            | PaymentState::NotKnown
+            | PaymentState::Held
+            | PaymentState::Refunded => false,
+        };
+        is_unpaid.then_some(state)
+    }
 }
 
 /// A finding of live reconciliation, which may be about a payment that the plan has not looked up.
@@ -81,6 +141,9 @@ impl ChargedLeftOut {
             }
             LeftOutReason::Refused => "a person has to decide. See unstuck findings",
             LeftOutReason::Waiting => "no step is possible yet. Plan again later",
+            LeftOutReason::OtherStep => {
+                "this plan is for another step. Press F, or run unstuck resume --all"
+            }
             LeftOutReason::NotLookedUp => "not looked up for this plan. See unstuck findings",
             LeftOutReason::NoRow => {
                 "no row stores the charge, so a person has to record or refund it"
@@ -232,6 +295,7 @@ fn reason_of_proposal(
         return Some(LeftOutReason::CorrectionsOff);
     }
     match proposal.step {
+        _ if proposal.has_other_step => Some(LeftOutReason::OtherStep),
         NextStep::Nothing => None,
         NextStep::State | NextStep::Escalate | NextStep::Refund => Some(LeftOutReason::Refused),
         NextStep::Wait | NextStep::LookUp | NextStep::Resume(_) | NextStep::Correct(_) => {

@@ -53,6 +53,8 @@ pub struct ProposedRecoveryStep {
     pub planned: Option<SavedPlanStep>,
     pub(super) progress: ApprovalProgress,
     pub(super) is_acknowledged: bool,
+    /// Whether it is left out only because the plan is for another step.
+    pub(super) has_other_step: bool,
     pub assumptions: Option<PlanAssumptions>,
     pub unwanted_retry: Option<UnwantedRetry>,
 }
@@ -66,10 +68,7 @@ impl ProposedRecoveryStep {
         context: &OperatorContext,
         now: Now,
     ) -> Self {
-        if lookup.id.is_none() {
-            let id = Some(UNSTORED_LOOK_UP_ID);
-            record.evidence.insert(0, Evidence { id, ..lookup });
-        }
+        record.add_unstored_lookup(lookup);
         let is_open = record.detail.record.status != RecordStatus::Done;
         let is_unasked = is_open && !matches!(named, Some(NamedStep::Uncharged(_)));
         let can_end_in_group = is_unasked && record.step_in_group(context, record.at).is_some();
@@ -186,6 +185,7 @@ impl ProposedRecoveryStep {
             planned: None,
             progress: ApprovalProgress::NotNeeded,
             is_acknowledged: false,
+            has_other_step: false,
             unwanted_retry: None,
             assumptions: None,
         }
@@ -222,6 +222,7 @@ impl ProposedRecoveryStep {
     pub fn leave_out(&mut self, obstacle: Obstacle) {
         self.exclude(obstacle.why);
         self.step = obstacle.next;
+        self.has_other_step = obstacle.has_other_step;
     }
 
     /// Returns the status code that the record replays once it is marked as not charged.

@@ -33,6 +33,9 @@ pub struct Subtotal {
     pub unpriced: usize,
     /// For payments that the plan leaves out, descriptions of the first few, each with the reason.
     pub examples: Vec<String>,
+    /// How many of the payments are left out only because the plan is for another step.
+    #[serde(default, skip_serializing_if = "super::is_zero")]
+    pub with_other_step: usize,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -184,6 +187,14 @@ impl Subtotal {
         self.step == StepInPlan::Resume(ResumeKind::LetRetry)
     }
 
+    /// Says what payments that are left out need.
+    pub fn step_label(&self) -> &str {
+        if self.with_other_step == self.count {
+            return "for another plan";
+        }
+        self.step.label()
+    }
+
     pub fn label(&self) -> &str {
         match self.state {
             Some(state) => state.label(),
@@ -244,11 +255,12 @@ impl PlanSummary {
                 &mut summary.exceptions,
                 (proposal.step.in_plan(), proposal.state),
                 money,
-            ) && subtotal.examples.len() < MAX_EXAMPLES_PER_GROUP
-            {
-                subtotal
-                    .examples
-                    .push(format!("{}: {}", proposal.payment_label(), proposal.why));
+            ) {
+                subtotal.with_other_step += usize::from(proposal.has_other_step);
+                if subtotal.examples.len() < MAX_EXAMPLES_PER_GROUP {
+                    let example = format!("{}: {}", proposal.payment_label(), proposal.why);
+                    subtotal.examples.push(example);
+                }
             }
         }
         summary
@@ -276,15 +288,17 @@ impl PlanSummary {
 fn describe_retries<'p>(planned: impl Iterator<Item = &'p ProposedRecoveryStep>) -> Vec<String> {
     let mut counts = BTreeMap::new();
     for proposal in planned {
-        if let Some(retry) = proposal.retry {
+        if let Some(retry) = proposal.retry
+            && let Some(phrase) = retry.phrase()
+        {
             *counts
-                .entry((retry, proposal.uncharged_response()))
+                .entry((retry, phrase, proposal.uncharged_response()))
                 .or_insert(0_usize) += 1;
         }
     }
     let mut phrases = Vec::new();
-    for ((retry, code), count) in &counts {
-        let mut words = vec![retry.phrase().to_owned()];
+    for ((_, phrase, code), count) in &counts {
+        let mut words = vec![(*phrase).to_owned()];
         words.extend(code.map(|code| code.to_string()));
         if counts.len() > 1 {
             words.push(format!("({count} of them)"));

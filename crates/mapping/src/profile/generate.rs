@@ -14,8 +14,8 @@ use crate::working_set::KeyQueries;
 use crate::{ColumnRoleSource, Mapping, Relation, RelationMapping, Schema};
 use monitor::snapshot::Signal;
 use payments::terms::{
-    BookedIn, FinishViaApplicationConfig, OrderPaymentModel, PaymentsAllowedPerOrder,
-    ServiceRowWriteSupport, TableMappingVersion,
+    BookedIn, FinishViaApplicationConfig, IdempotencyRecords, OrderPaymentModel,
+    PaymentsAllowedPerOrder, ServiceRowWriteSupport, TableMappingVersion,
 };
 use payments::time::Seconds;
 use reconcile::rule::{PAYMENT_VS_ORDER_RULE_IDS, Severity};
@@ -172,6 +172,10 @@ fn direct_write_capabilities(schema: &Schema) -> WriteCapabilities {
         }),
         orders,
         payment_row: finish::payment_row_insert_timing(schema),
+        records: match schema.table(Relation::IdempotencyKeys) {
+            Some(_) => IdempotencyRecords::Mapped,
+            None => IdempotencyRecords::NotMapped,
+        },
         paid_state: schema.mapping.paid_state(),
         booked_in: if schema.require_mapped("payments.record").is_ok() {
             BookedIn::PaymentRow

@@ -53,6 +53,7 @@ pub fn left_out_of_plan(
             state: subject.label().to_owned(),
             count: total.count,
             money: total.money,
+            unpaid_checkouts: 0,
         })
         .collect()
 }

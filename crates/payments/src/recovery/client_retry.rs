@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::record::RecordDetail;
 use crate::recovery::RecoveryStep;
-use crate::terms::{IdempotencyRecordWriteOnResume, ResumeExecutor};
+use crate::terms::{IdempotencyRecordWriteOnResume, IdempotencyRecords, ResumeExecutor};
 use crate::time::Instant;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -15,8 +15,11 @@ pub enum ClientRetry {
     Conflict,
     /// The record has expired or its lease is over.
     RunsAgain,
-    /// No record is mapped, or linked to this payment.
+    /// No record is linked to this payment.
     NotKnown,
+    /// The shop keeps no records, so there is nothing to say.
+    #[serde(rename = "not_known")]
+    WithoutRecords,
 }
 
 impl ClientRetry {
@@ -31,6 +34,8 @@ impl ClientRetry {
             Self::Conflict
         } else if rows.is_record_done {
             Self::StoredResponse
+        } else if detail.mapping.records == IdempotencyRecords::NotMapped {
+            Self::WithoutRecords
         } else {
             Self::NotKnown
         }
@@ -60,16 +65,13 @@ impl ClientRetry {
     }
 
     /// A phrase that follows "the client's retry".
-    pub fn phrase(self) -> &'static str {
-        match self {
+    pub fn phrase(self) -> Option<&'static str> {
+        Some(match self {
             Self::StoredResponse => "gets the stored response",
             Self::Conflict => "still gets 409, until your service finishes the record",
             Self::RunsAgain => "runs your handler again, which may charge",
             Self::NotKnown => "gets an answer that is NOT KNOWN: no record is linked",
-        }
-    }
-
-    pub fn sentence(self) -> String {
-        format!("The client's retry {}.", self.phrase())
+            Self::WithoutRecords => return None,
+        })
     }
 }

@@ -28,6 +28,12 @@ impl ReconciliationState {
         self.compared_to.or(self.items.compared_to).is_some()
     }
 
+    /// Returns the time up to which the last run has compared the charges.
+    pub fn last_compared_to(&self) -> Option<Instant> {
+        let newest = self.covered.newest_interval();
+        newest.map(|interval| interval.to)
+    }
+
     pub fn has_paid_rows_before_window(
         &self,
         scope: &LiveReconciliationSettings,

@@ -202,6 +202,7 @@ impl IdempotencyRecordRow {
                 terms.payment_row
             },
             booked_in: self.booked_in(profile),
+            records: terms.records,
             paid_state: terms.paid_state,
             worker_life: terms.worker_life,
             staging_charges: terms.staging_charges,
