@@ -282,7 +282,7 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         (Some(Command::Acknowledge(args)), _) => {
             Box::pin(findings::acknowledge_finding(args, &all, variable, out)).await
         }
-        (Some(Command::Show(args)), _) => Box::pin(show::run(args, &all, out)).await,
+        (Some(Command::Show(args)), _) => Box::pin(show::run(args, &all, variable, out)).await,
         (Some(Command::Triage(args)), _) => Box::pin(triage::run(args, &all, variable, out)).await,
         (Some(Command::Ticket), [_]) => {
             console::run(&all, ConsoleUserRole::Support, record, variable, out).await
@@ -292,7 +292,7 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         }
         (Some(Command::Audit(args)), [one]) => Box::pin(audit::run(args, one, out)).await,
         (Some(Command::Reconcile(args)), [one]) => Box::pin(reconcile::run(args, one, out)).await,
-        (Some(Command::List(args)), [one]) => Box::pin(list::run(args, one, out)).await,
+        (Some(Command::List(args)), [one]) => Box::pin(list::run(args, one, variable, out)).await,
         (Some(Command::Resume(args)), [one]) => resume::run(args, one, variable, out).await,
         (Some(Command::Report(args)), [one]) => {
             Box::pin(report::run(args, one, &config, variable, out)).await

@@ -3,7 +3,9 @@
 
 mod page;
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use clap::Args;
 use futures_util::future::join_all;
@@ -19,6 +21,7 @@ use crate::shell::{document, refund_sheet};
 use config::settings::Settings;
 use console::data::WriteMode;
 use engine::live::ReconciliationRunMode;
+use engine::service_store::ServiceStore;
 use engine::support::refunds;
 use engine::watch::observer::SnapshotDetailLevel;
 use guard::acknowledgement::{self, FindingToAcknowledge, violation_name};
@@ -26,8 +29,10 @@ use guard::log::Outcome;
 use guard::plan::OperatorInput;
 use monitor::incident::Incident;
 use monitor::snapshot::Snapshot;
+use monitor::store_error::StoreError;
 use payments::ids::{OrderId, RecordId};
 use payments::policy::OperatorContext;
+use payments::record::Record;
 use pgconnect::EnvVarReader;
 use reconcile::is_live_reconciliation_rule;
 use reconcile::rule::RuleState;
@@ -149,6 +154,21 @@ impl ReconciledDatabase {
         named
     }
 
+    /// Returns every payment that is stuck or has an unknown outcome, because the snapshot lists only the oldest.
+    async fn stuck_payments(&self) -> Result<Vec<Record>, StoreError> {
+        if self.snapshot.listed_records().next().is_none() {
+            return Ok(Vec::new());
+        }
+        let backlog = self.console.observer.store().read_backlog().await?;
+        let mut seen = HashSet::new();
+        let lists = [backlog.stuck.value(), backlog.unknown.value()];
+        let records = lists.into_iter().flatten().flat_map(|list| &list.records);
+        Ok(records
+            .filter(|record| seen.insert(&record.id))
+            .cloned()
+            .collect())
+    }
+
     async fn double_charges(&self) -> Vec<RecordId> {
         let store = self.console.observer.store();
         refunds::double_charges_in_findings(store, &self.console.providers).await
@@ -226,7 +246,11 @@ pub(crate) async fn list_findings(
                 flags = format!(" -e {name}");
             }
             let orders = database.order_numbers().await;
-            out.print(&page::build(database, &orders, &flags));
+            let stuck = database.stuck_payments().await.unwrap_or_else(|why| {
+                out.print_error(&format!("The stuck payments are NOT KNOWN: {why}"));
+                Vec::new()
+            });
+            out.print(&page::build(database, &orders, &stuck, &flags));
         }
     }
     if let Some(file) = &args.refunds {
@@ -258,6 +282,18 @@ pub(crate) async fn list_findings(
         Some(why) => Err(Failure::for_undetermined_result(why)),
         None => Ok(ExitCode::Ok),
     }
+}
+
+/// Compares one database with its providers. The lists of the returned store then leave out what is not at risk.
+pub(super) async fn compare(
+    settings: &Settings,
+    variable: EnvVarReader<'_>,
+) -> Result<(Arc<ServiceStore>, Snapshot), Failure> {
+    let mut compared = reconcile_all_databases(std::slice::from_ref(settings), variable).await?;
+    let database = compared.pop();
+    let ReconciledDatabase { console, snapshot } =
+        database.ok_or_else(|| Failure::for_undetermined_result("no database is selected"))?;
+    Ok((Arc::clone(console.observer.store()), snapshot))
 }
 
 /// Compares one database with its providers, and returns the records of the double charges that are found.

@@ -1,4 +1,6 @@
-//! `unstuck list stuck|unknown`: the console's two lists in full, for scripts. It asks no provider.
+//! `unstuck list stuck|unknown`: the console's two lists in full, for scripts. They ask no provider.
+
+mod stuck_tab;
 
 use std::iter::once;
 
@@ -10,15 +12,17 @@ use super::resume::MARK_AS_PAID_EXPLANATION;
 use crate::cli::connect;
 use config::settings::Settings;
 use document::Document;
+use engine::service_store::ServiceStore;
 use guard::approval::{ResumeRequestState, WAITING_FOR_SERVICE};
 use guard::record_history::RecordWithHistory;
-use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedRecordList};
+use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedPaymentBacklog, UnresolvedRecordList};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::OrderId;
 use payments::next_step::NextStep;
 use payments::record::Record;
 use payments::resume::ResumeKind;
 use payments::time::{self, Instant};
+use pgconnect::EnvVarReader;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ListArgs {
@@ -60,7 +64,15 @@ impl ListedRecord<'_> {
 }
 
 /// Prints the stuck records or the payments with unknown outcome. It exits with 3 if the list may be incomplete.
-pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
+pub async fn run(
+    args: &ListArgs,
+    settings: &Settings,
+    variable: EnvVarReader<'_>,
+    out: &mut Out<'_>,
+) -> CommandResult {
+    if args.which == BacklogListKind::Stuck && out.is_terminal() && !args.json {
+        return Box::pin(stuck_tab::print(settings, variable, out)).await;
+    }
     let store = connect::build_store_for_command(settings)?;
     let backlog = store
         .read_backlog()
@@ -84,6 +96,34 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
             return Err(Failure::for_undetermined_result(why));
         }
     };
+    let rows = read_rows(&store, settings, &backlog, list).await?;
+    if args.json {
+        let rows: Vec<Value> = rows.iter().map(listed_record_json).collect();
+        out.print_json(&json!({ "as_of": backlog.at, "rows": rows }));
+    } else {
+        out.print_lines(&build_backlog_table_page(args.which, &rows, backlog.at).to_plain_text());
+        if rows
+            .iter()
+            .any(|row| row.next == NextStep::Resume(ResumeKind::Adopt))
+        {
+            out.print_line("");
+            out.print_line(MARK_AS_PAID_EXPLANATION);
+        }
+    }
+    fail_if_truncated(list)?;
+    store
+        .ensure_all_rows_visible()
+        .await
+        .map_err(Failure::for_undetermined_result)?;
+    Ok(ExitCode::Ok)
+}
+
+async fn read_rows<'l>(
+    store: &ServiceStore,
+    settings: &Settings,
+    backlog: &UnresolvedPaymentBacklog,
+    list: &'l UnresolvedRecordList,
+) -> Result<Vec<ListedRecord<'l>>, Failure> {
     let context = settings.safety_check_context();
     let records: Vec<&Record> = list.records.iter().collect();
     let mut rows = Vec::new();
@@ -110,25 +150,7 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
             open_decision: history.and_then(|history| open_decision(&history, next)),
         });
     }
-    if args.json {
-        let rows: Vec<Value> = rows.iter().map(listed_record_json).collect();
-        out.print_json(&json!({ "as_of": backlog.at, "rows": rows }));
-    } else {
-        out.print_lines(&build_backlog_table_page(args.which, &rows, backlog.at).to_plain_text());
-        if rows
-            .iter()
-            .any(|row| row.next == NextStep::Resume(ResumeKind::Adopt))
-        {
-            out.print_line("");
-            out.print_line(MARK_AS_PAID_EXPLANATION);
-        }
-    }
-    fail_if_truncated(list)?;
-    store
-        .ensure_all_rows_visible()
-        .await
-        .map_err(Failure::for_undetermined_result)?;
-    Ok(ExitCode::Ok)
+    Ok(rows)
 }
 
 /// Fails if the list of stuck or unknown payments was cut off at the row limit.
@@ -183,7 +205,6 @@ fn build_backlog_table_page(
     at: Instant,
 ) -> Document {
     const COLUMN_HEADERS: [&str; 7] = ["SCOPE", "KEY", "AGE", "AMOUNT", "PAYMENT", "ORDER", "NEXT"];
-    const ERROR_HEADER: &str = "ERROR";
     let is_keyless = !rows.is_empty() && rows.iter().all(|row| row.record.id.is_keyless_payment());
     // Unlike `check`, this list asks no provider, so it also has the unpaid checkouts.
     let name = if is_keyless {
@@ -215,6 +236,14 @@ fn build_backlog_table_page(
         row.drain(..first);
     }
     let mut headers = COLUMN_HEADERS.get(first..).unwrap_or_default().to_vec();
+    add_error_column(&mut headers, &mut table, rows);
+    page.add_table(&headers, table);
+    page
+}
+
+/// Adds the service's errors, if it has stored any. The first row of `table` has the headers.
+fn add_error_column(headers: &mut Vec<&str>, table: &mut [Vec<String>], rows: &[ListedRecord<'_>]) {
+    const ERROR_HEADER: &str = "ERROR";
     if rows.iter().any(|row| row.record.service_error.is_some()) {
         headers.push(ERROR_HEADER);
         let errors = rows
@@ -227,8 +256,6 @@ fn build_backlog_table_page(
             line.push(error);
         }
     }
-    page.add_table(&headers, table);
-    page
 }
 
 fn text_or_dash(value: Option<&impl ToString>) -> String {

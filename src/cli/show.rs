@@ -1,7 +1,9 @@
-//! `unstuck show ORDER | SCOPE KEY`: prints the page of a payment's purchase and everything about its record, for a ticket or a script. It calls
-//! no provider and changes nothing.
+//! `unstuck show ORDER | SCOPE KEY`: prints the page of a payment's purchase and everything about its record, for a ticket or a script. It changes
+//! no payment, and asks the provider only for a person at a terminal.
 
 mod text;
+
+use std::sync::Arc;
 
 use guard::advice::DecisionRequest;
 use payments::next_step::{NextStep, Underway};
@@ -11,31 +13,44 @@ use serde_json::{Value, json};
 use super::args::ShowArgs;
 use super::order_number::{self, IfSeveral};
 use super::out::{CommandResult, Failure, Out};
+use super::triage::judge_after_lookups;
 use crate::cli::connect;
 use crate::cli::several::{self, DatabaseSearchResult, MatchInOneDatabase};
 use ::guard::record_history::RecordWithHistory;
 use config::settings::Settings;
-use engine::support::inquiry::SupportCaseData;
+use engine::service_store::ServiceStore;
+use engine::support::inquiry::{SupportCaseData, look_up_support_case_payments};
 use guard::action;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::recovery::Decision;
+use pgconnect::EnvVarReader;
 use triage::case::SupportCase;
 use triage::next::SupportNextStep;
 use triage::verdict::SupportCaseVerdict;
 
 /// Reads one payment or idempotency record and prints it.
-pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> CommandResult {
-    let ask =
-        async |settings: &Settings| match Box::pin(read_record_and_verdict(args, settings)).await {
+pub async fn run(
+    args: &ShowArgs,
+    all: &[Settings],
+    variable: EnvVarReader<'_>,
+    out: &mut Out<'_>,
+) -> CommandResult {
+    let is_person = out.is_terminal() && !args.json;
+    out.show_activity("Reading the payment and its charges");
+    let ask = async |settings: &Settings| {
+        let asks = (is_person && !settings.providers.is_empty()).then_some(variable);
+        match Box::pin(read_record_and_verdict(args, settings, asks)).await {
             Ok(read) => read.map_or(DatabaseSearchResult::Nothing, DatabaseSearchResult::Here),
             Err(failure) => DatabaseSearchResult::NotKnown(failure.why),
-        };
+        }
+    };
     let MatchInOneDatabase {
         found:
             RecordWithVerdict {
                 record_facts,
                 answer,
+                unanswered,
                 warning,
             },
         settings,
@@ -56,6 +71,9 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
             return Err(Failure::problem_or_refusal(why));
         }
     };
+    for message in &unanswered {
+        out.print_error(message);
+    }
     let decision = record_facts.decide(&DecisionRequest::new(
         &settings.safety_check_context(),
         record_facts.at,
@@ -85,17 +103,20 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
 struct RecordWithVerdict {
     record_facts: RecordWithHistory,
     answer: Option<(SupportCase, SupportCaseVerdict)>,
+    /// A message for each lookup that failed or proved nothing.
+    unanswered: Vec<String>,
     /// A data warning: the reason why the record that was read may be out of date.
     warning: Option<StoreError>,
 }
 
 /// Reads the idempotency record and the triage case of its order. If the table mapping cannot provide a triage case,
-/// there is no verdict.
+/// there is no verdict. With `variable`, which reads their keys, the providers are asked.
 async fn read_record_and_verdict(
     args: &ShowArgs,
     settings: &Settings,
+    variable: Option<EnvVarReader<'_>>,
 ) -> Result<Option<RecordWithVerdict>, Failure> {
-    let store = &connect::build_store_for_command(settings)?;
+    let store = &Arc::new(connect::build_store_for_command(settings)?);
     let named = match &args.key {
         Some(key) => Some(RecordId::new(&args.scope, key)),
         None => order_number::find_payment(store, &args.scope, IfSeveral::ShowNewest).await?,
@@ -122,11 +143,54 @@ async fn read_record_and_verdict(
         Err(StoreError::CannotAnswer { .. }) => None,
         other => other?,
     };
-    Ok(Some(RecordWithVerdict {
+    let mut read = RecordWithVerdict {
         record_facts,
-        answer: inquiry.map(|inquiry| inquiry.triage_verdict(&settings.safety_check_context())),
+        answer: None,
+        unanswered: Vec::new(),
         warning,
-    }))
+    };
+    match (inquiry, variable) {
+        (Some(inquiry), Some(variable)) => {
+            Box::pin(read.ask_providers(store, settings, inquiry, variable)).await;
+        }
+        (Some(inquiry), None) => {
+            read.answer = Some(inquiry.triage_verdict(&settings.safety_check_context()));
+        }
+        (None, _) => {}
+    }
+    Ok(Some(read))
+}
+
+impl RecordWithVerdict {
+    /// Judges the purchase as `triage` does, and lets the record's own next step rest on the same lookup.
+    async fn ask_providers(
+        &mut self,
+        store: &Arc<ServiceStore>,
+        settings: &Settings,
+        mut inquiry: SupportCaseData,
+        variable: EnvVarReader<'_>,
+    ) {
+        let (providers, unusable) = connect::open_provider_accounts(settings, store, variable);
+        self.unanswered = unusable;
+        let (operator, unanswered) = (&settings.operator, &mut self.unanswered);
+        let inquiries = std::slice::from_mut(&mut inquiry);
+        look_up_support_case_payments(store, &providers, operator, inquiries, unanswered).await;
+        let context = settings.safety_check_context();
+        let judged = judge_after_lookups(store, Some(&providers), &mut inquiry, &context);
+        self.answer = Some(judged.await);
+        let id = &self.record_facts.detail.record.id;
+        let Some(own) = inquiry.keys.into_iter().find(|key| key.id == *id) else {
+            return;
+        };
+        // The lookup has added to this copy whose charges it found.
+        if let Some(record) = own.record {
+            self.record_facts.detail = record.detail;
+        }
+        for lookup in own.asked {
+            self.record_facts.at = self.record_facts.at.max(lookup.started_at);
+            self.record_facts.add_unstored_lookup(lookup);
+        }
+    }
 }
 
 /// Returns the idempotency record, with its provider lookups and verdict, as one JSON object. Unknown values are null.

@@ -36,6 +36,7 @@ use triage::verdict;
 use triage::verdict::{Confidence, DoubleChargeVerdict, OrderVerdict, SupportCaseVerdict};
 
 pub use find::MAX_ORDERS_PER_VERDICT;
+pub(super) use gather::judge_after_lookups;
 
 /// Prints the verdict for an evidence bundle, without a database or a provider.
 pub(crate) fn print_verdict_for_bundle(

@@ -23,6 +23,14 @@ use reconcile::ReconciliationFinding;
 pub use findings::{FindingsByPurchase, PurchaseFindings};
 pub use left_out::left_out_of_plan;
 
+/// Returns the words with which every view gives the size of an incident.
+pub fn describe_attention(purchases: usize) -> String {
+    match purchases {
+        1 => "1 purchase needs attention".to_owned(),
+        count => format!("{count} purchases need attention"),
+    }
+}
+
 /// Chooses each purchase's next step from a reader's lookups. A reader that only counts states keeps the defaults.
 pub trait NextSteps {
     fn newest_lookup(&self, record: &Record) -> Option<PaymentLookupSummary>;
@@ -161,6 +169,8 @@ pub struct Incident {
     pub lines: BTreeMap<LineKey, Purchases>,
     /// How many of the payments are among the open ones that put no money at risk.
     pub without_risk: usize,
+    /// How many of those have no finding either. They have a step, but need nobody's attention.
+    pub unpaid_checkouts: usize,
     records: HashSet<RecordId>,
     orders: HashSet<OrderId>,
 }
@@ -194,6 +204,7 @@ impl Incident {
                 && known.next.fits_bulk_plan()
             {
                 list.add_open_payment(record, Some(&known), steps);
+                list.unpaid_checkouts += usize::from(findings.of_operation(&record.id).is_none());
             }
         }
         let mut unlisted = open.unlisted;
@@ -286,6 +297,12 @@ impl Incident {
     pub fn queued(&self, queue: Queue) -> usize {
         let lines = self.lines.iter().filter(|(key, _)| key.queue == queue);
         lines.map(|(_, all)| all.count).sum()
+    }
+
+    /// Returns the one number by which people know an incident.
+    pub fn needing_attention(&self) -> usize {
+        let listed: usize = self.lines.values().map(|line| line.count).sum();
+        listed - self.unpaid_checkouts
     }
 
     pub fn unescalated(&self) -> usize {

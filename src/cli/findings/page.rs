@@ -7,8 +7,10 @@ use document::{Count, Document, Text, Tone};
 use guard::acknowledgement::FindingToAcknowledge;
 use guard::payment_state::PaymentState;
 use monitor::cause;
-use monitor::incident::{Incident, Subject};
+use monitor::incident::{Incident, Subject, describe_attention};
 use payments::ids::{OrderId, RecordId};
+use payments::money::Totals;
+use payments::record::Record;
 use payments::time::{age, format_duration, format_hh_mm_dated_unless_today};
 
 /// The examples of a state end once they take this many columns.
@@ -17,14 +19,23 @@ const EXAMPLES_WIDTH: usize = 12;
 const CHARGED_TWICE: Subject = Subject::Payment(PaymentState::ChargedTwice);
 
 /// `orders` has the order number of each open finding. `flags` are what a next command needs to reach this database.
-pub fn build(database: &ReconciledDatabase, orders: &[Option<OrderId>], flags: &str) -> Document {
+pub fn build(
+    database: &ReconciledDatabase,
+    orders: &[Option<OrderId>],
+    stuck: &[Record],
+    flags: &str,
+) -> Document {
     let snapshot = &database.snapshot;
     let incident = Incident::of_findings(snapshot);
+    let (found, others): (Vec<&Record>, Vec<&Record>) = stuck
+        .iter()
+        .partition(|record| incident.covers(Some(&record.id), record.order.as_ref()));
     let mut page = Document::default();
     page.details(|page| add_each_finding(page, database, orders));
     page.summary(|page| {
-        page.add_title(verdict(database, &incident));
+        page.add_title(verdict(database, &incident, others.len()));
         add_states(page, database, &incident, orders);
+        add_stuck_without_finding(page, &others, flags);
     });
     for summary in &snapshot.live {
         if let Some(sentence) = summary.summary_sentence(snapshot.db_now) {
@@ -46,7 +57,7 @@ pub fn build(database: &ReconciledDatabase, orders: &[Option<OrderId>], flags: &
         let doubt = format!("There may be more findings: {why}");
         page.add_paragraph(Text::toned(Tone::Unknown, doubt));
     }
-    if let Some(cause) = main_cause(database, &incident) {
+    if let Some(cause) = main_cause(database, &found) {
         page.add_labelled_value("Cause", cause);
     }
     for (nth, command) in next_commands(&incident).into_iter().enumerate() {
@@ -82,7 +93,25 @@ fn add_each_finding(
     }
 }
 
-fn verdict(database: &ReconciledDatabase, incident: &Incident) -> Text {
+/// A payment without a charge has no finding, and still needs attention while it is stuck.
+fn add_stuck_without_finding(page: &mut Document, stuck: &[&Record], flags: &str) {
+    if stuck.is_empty() {
+        return;
+    }
+    let money: Totals = stuck
+        .iter()
+        .filter_map(|record| record.money.clone())
+        .collect();
+    page.add_count(Count {
+        count: stuck.len(),
+        label: "stuck, without a finding".into(),
+        money: money.to_string(),
+        hint: Text::command(format!("unstuck resume --all{flags}")),
+    });
+}
+
+fn verdict(database: &ReconciledDatabase, incident: &Incident, other_stuck: usize) -> Text {
+    let headline = describe_attention(incident.needing_attention() + other_stuck);
     let snapshot = &database.snapshot;
     let times = || snapshot.open_findings().map(|finding| finding.at);
     let Some((first, last)) = times().min().zip(times().max()) else {
@@ -91,15 +120,13 @@ fn verdict(database: &ReconciledDatabase, incident: &Incident) -> Text {
                 Tone::Caution,
                 "The settlement reports differ from our database",
             )
+        } else if other_stuck > 0 {
+            Text::verdict(Tone::Caution, &headline)
         } else if database.why_findings_may_be_incomplete().is_some() {
             Text::verdict(Tone::Unknown, "No findings so far, but there may be some")
         } else {
             Text::verdict(Tone::Good, "No findings")
         };
-    };
-    let headline = match incident.unescalated() {
-        1 => "1 purchase needs attention".to_owned(),
-        count => format!("{count} purchases need attention"),
     };
     let tone = if incident.has_state(PaymentState::is_charged) {
         Tone::Critical
@@ -167,14 +194,9 @@ fn examples<'n>(names: impl Iterator<Item = &'n str>) -> String {
     shown.join(", ")
 }
 
-/// Returns the first cause that concerns a purchase with a finding.
-fn main_cause(database: &ReconciledDatabase, incident: &Incident) -> Option<String> {
-    let snapshot = &database.snapshot;
-    let stuck_after = database.console.setup.context.policy.stuck_after;
-    let positions = cause::unresolved_record_list_indexes(snapshot, stuck_after);
-    let mut records = cause::unresolved_records_by_index(snapshot, &positions);
-    records.retain(|record| incident.covers(Some(&record.id), None));
-    let causes = cause::group_records_by_cause(snapshot, &records);
+/// Returns the first cause of these payments.
+fn main_cause(database: &ReconciledDatabase, stuck: &[&Record]) -> Option<String> {
+    let causes = cause::group_records_by_cause(&database.snapshot, stuck);
     match causes.as_slice() {
         [] => None,
         [only] => Some(format!("{}.", only.description)),

@@ -19,7 +19,7 @@ use triage::page::summary::PurchaseSummary;
 use triage::reply::{ReplyLanguage, customer_reply_text};
 use triage::verdict::SupportCaseVerdict;
 
-/// The purchase of a record, as far as its stored lookups show it.
+/// The purchase of a record, as far as its lookups show it.
 #[derive(Clone, Copy)]
 pub struct Purchase<'a> {
     pub case: &'a SupportCase,
@@ -44,7 +44,7 @@ pub fn build_record_details_page(
         None => page.summary(|page| page.add_title(&title)),
     }
     add_payment(&mut page, record_facts, verdict);
-    let next = next_step_text(record_facts, decision, verdict);
+    let (step, next) = next_step(record_facts, decision, verdict);
     page.details(|page| {
         if record_facts.evidence.is_empty() {
             page.add_paragraph("Evidence: none. No lookup is stored.");
@@ -58,7 +58,8 @@ pub fn build_record_details_page(
     page.summary(|page| {
         page.add_blank_line();
         page.add_labelled_value("Next", &next);
-        if record.status != RecordStatus::Done {
+        let is_left_to_person = matches!(step, NextStep::Refund | NextStep::Escalate);
+        if record.status != RecordStatus::Done && !is_left_to_person {
             let command = CommandLine::resume(&record.id);
             page.add_labelled_value("", Text::command(command.to_string()));
         }
@@ -147,11 +148,11 @@ fn add_payment(
     }
 }
 
-fn next_step_text(
+fn next_step(
     record: &RecordWithHistory,
     decision: &Decision,
     verdict: Option<&SupportCaseVerdict>,
-) -> String {
+) -> (NextStep, String) {
     let request = record.open_resume_request();
     let mut advice = record.advice(decision.clone(), request, record.at);
     if let Some(verdict) = verdict {
@@ -164,7 +165,10 @@ fn next_step_text(
         // These come from the console's lookups in the background.
         Reason::EarlierLookup(_) | Reason::RepeatedPurchase(_) => None,
     };
-    text.unwrap_or_else(|| describe_next_step(&decision.step))
+    (
+        advice.step,
+        text.unwrap_or_else(|| describe_next_step(&decision.step)),
+    )
 }
 
 fn describe_open_request(request: &ResumeRequest, now: Instant) -> String {

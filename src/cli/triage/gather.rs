@@ -168,18 +168,10 @@ pub(super) async fn find_and_triage_case(
         )
         .await;
     }
-    inquiry.add_failed_calls(&store).await;
-    if args.lookup {
-        inquiry.case.payer =
-            Some(Box::pin(list_charges_of_payer(&store, &providers, &inquiry)).await);
-    }
-    let (mut case, triage) = inquiry.triage_verdict(&context);
-    engine::support::refunds::save_new_choices(&store, &case, &triage).await;
+    let of_payer = args.lookup.then_some(providers.as_slice());
+    let judged = judge_after_lookups(&store, of_payer, &mut inquiry, &context);
+    let (mut case, triage) = Box::pin(judged).await;
     case.lookup = asks.then(|| summarise_new_lookups(&inquiry, &case, &context));
-    if let Some(at) = case.first_payment_time() {
-        // Without the zone, the reply names its day in UTC and says so.
-        case.zone = store.shop_time_zone(at).await.unwrap_or_default();
-    }
     let command = CommandLine::triage_record(&id);
     Ok(TriagedSupportCase {
         command: match id.as_charge() {
@@ -198,6 +190,26 @@ pub(super) async fn find_and_triage_case(
         unanswered,
         unused,
     })
+}
+
+/// Returns the verdict that a person is shown. `providers` are asked for the payer's other charges first.
+pub(in crate::cli) async fn judge_after_lookups(
+    store: &Arc<ServiceStore>,
+    providers: Option<&[Arc<ProviderAccountContext>]>,
+    inquiry: &mut SupportCaseData,
+    context: &OperatorContext,
+) -> (SupportCase, SupportCaseVerdict) {
+    inquiry.add_failed_calls(store).await;
+    if let Some(providers) = providers {
+        inquiry.case.payer = Some(Box::pin(list_charges_of_payer(store, providers, inquiry)).await);
+    }
+    let (mut case, triage) = inquiry.triage_verdict(context);
+    engine::support::refunds::save_new_choices(store, &case, &triage).await;
+    if let Some(at) = case.first_payment_time() {
+        // Without the zone, the reply names its day in UTC and says so.
+        case.zone = store.shop_time_zone(at).await.unwrap_or_default();
+    }
+    (case, triage)
 }
 
 /// Loads the support case that covers the given idempotency records, and returns it with the id of the first record.

@@ -25,7 +25,7 @@ async fn incident() -> (Shop, Place) {
 
 /// Runs a command to its end, in a terminal with this many rows.
 #[track_caller]
-fn in_terminal(place: &Place, command: &str, rows: u16, code: u32) -> Pty {
+pub(super) fn in_terminal(place: &Place, command: &str, rows: u16, code: u32) -> Pty {
     let words: Vec<&str> = command.split(' ').collect();
     let mut pty = place.in_terminal(&words).size(80, rows).start();
     let ended = tokio::task::block_in_place(|| pty.wait_exit());
@@ -42,7 +42,7 @@ fn one_screen(place: &Place, command: &str, code: u32, first_row: &str) -> Pty {
 }
 
 #[track_caller]
-fn shows(pty: &Pty, pattern: &str) {
+pub(super) fn shows(pty: &Pty, pattern: &str) {
     let screen = pty.screen();
     let found = Regex::new(&format!("(?m){pattern}"))
         .unwrap()
@@ -149,8 +149,15 @@ async fn a_ticket_and_a_purchase_end_on_the_reply_and_the_next_step() {
     let piped = run(&place, &["triage", "ord-50", "--lookup"], 1).output;
     assert!(piped.starts_with("ANSWER  CHARGED TWICE.") && piped.contains("We do not have"));
 
-    let pty = one_screen(&place, "show ord-100", 0, " IN DOUBT +order ord-100");
-    shows(&pty, "NOT KNOWN. The provider was not asked");
+    let pty = one_screen(
+        &place,
+        "show ord-100",
+        0,
+        " CHARGED BUT NOT RECORDED +order ord-100",
+    );
+    shows(&pty, "^Next +mark as paid, no new charge: pi_100");
+    let piped = run(&place, &["show", "ord-100"], 0).output;
+    assert!(piped.contains("No lookup has been made"), "{piped}");
     shows(&pty, r"^ +unstuck resume payment \d+$");
 }
 

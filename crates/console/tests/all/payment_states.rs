@@ -398,7 +398,9 @@ fn the_headline_says_that_it_is_asking_until_the_provider_has_answered() {
     let mut console = Console::with(snapshot, "dark", WriteMode::On);
     console.shows("? Asking acme-psp").shows_not("!! 4");
     console.poll(bad_night());
-    console.shows("!! 4 payments stuck").shows_not("ASKING");
+    console
+        .shows("!! 5 purchases need attention")
+        .shows_not("ASKING");
 }
 
 #[test]
@@ -434,7 +436,7 @@ fn without_records_the_tile_the_tab_and_the_headline_agree() {
     console
         .shows("│ !! 4 payments ")
         .shows("│ ok 0 payments ")
-        .shows("─ !! 4 payments stuck ─")
+        .shows("│ 4 payments stuck. Customers were charged.")
         .shows("not configured");
     console
         .keys("2")

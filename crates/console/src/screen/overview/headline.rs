@@ -6,15 +6,16 @@ use crate::screen::style_for_alarm_level;
 use crate::ui::{Line, StyleRole};
 use guard::payment_state::PaymentState;
 use monitor::alarm::{Alarm, AlarmAssessment, Consequence, Level};
-use monitor::incident::{Incident, Queue, Subject};
+use monitor::incident::{Incident, Queue, Subject, describe_attention};
 use monitor::outcomes::RecentOutcomes;
 use monitor::remark::Remark;
 use monitor::responses::describe_too_few;
 use monitor::snapshot::{Signal, Snapshot};
 use monitor::trend::SignalCountHistory;
-use payments::money::Totals;
+use payments::money::{ExactOrCappedCount, Totals};
 use payments::next_step::NextStep;
 use payments::time::{self, Instant, Now, Seconds, age, format_duration_for_prose};
+use reconcile::is_live_reconciliation_rule;
 
 /// The maximum length of a title, so that it can be read at a glance and leaves room for its time.
 const MAX_TITLE_CHARS: usize = 44;
@@ -163,6 +164,12 @@ impl<'d> Headline<'d> {
                 format!("Asking {}", provider_of_open_payments(data)),
                 format!("{}.", told.what),
             )
+        } else if counts_only_a_part(data, alarm, list) {
+            Self::plain(
+                told.level,
+                describe_attention(list.needing_attention()),
+                told.summary_and_consequence(),
+            )
         } else if told.level == Level::NotKnown || told.what.chars().count() > MAX_TITLE_CHARS {
             Self::plain(
                 told.level,
@@ -223,6 +230,26 @@ impl<'d> Headline<'d> {
             .append_plain("  ")
             .append_line(self.note_that_fits(usize::MAX))
     }
+}
+
+/// Whether the alarm counts purchases of the checklist, but not those that need attention.
+fn counts_only_a_part(data: &ConsoleData, alarm: &Alarm, list: &Incident) -> bool {
+    let Some(snapshot) = data.snapshot() else {
+        return false;
+    };
+    let at_risk = snapshot.at_risk.as_ref().and_then(|all| all.count);
+    let is_capped = matches!(at_risk, Some(ExactOrCappedCount::MoreThan(_)));
+    if alarm.level == Level::NotKnown || is_capped || list.needing_attention() == 0 {
+        return false;
+    }
+    let counted = if matches!(alarm.signal, Some(Signal::Stuck | Signal::Unknown)) {
+        data.unresolved_records().len() + list.queued(Queue::Later)
+    } else if (alarm.rule.as_deref()).is_some_and(is_live_reconciliation_rule) {
+        usize::try_from(alarm.count).unwrap_or(usize::MAX)
+    } else {
+        return false;
+    };
+    counted != list.needing_attention()
 }
 
 /// Sums the lines whose customers were charged. Those that are not checked yet may add to it.

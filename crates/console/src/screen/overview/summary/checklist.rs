@@ -1,7 +1,5 @@
 //! Draws the checklist: one line for each state, with its count, its money and the key of its next step.
 
-use std::collections::HashSet;
-
 use super::super::OverviewLinkTarget;
 use super::super::next_step::is_plan_under_way;
 use super::SummaryBuilder;
@@ -53,7 +51,7 @@ impl SummaryBuilder {
                 self.add_row_with_link_target(Line::plain(format!("{row:>end$}")), item.clone());
             }
         }
-        self.add_row_with_link_target(beyond_headline(data, list).unwrap_or_default(), None);
+        self.add_row_with_link_target(beyond_headline(list).unwrap_or_default(), None);
     }
 
     /// Adds the open payments that put no money at risk, apart from those that the checklist counts.
@@ -86,29 +84,17 @@ impl SummaryBuilder {
     }
 }
 
-/// Says why the lines add up to more than the headline, which counts only what is stuck or unknown.
-fn beyond_headline(data: &ConsoleData, list: &Incident) -> Option<Line> {
-    let (_, assessment) = data.snapshot_with_alarms()?;
-    if assessment.waiting.is_none() || list.queued(Queue::Later) > 0 {
-        return None;
-    }
-    let counted: HashSet<_> = data
-        .unresolved_records()
-        .into_iter()
-        .map(|record| &record.id)
-        .collect();
-    let others = list
-        .lines
-        .values()
-        .map(|line| line.count - line.ids.iter().filter(|id| counted.contains(id)).count());
-    let which = match others.sum() {
-        0_usize => return None,
-        1 => "1 of these is".to_owned(),
-        count => format!("{count} of these are"),
+/// Says why the lines add up to more than the headline.
+fn beyond_headline(list: &Incident) -> Option<Line> {
+    let which = match list.unpaid_checkouts {
+        _ if list.needing_attention() == 0 => return None,
+        0 => return None,
+        1 => "1 of these is an unpaid checkout".to_owned(),
+        count => format!("{count} of these are unpaid checkouts"),
     };
     Some(Line::new(
         StyleRole::Dim,
-        format!("    ({which} not stuck, and so not in the headline)"),
+        format!("    ({which}, and so not in the headline)"),
     ))
 }
 
