@@ -67,6 +67,9 @@ Sleep 2s
 
 # The report reads every payment back, and asks the provider once more.
 Type "e"
+Wait+Screen /Status +Closed\./
+Sleep 4s
+Type "e"
 Wait+Screen /says Closed/
 Sleep 5s
 

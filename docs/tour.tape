@@ -84,6 +84,9 @@ Sleep 3s
 
 # The report reads every payment back, and asks the provider once more.
 Type "e"
+Wait+Screen /Status +Closed\./
+Sleep 6s
+Type "e"
 Wait+Screen /i Closed\./
 Sleep 4s
 

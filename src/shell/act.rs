@@ -16,14 +16,14 @@ use console::effect::{
     SupportScreenRequest,
 };
 use console::msg::{
-    Msg, OperatorActionResult, PanelResponse, PlanDialogResponse, RefundList, ReportStatus,
-    TicketScreenResponse,
+    Msg, OperatorActionResult, PanelResponse, PlanDialogResponse, RefundList, ReportDraft,
+    ReportStatus, TicketScreenResponse,
 };
 pub use engine::act::executor::LookupStorage;
 use engine::act::worker::{ActionReport, Worker};
 use engine::clock;
 use engine::lookup::account::ProviderAccountContext;
-use engine::report::{IncidentReportScope, gather_incident_report};
+use engine::report::{IncidentReportScope, ReportError, gather_incident_report};
 use engine::watch::poller::ConnectedStoreReceiver;
 use guard::log::Outcome;
 use monitor::alarm::AlarmThresholds;
@@ -32,6 +32,7 @@ use monitor::report::{GivenPeriod, SeenCauses};
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::store_error::StoreError;
 use payments::policy::OperatorContext;
+use safetext::mask::SensitiveDataMasker;
 use triage::search_term::SearchTerm;
 
 pub(super) const TASK_CRASHED_MESSAGE: &str =
@@ -116,15 +117,12 @@ impl EffectRunner {
             Effect::Group(run, BulkPaymentTask::Stop) => self.group_tasks.stop(run),
             Effect::Group(run, task) => self.start_bulk_payment_task(run, task, keeping),
             Effect::Report(thresholds, snapshot, seen) => self.spawn_read(async move {
-                Box::pin(write_incident_report(
-                    &worker,
-                    &thresholds,
-                    &snapshot,
-                    &seen,
-                    keeping,
-                ))
-                .await
+                let draft = Box::pin(draft_report(&worker, &thresholds, &snapshot, &seen)).await;
+                Msg::ReportDrafted(snapshot.db_now, draft.map_err(|why| why.to_string()))
             }),
+            Effect::WriteReport(draft) => {
+                self.spawn_write(async move { write_report(&worker, *draft, keeping).await });
+            }
             Effect::ReadBack(run, intent) => self.spawn_read(async move {
                 let entry = worker.read_outcome_from_audit_log(intent).await;
                 Msg::Guard(
@@ -249,46 +247,36 @@ fn action_result_to_console_msg(run: DialogRunNumber, report: ActionReport) -> M
     Msg::Guard(run, PlanDialogResponse::Acted(Box::new(acted)))
 }
 
-async fn write_incident_report(
+async fn draft_report(
     worker: &Worker,
     thresholds: &AlarmThresholds,
     snapshot: &Snapshot,
     seen: &SeenCauses,
-    keeping: LookupStorage,
-) -> Msg {
-    let gathered = async {
-        gather_incident_report(
-            &worker.session().await?,
-            IncidentReportScope::Period(GivenPeriod::default()),
-            snapshot,
-            thresholds,
-            seen,
-        )
-        .await
+) -> Result<Box<ReportDraft>, ReportError> {
+    let session = worker.session().await?;
+    let scope = IncidentReportScope::Period(GivenPeriod::default());
+    let mut made = gather_incident_report(&session, scope, snapshot, thresholds, seen).await?;
+    made.add_unfinished_rule_checks(snapshot);
+    Ok(Box::new(ReportDraft {
+        status: if made.is_closed() {
+            ReportStatus::Closed
+        } else {
+            ReportStatus::Open
+        },
+        summary: report::masked_summary(&made, &mut SensitiveDataMasker::default()).into(),
+        verdict: made.status_sentence(),
+        files: report::incident_report_files(&made),
+    }))
+}
+
+async fn write_report(worker: &Worker, draft: ReportDraft, keeping: LookupStorage) -> Msg {
+    let document = match draft.status {
+        ReportStatus::Closed => Document::ClosedReport,
+        ReportStatus::Open => Document::OpenReport,
     };
-    match Box::pin(gathered).await {
-        Ok(mut made) => {
-            made.add_unfinished_rule_checks(snapshot);
-            let status = if made.is_closed() {
-                ReportStatus::Closed
-            } else {
-                ReportStatus::Open
-            };
-            let written = write_document(
-                worker,
-                report::incident_report_files(&made),
-                &Document::of_report(&made),
-                keeping,
-            )
-            .await;
-            let sentence = made.status_sentence();
-            let problem = made.first_problem().unwrap_or_default();
-            Msg::Reported(status, format!("{sentence} {written}{problem}"))
-        }
-        Err(error) => Msg::Reported(
-            ReportStatus::Failed,
-            format!("The report was not written: {error}."),
-        ),
+    match write_document(worker, draft.files, &document, keeping).await {
+        Ok(written) => Msg::Reported(Some(draft.status), format!("{} {written}", draft.verdict)),
+        Err(why) => Msg::Reported(None, why),
     }
 }
 
@@ -338,8 +326,9 @@ async fn list_refunds(
     let mut summary = refund_sheet::refund_summary_sentence(&sheet, &reach);
     if purpose == RefundPurpose::WriteSheet {
         let files = refund_sheet::refund_export_files(&sheet, clock::now());
-        let written = write_document(worker, files, &document::of_sheet(&sheet), keeping).await;
-        summary = format!("{summary} {written}");
+        let (Ok(told) | Err(told)) =
+            write_document(worker, files, &document::of_sheet(&sheet), keeping).await;
+        summary = format!("{summary} {told}");
     }
     Ok(RefundList { sheet, summary })
 }
@@ -350,18 +339,15 @@ async fn write_document(
     files: Vec<ExportFile>,
     document: &Document,
     keeping: LookupStorage,
-) -> String {
-    let written = match export::write_export_files(files).await {
-        Ok(written) => written,
-        Err(why) => return why,
-    };
+) -> Result<String, String> {
+    let written = export::write_export_files(files).await?;
     if keeping == LookupStorage::Database
         && let Ok(store) = worker.connected_store()
         && let Err(why) = document::log(&store, worker.operator(), document).await
     {
-        return format!("{written} {why}");
+        return Ok(format!("{written} {why}"));
     }
-    written
+    Ok(written)
 }
 
 async fn read_panel(worker: &Worker, request: PanelRequest) -> PanelResponse {

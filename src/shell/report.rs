@@ -10,8 +10,7 @@ use console::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty}
 use document::Document;
 use monitor::incident::Incident;
 use monitor::report::{
-    AffectedPayment, AffectedPaymentOutcome, AffectedPurchase, IncidentReport, IncidentSummary,
-    OperatorActionGroup,
+    AffectedPayment, AffectedPaymentOutcome, AffectedPurchase, IncidentReport, OperatorActionGroup,
 };
 use payments::ids::{OrderId, RecordId};
 use payments::money::Totals;
@@ -70,12 +69,16 @@ pub(crate) fn incident_report_files(report: &IncidentReport) -> Vec<ExportFile> 
     .collect()
 }
 
-/// Returns a CSV row for each affected purchase, sorted by customer.
+/// Returns a CSV row for each affected purchase and each of its customers, sorted by customer.
 pub(crate) fn affected_customers_csv(report: &IncidentReport) -> String {
-    let mut purchases = report.purchases();
-    purchases.sort_by_key(|purchase| purchase.payment.names.customer_email_or_id());
-    let row = |purchase: &AffectedPurchase<'_>| {
-        let payment = purchase.payment;
+    let purchases = report.purchases();
+    let mut lines = Vec::new();
+    for purchase in &purchases {
+        let payments = purchase.payment_of_each_customer().into_iter();
+        lines.extend(payments.map(|payment| (payment, purchase)));
+    }
+    lines.sort_by_key(|(payment, _)| payment.names.customer_email_or_id());
+    let row = |(payment, purchase): (&AffectedPayment, &AffectedPurchase<'_>)| {
         let [amount, currency] = amount_and_currency_cells(payment.record.money.clone());
         vec![
             cell_text_or_empty(payment.names.email.as_ref()),
@@ -86,10 +89,11 @@ pub(crate) fn affected_customers_csv(report: &IncidentReport) -> String {
             format_timestamp(payment.record.created_at),
             purchase.outcome.label(),
             purchase.refunded.to_string(),
+            purchase.fate().to_owned(),
         ]
     };
-    let heads = "email,customer,order,amount,currency,created_at,state,double_charge_refunded";
-    ExportSheet::new("customers", heads, purchases.iter().map(row)).unmasked_csv()
+    let heads = "email,customer,order,amount,currency,created_at,state,double_charge_refunded,what_happened";
+    ExportSheet::new("customers", heads, lines.into_iter().map(row)).unmasked_csv()
 }
 
 fn add_refunded_section(
@@ -144,12 +148,13 @@ fn masked_order_or_record_id(
     masks.mask_personal_data_in_id(&name).into_owned()
 }
 
-fn add_summary(page: &mut Document, summary: IncidentSummary, masks: &mut SensitiveDataMasker) {
-    page.add_labelled_value("What happened", summary.what);
-    page.add_labelled_value("When", summary.when);
-    page.add_labelled_value("Customers and money", summary.affected);
-    page.add_labelled_value("Cause", masks.mask_text(&summary.cause));
-    page.add_labelled_value("Status", masks.mask_text(&summary.open));
+/// Returns the lines with which the report opens.
+pub(crate) fn masked_summary(
+    report: &IncidentReport,
+    masks: &mut SensitiveDataMasker,
+) -> [(&'static str, String); 5] {
+    let lines = report.summary().labelled_lines();
+    lines.map(|(label, text)| (label, masks.mask_text(&text).into_owned()))
 }
 
 fn add_customers_section(page: &mut Document, report: &IncidentReport) {
@@ -160,7 +165,7 @@ fn add_customers_section(page: &mut Document, report: &IncidentReport) {
     page.add_paragraph(match report.customer_count() {
         0 => "They are NOT KNOWN. Map email of payments or orders, or customer_id of payments.",
         _ => "Their addresses, orders and states are in the CSV file for a mailing, which unstuck report \
-              --customers FILE and the console write.",
+              --customers FILE and the console write. It also has the purchases that the summary counts apart.",
     });
 }
 
@@ -172,7 +177,9 @@ pub(crate) fn incident_report_markdown(report: &IncidentReport) -> String {
         .map(|ticket| format!(" {ticket}"))
         .unwrap_or_default();
     let mut page = Document::new(format!("Incident report{ticket}: {}", report.environment));
-    add_summary(&mut page, report.summary(), &mut masks);
+    for (label, text) in masked_summary(report, &mut masks) {
+        page.add_labelled_value(label, text);
+    }
     page.add_section("Period");
     page.add_labelled_value(
         "Covers",
@@ -351,8 +358,11 @@ pub(crate) fn incident_report_json(report: &IncidentReport) -> Value {
         .collect();
     let open: Value = report
         .open_payments()
-        .map(|one| affected_payment_json(one, &mut masks))
+        .filter(|payment| !payment.is_look_alike)
+        .map(|payment| affected_payment_json(payment, &mut masks))
         .collect();
+    // Scripts read a look-alike among the problems, because its payment is finished and confirmed.
+    let problems = [report.problems.as_slice(), &report.look_alikes].concat();
     let acknowledged: Value = report
         .acknowledged
         .iter()
@@ -390,7 +400,7 @@ pub(crate) fn incident_report_json(report: &IncidentReport) -> Value {
         "payments": payments,
         "customers": report.customer_count(),
         "earlier_findings": mask_customer_details(&report.outside, &mut masks),
-        "problems": mask_customer_details(&report.problems, &mut masks),
+        "problems": mask_customer_details(&problems, &mut masks),
         "statements": mask_customer_details(&report.statements, &mut masks),
         "not_covered": mask_customer_details(&report.limits, &mut masks),
     })

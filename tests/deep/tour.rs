@@ -128,6 +128,7 @@ fn the_first_demo_goes_from_its_alarm_to_a_closed_report() {
     tour.confirm("demo 5 EUR 605.75");
     tour.see("5 +done");
     tour.press(Key::Enter, "(?s)All clear.*e +write the incident report");
+    tour.press(Key::Char('e'), r"Status +Closed\.");
     tour.press(
         Key::Char('e'),
         "(?s)All clear.*says Closed.*Cause +5 payments were stuck: pod-b was killed",
@@ -158,6 +159,7 @@ fn one_plan_finishes_four_hundred_payments_and_the_report_closes() {
     tour.see("400 +done");
     tour.press(Key::Enter, "ok 0 records");
     tour.see("e +write the incident report");
+    tour.press(Key::Char('e'), r"Status +Closed\.");
     tour.press(Key::Char('e'), r"i Closed\.");
     tour.quit();
 }

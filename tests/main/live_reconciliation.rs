@@ -10,6 +10,7 @@ mod failed_calls;
 mod findings;
 mod gateways;
 mod one_screen;
+mod one_story;
 mod open_items;
 mod recheck;
 mod resuming;

@@ -226,6 +226,41 @@ async fn a_customer_who_is_billed_through_two_orders_goes_to_a_person() {
     );
     assert_eq!(shop.alarms(), ["I20"]);
     assert_eq!(shop.sheet(&["findings"]), [""; 0]);
+    let report = shop.json(&["report"]);
+    assert_eq!(
+        (&report["closed"], &report["open"]),
+        (&json!(false), &json!([]))
+    );
+    assert!(
+        report["problems"].to_string().contains("Rule I20"),
+        "{report:#}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_report_keeps_renewals_of_one_order_apart() {
+    let mut shop = Shop::open().await;
+    let path = shop.place.path().join("unstuck.toml");
+    let once = std::fs::read_to_string(&path).unwrap();
+    let several = once.replace("customer_id = ", "order_paid = 'several'\ncustomer_id = ");
+    std::fs::write(path, several).unwrap();
+    for (name, ago) in [("monday", 50 * HOUR), ("wednesday", 2 * HOUR)] {
+        shop.sell(Sale {
+            order: "plan",
+            customer: "anna",
+            ..sale(name, ago)
+        })
+        .await;
+    }
+    let stuck = "UPDATE shop.payments SET status = 'open' WHERE order_id = 'plan'";
+    shop.ground.run(stuck).await;
+    let report = shop.place.run(&["report", "--customers", "list.csv"]);
+    assert!(
+        report.output.contains("2 purchases needed attention"),
+        "{report:?}"
+    );
+    let list = std::fs::read_to_string(shop.place.path().join("list.csv")).unwrap();
+    assert_eq!(list.matches("cus_anna").count(), 2, "{list}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -63,6 +63,11 @@ async fn each_tenant_s_payment_is_resumed_in_its_own_rows() {
     let ticket: Value = serde_json::from_str(&ticket.output).unwrap();
     assert_eq!(ticket["verdict"], "charged_once", "{ticket:#}");
 
+    let report = shop.run(&["report", "--customers", "list.csv"], 1).output;
+    assert!(report.contains("2 purchases needed attention"), "{report}");
+    let list = std::fs::read_to_string(shop.place.path().join("list.csv")).unwrap();
+    assert_eq!(list.lines().count(), 1 + 2, "{list}");
+
     let plan = shop.plan_all();
     assert_eq!(planned_keys(&plan), [SECOND.key(), THIRD.key()], "{plan:#}");
     shop.run(&TenantShop::apply_arguments(&plan), 0);

@@ -192,7 +192,8 @@ impl ObedientOperator {
                         sleep(READING);
                     }
                 }
-                Page::Refunds(Some(key)) => self.pty.press(*key),
+                Page::Report(None) => self.fail("the report cannot be made"),
+                Page::Refunds(Some(key)) | Page::Report(Some(key)) => self.pty.press(*key),
                 Page::Purchase(_) | Page::Refunds(None) => self.pty.press(Key::Escape),
             }
             // A key that came too early is pressed again in the next round.

@@ -26,6 +26,7 @@ use payments::ids::{ApprovalId, RecordId};
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use payments::time::{Instant, Now, Seconds};
+use reconcile::LiveReconciliationStatus;
 
 mod advice;
 mod checklist;
@@ -220,9 +221,16 @@ impl ConsoleData {
         let (Some(seen), Some(snapshot)) = (poll.displayed_snapshot(), poll.snapshot()) else {
             return;
         };
-        let stuck_after = self.setup.context.policy.stuck_after;
-        let groups = seen.situation.records_by_cause(stuck_after);
-        self.seen_causes.add(groups, snapshot.db_now);
+        // Until the first comparison, the shop's unpaid checkouts still count as stuck.
+        let mut comparisons = seen.situation.snapshot().live.iter();
+        if comparisons.all(|live| live.status != LiveReconciliationStatus::NotStarted) {
+            let stuck_after = self.setup.context.policy.stuck_after;
+            let groups = seen.situation.records_by_cause(stuck_after);
+            self.seen_causes.add(groups, snapshot.db_now);
+        }
+        let assessment = seen.situation.alarm_assessment(&self.setup.normals);
+        self.seen_causes
+            .add_alarms(&assessment.alarms, snapshot.db_now);
     }
 
     /// Returns the unresolved payment records in the lists, which the headline of the Overview screen counts.

@@ -24,6 +24,7 @@ pub mod plan;
 mod plan_text;
 pub mod reader;
 pub mod refunds;
+pub mod report;
 pub mod resume;
 pub mod review;
 mod setup_notes;
@@ -44,6 +45,7 @@ pub enum Dialog {
     /// A read-only page, such as the help.
     Reader(reader::ReadOnlyPage),
     Refunds(Box<refunds::RefundDialog>),
+    Report(report::ReportDialog),
     Statement(statement::StatementDialog),
 }
 
@@ -58,6 +60,7 @@ impl Dialog {
             Self::NoDelete(_) => KeyBindingScope::NoDelete,
             Self::Reader(reader) => reader.key_binding_scope(),
             Self::Refunds(_) => KeyBindingScope::Refunds,
+            Self::Report(_) => KeyBindingScope::Report,
             Self::Statement(_) => KeyBindingScope::Statement,
         }
     }
@@ -69,7 +72,7 @@ impl Dialog {
             Self::Acknowledge(dialog) => dialog.focused_field(),
             Self::Statement(dialog) => dialog.focused_field(),
             Self::Reader(reader) => reader.focused_search_field(),
-            Self::Menu(_) | Self::NoDelete(_) | Self::Refunds(_) => None,
+            Self::Menu(_) | Self::NoDelete(_) | Self::Refunds(_) | Self::Report(_) => None,
         }
     }
 
@@ -86,6 +89,7 @@ impl Dialog {
             Self::NoDelete(card) => card.on_command(data, command, now),
             Self::Reader(reader) => reader.handle_key_command(data, command),
             Self::Refunds(list) => list.on_command(data, command),
+            Self::Report(report) => report.on_command(command),
             Self::Statement(dialog) => dialog.on_command(data, command, now),
         }
     }
@@ -98,6 +102,7 @@ impl Dialog {
             Self::NoDelete(card) => card.draw(data, canvas, area),
             Self::Reader(reader) => reader.draw(canvas, area),
             Self::Refunds(list) => list.draw(data, canvas, area),
+            Self::Report(report) => report.draw(data, canvas, area),
             Self::Statement(dialog) => dialog.draw(data, canvas, area, now),
         }
     }

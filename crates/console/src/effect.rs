@@ -10,6 +10,7 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
+use crate::msg::ReportDraft;
 use guard::acknowledgement::Acknowledgement;
 use guard::approval::{ApprovalAction, ApprovalRequest};
 use guard::log::RefusedActionEvent;
@@ -175,8 +176,10 @@ pub enum Effect {
     /// `PlanDialogResponse::Acted`, without a provider lookup.
     ApprovalAction(DialogRunNumber, Box<ApprovalAction>),
     Group(DialogRunNumber, BulkPaymentTask),
-    /// Write the incident report for this snapshot to files. The response is `Msg::Reported`.
+    /// Gather the incident report for this snapshot. The response is `Msg::ReportDrafted`.
     Report(AlarmThresholds, Box<Snapshot>, Box<SeenCauses>),
+    /// Write the files of a report, and log that. The response is `Msg::Reported`.
+    WriteReport(Box<ReportDraft>),
     /// Log that these findings are acknowledged. The response is `Msg::Notice`.
     Acknowledge(Vec<Acknowledgement>),
     /// Read the outcome of a started action from the audit log. The response is `PlanDialogResponse::ReadBack`.
@@ -232,6 +235,7 @@ impl Effect {
                 | BulkPaymentTask::Stop,
             )
             | Self::Report(..)
+            | Self::WriteReport(_)
             | Self::Quit
             | Self::Redraw
             | Self::PollNow

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-use crate::effect::{DialogRunNumber, RefundPurpose, SearchSequenceNumber};
+use crate::effect::{DialogRunNumber, ExportFile, RefundPurpose, SearchSequenceNumber};
 use crate::keys::key::Chord;
 use crate::keys::keymap::Motion;
 use crate::ui::regions::Target;
@@ -63,8 +63,10 @@ pub enum Msg {
     Ticket(TicketScreenResponse),
     /// A notice to show, such as a finished copy or a failed task.
     Notice(String),
-    /// The incident report has been written, or has failed. The text says so.
-    Reported(ReportStatus, String),
+    /// The incident report for the snapshot of this time has been gathered, or could not be.
+    ReportDrafted(Instant, Result<Box<ReportDraft>, String>),
+    /// The incident report has been written. The text says where, or else why there is no status.
+    Reported(Option<ReportStatus>, String),
     /// The demo has played the last event of its incident.
     IncidentUnfolded,
     /// The process was asked to end (SIGTERM, SIGHUP).
@@ -143,7 +145,17 @@ pub struct RefundList {
 pub enum ReportStatus {
     Closed,
     Open,
-    Failed,
+}
+
+/// An incident report that is not written yet.
+#[derive(Debug, Clone)]
+pub struct ReportDraft {
+    pub status: ReportStatus,
+    /// The lines with which the report opens, each after its label.
+    pub summary: Vec<(&'static str, String)>,
+    /// The sentence that says whether the incident is closed.
+    pub verdict: String,
+    pub files: Vec<ExportFile>,
 }
 
 /// The result of an action, with the record as it was afterwards.

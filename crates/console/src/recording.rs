@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::model::Model;
-use super::msg::{Msg, PanelResponse, SnapshotPollResult};
+use super::msg::{Msg, PanelResponse, ReportDraft, SnapshotPollResult};
 use super::update::update;
 use super::view::draw_frame;
 use crate::keys::key::{Chord, Key};
@@ -136,6 +136,17 @@ impl MaskedConsole {
                 self.masks
                     .mask_text(&free_text::mask_notice(text, real))
                     .into_owned(),
+            ),
+            Msg::ReportDrafted(as_of, draft) => Msg::ReportDrafted(
+                *as_of,
+                match draft {
+                    // The summary is masked already, and the list of customers never is.
+                    Ok(draft) => Ok(Box::new(ReportDraft {
+                        files: Vec::new(),
+                        ..(**draft).clone()
+                    })),
+                    Err(why) => Err(self.masks.mask_text(why).into_owned()),
+                },
             ),
             Msg::Reported(status, text) => {
                 Msg::Reported(*status, self.masks.mask_text(text).into_owned())

@@ -47,7 +47,7 @@ pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
     let writes_file = |effect: &&Effect| {
         matches!(
             effect,
-            Effect::Report(..)
+            Effect::WriteReport(_)
                 | Effect::Ticket(SupportScreenRequest::Refunds(_, RefundPurpose::WriteSheet))
         )
     };
@@ -168,8 +168,15 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
                 drill.on_incident_unfolded(&model.data, now);
             }
         }
+        Msg::ReportDrafted(as_of, draft) => {
+            if let Some(Dialog::Report(dialog)) = &mut model.dialog {
+                dialog.on_draft(as_of, draft);
+            }
+        }
         Msg::Reported(status, text) => {
-            model.data.report = Some((status, model.data.database_time_for_ages(now)));
+            if let Some(status) = status {
+                model.data.report = Some((status, model.data.database_time_for_ages(now)));
+            }
             model.files_in_progress = model.files_in_progress.saturating_sub(1);
             return UiRequests {
                 say: Some(Notice::for_finished_slow_task(text, now)),

@@ -11,7 +11,7 @@ use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
 use monitor::alarm::AlarmThresholds;
 use monitor::report::{
-    AffectedPayment, AffectedPaymentOutcome, GivenPeriod, IncidentReport, RefundOwed,
+    AffectedPayment, AffectedPaymentOutcome, GivenPeriod, IncidentReport, PurchaseId, RefundOwed,
     RefundedCharge, SeenCauses, group_operator_actions, is_resume_attempt, widen_period_by_margin,
 };
 use monitor::snapshot::Snapshot;
@@ -22,8 +22,8 @@ use payments::ids::{PaymentId, ProviderRef, RecordId};
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::{Instant, Seconds};
-use reconcile::EndedFinding;
 use reconcile::rule::LOOK_ALIKE_RULE_ID;
+use reconcile::{EndedFinding, ReconciliationFinding};
 use store::RecordUse;
 
 use crate::act::session::{OperatorSession, RecordProcessingError};
@@ -119,10 +119,13 @@ pub async fn gather_incident_report(
         &mut report,
     ))
     .await?;
+    report.add_open_items(snapshot, thresholds, &unresolved);
+    if report.ticket.is_none() {
+        Box::pin(add_acknowledged_purchases(session, &mut report)).await?;
+    }
     report
         .payments
         .sort_by_key(|payment| payment.record.created_at);
-    report.add_open_items(snapshot, thresholds, &unresolved);
     if let (None, Some(first)) = (given.since, report.payments.first()) {
         report.range.from = first.record.created_at;
     }
@@ -259,6 +262,23 @@ async fn add_finished_payments(
     Ok(())
 }
 
+/// Adds the purchases whose findings a person has acknowledged. They needed attention, and keep nothing open.
+async fn add_acknowledged_purchases(
+    session: &OperatorSession,
+    report: &mut IncidentReport,
+) -> Result<(), StoreError> {
+    let findings = report.acknowledged.iter();
+    let ids = findings.map(ReconciliationFinding::operation).collect();
+    let (payments, refunds) = (report.payments.len(), report.refunds.len());
+    add_looked_up_payments(session, ids, report).await?;
+    report.refunds.truncate(refunds);
+    for payment in report.payments.iter_mut().skip(payments) {
+        payment.is_acknowledged = true;
+        payment.is_set_aside = payment.record.status != RecordStatus::Done;
+    }
+    Ok(())
+}
+
 /// Adds the payments that repeat one of the same payer. Their rows and charges agree, so they have no finding.
 async fn add_look_alikes(
     session: &OperatorSession,
@@ -328,6 +348,9 @@ async fn add_refunded_doubles(
     report.refunds.truncate(refunds);
     let mut added = report.payments.split_off(payments);
     added.retain(|payment| report.has_refunded_double(payment));
+    for payment in &mut added {
+        payment.was_over_when_found = true;
+    }
     report.payments.extend(added);
     Ok(())
 }
@@ -435,6 +458,7 @@ async fn add_looked_up_payments(
         for (history, names) in current.into_iter().zip(names) {
             let balance = history.balance();
             let next = history.next_step(&session.context, history.at);
+            let purchase = PurchaseId::of(&history.detail);
             let mut record = history.detail.record;
             if let Some(balance) = &balance {
                 if balance.is_refunded_charge_alone() {
@@ -453,12 +477,14 @@ async fn add_looked_up_payments(
                 state: (balance.as_ref()).map_or(State::NotKnown, |balance| balance.state),
                 next: balance.as_ref().and_then(|balance| next.advice(balance)),
                 record,
+                purchase,
                 names,
                 resumed_with: None,
                 kept: balance.map(|balance| balance.kept).unwrap_or_default(),
                 is_set_aside: false,
                 is_acknowledged: false,
                 is_look_alike: false,
+                was_over_when_found: false,
             });
         }
     }

@@ -19,6 +19,7 @@ use payments::resume::ResumeKind;
 use payments::time::Instant;
 use reconcile::ReconciliationFinding;
 
+use crate::alarm::Alarm;
 use crate::cause::{Cause, RecordsWithSameCause, group_records_by_cause};
 use crate::incident::Incident;
 use crate::lookup_summary::PaymentTally;
@@ -27,7 +28,7 @@ use guard::payment_state::PaymentState;
 
 pub use closing::GivenPeriod;
 pub use incident::widen_period_by_margin;
-pub use purchases::AffectedPurchase;
+pub use purchases::{AffectedPurchase, PurchaseId};
 pub use seen_causes::SeenCauses;
 pub use summary::IncidentSummary;
 
@@ -140,6 +141,7 @@ impl AffectedPaymentOutcome {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AffectedPayment {
     pub record: Record,
+    pub purchase: PurchaseId,
     pub names: PaymentDisplayInfo,
     pub outcome: AffectedPaymentOutcome,
     /// The state of the payment's purchase.
@@ -156,9 +158,17 @@ pub struct AffectedPayment {
     pub is_acknowledged: bool,
     /// Whether its payer had paid the same amount shortly before, so that a person has to ask if both were wanted.
     pub is_look_alike: bool,
+    /// Whether it is listed only for a double charge that had been refunded before any check saw it.
+    pub was_over_when_found: bool,
 }
 
 impl AffectedPayment {
+    /// A refunded payment without a record has a finding, but it blocks nobody and puts no money at risk.
+    fn may_be_stuck(&self) -> bool {
+        let is_refunded = self.outcome == AffectedPaymentOutcome::Open(PaymentState::Refunded);
+        !(self.is_set_aside || (is_refunded && self.record.id.is_keyless_payment()))
+    }
+
     /// Whether the incident cannot end because of this payment. An unfinished payment raises an alarm in `check`
     /// until live reconciliation sets it aside, so it counts here for as long. Otherwise only a lookup that shows
     /// wrong money counts, which may be newer than the comparison.
@@ -220,6 +230,8 @@ pub struct IncidentReport {
     /// The problems that are not already listed in the fields `payments` and `refunds`. Any such problem keeps the
     /// incident open.
     pub problems: Vec<String>,
+    /// The violations that `payments` has as look-alikes. Scripts read them among the problems.
+    pub look_alikes: Vec<String>,
     /// What is open outside the period that the user gave. It does not keep the report open.
     pub outside: Vec<String>,
     /// The findings of the period that a person has acknowledged. They do not keep the incident open.
@@ -230,8 +242,10 @@ pub struct IncidentReport {
     pub statements: Vec<String>,
     /// The purchases that have an open finding, whatever their time.
     pub open_purchases: Incident,
-    /// The alarms about the service's responses. They keep no incident open.
-    pub rate_alarms: Vec<String>,
+    /// The alarms that keep no incident open, such as those about the service's responses.
+    pub warnings: Vec<Alarm>,
+    /// The alarms that the console has shown, and that have ended since.
+    pub ended_alarms: Vec<Alarm>,
 }
 
 impl IncidentReport {
@@ -250,12 +264,14 @@ impl IncidentReport {
             refunds: Vec::new(),
             refunded: Vec::new(),
             problems: Vec::new(),
+            look_alikes: Vec::new(),
             outside: Vec::new(),
             acknowledged: Vec::new(),
             limits: Vec::new(),
             statements: Vec::new(),
             open_purchases: Incident::default(),
-            rate_alarms: Vec::new(),
+            warnings: Vec::new(),
+            ended_alarms: Vec::new(),
         }
     }
 
@@ -313,10 +329,14 @@ impl IncidentReport {
         customers.collect::<BTreeSet<_>>().len()
     }
 
-    /// Finds the causes of the unfinished payments. A finished one no longer shows which worker had left it.
+    /// Finds the causes of the stuck payments, as the console does. A finished one no longer shows which worker had left it.
     pub fn find_causes(&mut self, snapshot: &Snapshot) {
-        let records = self.payments.iter().map(|payment| &payment.record);
-        let unfinished: Vec<&Record> = records
+        let stuck = self
+            .payments
+            .iter()
+            .filter(|payment| payment.may_be_stuck());
+        let unfinished: Vec<&Record> = stuck
+            .map(|payment| &payment.record)
             .filter(|record| record.status != RecordStatus::Done && record.id.as_charge().is_none())
             .collect();
         self.causes = group_records_by_cause(snapshot, &unfinished);

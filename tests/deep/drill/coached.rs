@@ -48,7 +48,10 @@ fn go_through_dialog(pty: &mut Pty, screen: &str) {
             "Reason" => "the coach named this step",
             _ => "INC-1",
         });
-    } else if screen.contains("Refund list on") || screen.contains("WAITING FOR AN APPROVER") {
+    } else if screen.contains("Refund list on")
+        || screen.contains("Incident report on")
+        || screen.contains("WAITING FOR AN APPROVER")
+    {
         if let Some(key) = captured(r"Next +Press (\w+)", screen) {
             press_named(pty, &key);
         }

@@ -246,6 +246,8 @@ async fn the_first_screen_shows_the_split_and_one_plan_finishes_it() {
         console.press(Key::Enter);
         console.wait_for("ok 0 records");
         console.press(Key::Char('e'));
+        console.wait_for(r"Status +Closed\.");
+        console.press(Key::Char('e'));
         console.wait_for(r"Closed\. Written to");
         console.press(Key::Char('q'));
         assert_eq!(console.wait_exit(), Ended::Code(0));

@@ -115,7 +115,9 @@ async fn refunded_double_charges_are_in_the_report_although_no_check_saw_them() 
     let place = shop.machine("");
     let text = run(&place, &["report", "--customers", "mail.csv"], 0).output;
     assert!(
-        text.contains("3 purchases needed attention: 3 charged twice, and since refunded."),
+        text.contains(
+            "3 purchases had been charged twice, and the extra charge was already refunded."
+        ),
         "{text}"
     );
     let mailing = std::fs::read_to_string(place.path().join("mail.csv")).unwrap();

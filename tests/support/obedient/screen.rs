@@ -34,14 +34,15 @@ pub enum Page {
     /// The page of a purchase, with the keys that its next step names.
     Purchase(Vec<Key>),
     Refunds(Option<Key>),
+    /// The summary of the report, with the key that writes it.
+    Report(Option<Key>),
 }
 
-const BUSY_WORDS: [&str; 10] = [
+const BUSY_WORDS: [&str; 9] = [
     "wait for the first poll",
     "wait for the next poll",
     "wait while unstuck asks",
     "wait for the plan to",
-    "Writing the incident report",
     "Asking the provider",
     "ASKING THE PROVIDER",
     "Reading the open payments",
@@ -79,6 +80,9 @@ impl Page {
         let next = next.as_ref().map_or("", |found| found[1].trim());
         if screen.contains("Refund list on") {
             return Self::Refunds(named_keys(next).first().copied());
+        }
+        if screen.contains("Incident report on") {
+            return Self::Report(named_keys(next).first().copied());
         }
         if screen.contains("Overview >") {
             return Self::Purchase(named_keys(next));

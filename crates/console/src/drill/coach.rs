@@ -123,7 +123,7 @@ fn conclude(drill: &Drill, data: &ConsoleData) -> &'static str {
             "Type :acknowledge to log why the rows that still violate a rule need nothing more."
         }
         _ if drill.is_closed(data) => "Press q for the debrief. The report says Closed.",
-        (_, Some((ReportStatus::Open | ReportStatus::Failed, _))) => {
+        (_, Some((ReportStatus::Open, _))) => {
             "Press e to write the report again. The last one did not close the incident."
         }
         (_, Some((ReportStatus::Closed, _)) | None) => {

@@ -71,7 +71,7 @@ fn result(drill: &Drill, data: &ConsoleData) -> Text {
             "The report said Closed, but it was written before the incident had ended."
         }
         (Some((ReportStatus::Open, _)), _) => "The report said: NOT CLOSED.",
-        (Some((ReportStatus::Failed, _)) | None, _) => "No report was written.",
+        (None, _) => "No report was written.",
     };
     Text::strong(Tone::Caution, "Not finished.") + Text::from(format!(" {why}"))
 }

@@ -31,6 +31,7 @@ pub enum KeyBindingScope {
     /// Applies on the page of a purchase.
     Purchase,
     Refunds,
+    Report,
     /// These key bindings apply while the database is unreachable.
     Lost,
     Menu,
@@ -102,6 +103,7 @@ impl KeyBindingScope {
             Self::Find => "Ticket: find the customer's payment",
             Self::Purchase => "The page of a purchase",
             Self::Refunds => "The refund list",
+            Self::Report => "The summary of the incident report",
             Self::Lost => "While the database is unreachable",
             Self::Menu => "Action menu (a)",
             Self::Marked => "Action menu of the marked records (a)",

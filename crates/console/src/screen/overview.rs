@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
 use crate::data::open_payments::OverviewPaymentGroup;
-use crate::effect::{Effect, ProofAttempt, RefundScope};
+use crate::effect::{ProofAttempt, RefundScope};
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState, position_after_motion};
@@ -290,20 +290,4 @@ pub(crate) fn summary_clipboard_text(data: &ConsoleData, now: Now) -> String {
         .filter(|row| !row.is_empty())
         .collect();
     words.join("\n")
-}
-
-/// Requests the incident report for the last day, or from the oldest payment that still waits.
-pub(crate) fn request_incident_report(data: &ConsoleData, now: Now) -> UiRequests {
-    let Some(snapshot) = data.snapshot() else {
-        return UiRequests::info_notice("There is no data to report on yet.", now);
-    };
-    UiRequests::info_notice(
-        "Writing the incident report. Each affected payment is looked up first.",
-        now,
-    )
-    .with_effects([Effect::Report(
-        data.setup.normals.clone(),
-        Box::new(snapshot.clone()),
-        Box::new(data.seen_causes.clone()),
-    )])
 }

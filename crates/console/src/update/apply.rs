@@ -10,6 +10,7 @@ use crate::dialog::no_delete::DeleteRefusalDialog;
 use crate::dialog::plan::{PlanDialog, PlanSubject};
 use crate::dialog::reader::ReadOnlyPage;
 use crate::dialog::refunds::RefundDialog;
+use crate::dialog::report::ReportDialog;
 use crate::dialog::resume::{ResumeDialog, Selection};
 use crate::dialog::review::ReviewDialog;
 use crate::dialog::simple_action::SingleRecordDialog;
@@ -22,7 +23,7 @@ use crate::model::{LineInput, LineInputPurpose, Model};
 use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
 use crate::notice::NoticeTopic;
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
-use crate::screen::{overview, records};
+use crate::screen::records;
 use guard::action::RequestedAction;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -239,8 +240,12 @@ impl Model {
                 return read.into();
             }
             DialogToOpen::Report => {
-                return overview::request_incident_report(&self.data, now)
-                    .with_close_dialog_request();
+                let Some(snapshot) = self.data.snapshot() else {
+                    return UiRequests::info_notice("There is no data to report on yet.", now);
+                };
+                let (dialog, gather) = ReportDialog::open(&self.data, snapshot);
+                self.dialog = Some(Dialog::Report(dialog));
+                return gather.into();
             }
             DialogToOpen::Uncharged(_) if let Some(countdown) = self.data.proof => {
                 return UiRequests::info_notice(countdown.sentence(now), now);

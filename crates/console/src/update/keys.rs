@@ -221,7 +221,7 @@ fn handle_support_ticket_command(
             ),
         },
         (SupportCaseCommand::Export, ConsolePage::Screen(ScreenId::OVERVIEW)) => {
-            overview::request_incident_report(&model.data, now)
+            DialogToOpen::Report.into()
         }
         (SupportCaseCommand::Export, ConsolePage::Screen(id)) => {
             match model

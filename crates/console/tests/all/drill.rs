@@ -87,7 +87,7 @@ fn poll_after_the_incident(console: &mut Console) {
 }
 
 fn report(console: &mut Console, status: ReportStatus) {
-    console.send(Msg::Reported(status, "Written.".into()));
+    console.send(Msg::Reported(Some(status), "Written.".into()));
 }
 
 /// The oldest record is looked up, resumed and read back.

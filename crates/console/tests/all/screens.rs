@@ -294,6 +294,7 @@ const EXAMPLES: &[Example] = &[
         console
     }),
     ("ticket, hostile text", |look| ticket::hostile(look)),
+    ("report summary", |look| at(look, "e")),
     ("menu", |look| at(look, "2<Enter>a")),
     ("menu without --act", |look| {
         let mut console = Console::with(incident(), look, WriteMode::Off);

@@ -563,14 +563,14 @@ fn a_digit_starts_a_search_if_another_key_follows_and_opens_its_tab_otherwise() 
 fn quitting_asks_first_while_a_file_is_being_prepared() {
     let quits = |console: &Console| console.effects.iter().any(|effect| effect == "Quit");
     let mut console = Console::showing(incident());
-    console.keys("eq").shows("still being prepared");
+    console.keys("eeq").shows("still being prepared");
     assert!(!quits(&console));
     console.keys("q");
     assert!(quits(&console));
 
     let mut console = Console::showing(incident());
-    console.keys("e").send(Msg::Reported(
-        console::msg::ReportStatus::Closed,
+    console.keys("ee").send(Msg::Reported(
+        Some(console::msg::ReportStatus::Closed),
         "Written.".to_owned(),
     ));
     console.keys("q");

@@ -61,10 +61,10 @@ impl IncidentReport {
         self.list_acknowledged_apart(snapshot);
         self.add_findings(snapshot, unresolved);
         for alarm in compute_alarms_for_snapshot(snapshot, thresholds).alarms {
-            if alarm.error_status().is_some() {
-                self.rate_alarms.push(alarm.what.clone());
-            }
             if !alarm.keeps_incident_open() {
+                if alarm.since.is_none_or(|since| since <= self.range.to) {
+                    self.warnings.push(alarm);
+                }
                 continue;
             }
             let rule = snapshot
@@ -164,21 +164,21 @@ impl IncidentReport {
         if is_live_reconciliation_rule(rule) {
             return;
         }
-        let mut found: BTreeSet<PaymentId> = snapshot
+        let found: BTreeSet<PaymentId> = snapshot
             .open_findings()
             .filter(|finding| self.given.contains(finding.at))
             .filter_map(|finding| finding.payment.clone())
             .collect();
-        if rule == LOOK_ALIKE_RULE_ID {
-            let listed = self.payments.iter().filter(|payment| payment.is_look_alike);
-            found.extend(listed.filter_map(|payment| payment.record.payment.clone()));
-        }
+        let look_alikes = self.payments.iter().filter(|payment| payment.is_look_alike);
+        let look_alikes: BTreeSet<PaymentId> = look_alikes
+            .filter_map(|payment| payment.record.payment.clone())
+            .collect();
         for violation in report.violations() {
-            if violation
-                .payment
-                .as_ref()
-                .is_some_and(|payment| found.contains(payment))
-            {
+            let is_among = |payments: &BTreeSet<PaymentId>| {
+                let payment = violation.payment.as_ref();
+                payment.is_some_and(|payment| payments.contains(payment))
+            };
+            if is_among(&found) {
                 continue;
             }
             let next = match violation_name(violation) {
@@ -188,10 +188,12 @@ impl IncidentReport {
                 ),
                 None => report.rule.next.clone(),
             };
-            self.add_problem(
-                violation.at,
-                format!("Rule {rule} is violated: {}. {next}", violation.detail),
-            );
+            let sentence = format!("Rule {rule} is violated: {}. {next}", violation.detail);
+            if rule == LOOK_ALIKE_RULE_ID && is_among(&look_alikes) {
+                self.look_alikes.push(sentence);
+            } else {
+                self.add_problem(violation.at, sentence);
+            }
         }
     }
 

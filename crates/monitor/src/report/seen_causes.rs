@@ -1,12 +1,14 @@
-//! Remembers the causes that a console has shown, because a finished payment no longer shows why it was stuck.
+//! Remembers the causes and alarms that a console has shown, because a finished payment no longer shows why it was stuck.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use payments::ids::RecordId;
 use payments::record::Record;
 use payments::time::Instant;
+use reconcile::is_live_reconciliation_rule;
 
 use super::IncidentReport;
+use crate::alarm::{Alarm, Level};
 use crate::cause::{Cause, ONE_DAY, RecordsWithSameCause};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -14,6 +16,8 @@ pub struct SeenCauses {
     records: BTreeMap<RecordId, Sighting>,
     /// Each cause as it was described when it had the most records.
     descriptions: BTreeMap<Cause, Description>,
+    /// Each alarm as it was when it counted the most, and when it was last on, by its key.
+    alarms: BTreeMap<String, (Alarm, Instant)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +48,27 @@ impl SeenCauses {
         self.records.retain(|_, seen| seen.at > ONE_DAY.before(now));
         let used: BTreeSet<&Cause> = self.records.values().map(|seen| &seen.cause).collect();
         self.descriptions.retain(|cause, _| used.contains(cause));
+    }
+
+    /// Remembers the alarms that leave no trace when they end. Stuck payments and findings are remembered one by one.
+    pub fn add_alarms(&mut self, alarms: &[Alarm], now: Instant) {
+        for alarm in alarms {
+            let leaves_no_trace = match &alarm.rule {
+                Some(rule) => !is_live_reconciliation_rule(rule),
+                None => !alarm.keeps_incident_open() || alarm.is_about_settlement_breaks(),
+            };
+            let is_raised = matches!(alarm.level, Level::Caution | Level::Critical);
+            // An alarm that has become NOT KNOWN has not ended.
+            if let Some((worst, last_on)) = self.alarms.get_mut(&alarm.key) {
+                *last_on = now;
+                if is_raised && alarm.count > worst.count {
+                    worst.clone_from(alarm);
+                }
+            } else if is_raised && leaves_no_trace {
+                self.alarms.insert(alarm.key.clone(), (alarm.clone(), now));
+            }
+        }
+        self.alarms.retain(|_, (_, at)| *at > ONE_DAY.before(now));
     }
 
     fn add_sighting(&mut self, id: &RecordId, cause: &Cause, at: Instant) {
@@ -79,11 +104,18 @@ impl SeenCauses {
 }
 
 impl IncidentReport {
-    /// Gives the payments that have no cause yet the one that the console has shown for them.
+    /// Gives the payments that have no cause yet the one that the console has shown for them, and adds the alarms that
+    /// have ended.
     pub fn add_seen_causes(&mut self, seen: &SeenCauses) {
+        let ended = seen.alarms.values().filter(|(_, at)| *at < self.made_at);
+        self.ended_alarms = ended.map(|(alarm, _)| alarm.clone()).collect();
         let known: BTreeSet<&RecordId> = self.causes.iter().flat_map(|all| &all.records).collect();
         let mut by_cause: BTreeMap<&Cause, Vec<&Record>> = BTreeMap::new();
-        for record in self.payments.iter().map(|payment| &payment.record) {
+        let stuck = self
+            .payments
+            .iter()
+            .filter(|payment| payment.may_be_stuck());
+        for record in stuck.map(|payment| &payment.record) {
             if let Some(sighting) = seen.records.get(&record.id)
                 && !known.contains(&record.id)
             {

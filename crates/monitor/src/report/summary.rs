@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use guard::payment_state::PaymentState;
+use guard::action::LoggedAction;
 use guard::saved_plan::PlanId;
 use payments::balance::State;
 use payments::money::{Money, Totals};
-use payments::resume::ResumeKind;
 use payments::time::{age, format_duration_for_prose, format_timestamp};
 
+use super::purchases::Attention;
 use super::{
     AffectedPaymentOutcome, AffectedPurchase, IncidentReport, is_resume_attempt,
     widen_period_by_margin,
@@ -29,15 +29,22 @@ pub struct IncidentSummary {
     pub open: String,
 }
 
+impl IncidentSummary {
+    pub fn labelled_lines(self) -> [(&'static str, String); 5] {
+        [
+            ("What happened", self.what),
+            ("When", self.when),
+            ("Customers and money", self.affected),
+            ("Cause", self.cause),
+            ("Status", self.open),
+        ]
+    }
+}
+
 impl IncidentReport {
     pub fn summary(&self) -> IncidentSummary {
         IncidentSummary {
-            what: self
-                .rate_alarms
-                .iter()
-                .fold(what_happened(self), |text, alarm| {
-                    format!("{text} {alarm}.")
-                }),
+            what: what_happened(self),
             when: when(self),
             affected: customers_and_money(self),
             cause: cause(self),
@@ -61,7 +68,7 @@ impl IncidentReport {
             return format!("Closed for this period only.{outside}");
         }
         let mut purchases = self.purchases();
-        purchases.retain(|purchase| purchase.payment.keeps_incident_open());
+        purchases.retain(|purchase| purchase.owes_refund || purchase.payment.keeps_incident_open());
         let refunds = self.refunds.iter().map(|owed| Some(&owed.money));
         let problems = self.problems.iter().map(|_| None);
         let open = [
@@ -73,7 +80,7 @@ impl IncidentReport {
     }
 
     /// Names one of the other problems, in a sentence that can be appended to another.
-    pub fn first_problem(&self) -> Option<String> {
+    fn first_problem(&self) -> Option<String> {
         match self.problems.as_slice() {
             [] => None,
             [only] => Some(format!(" The problem: {only}")),
@@ -87,20 +94,49 @@ fn amounts<'r>(purchases: &[AffectedPurchase<'r>]) -> impl Iterator<Item = Optio
     payments.map(|payment| payment.record.money.as_ref())
 }
 
-fn needing_attention(report: &IncidentReport) -> Vec<AffectedPurchase<'_>> {
+fn purchases_with(report: &IncidentReport, attention: Attention) -> Vec<AffectedPurchase<'_>> {
     let mut purchases = report.purchases();
-    purchases.retain(|purchase| purchase.needed_attention);
+    purchases.retain(|purchase| purchase.attention == attention);
     purchases
+}
+
+fn needing_attention(report: &IncidentReport) -> Vec<AffectedPurchase<'_>> {
+    purchases_with(report, Attention::Needed)
 }
 
 fn what_happened(report: &IncidentReport) -> String {
     let purchases = needing_attention(report);
+    let mut sentences = Vec::new();
     if purchases.is_empty() {
-        return what_happened_without_purchases(report);
+        let others = other_trouble(report);
+        if !others.is_empty() {
+            sentences.push(format!("The report lists {others}."));
+        }
+        let ended = report.ended_alarms.iter();
+        sentences.extend(ended.map(|alarm| format!("This alarm has ended: {}.", alarm.what)));
+    } else {
+        sentences.push(describe_fates(&purchases));
     }
+    let refunded = purchases_with(report, Attention::OverWhenFound).len();
+    if refunded > 0 {
+        let other = if purchases.is_empty() { "" } else { "other " };
+        sentences.push(format!(
+            "{} had been charged twice, and the extra charge was already refunded.",
+            count(refunded, &format!("{other}purchase"))
+        ));
+    }
+    let warnings = report.warnings.iter();
+    sentences.extend(warnings.map(|alarm| format!("This alarm is still on: {}.", alarm.what)));
+    if sentences.is_empty() {
+        return "No affected payment was found.".to_owned();
+    }
+    sentences.join(" ")
+}
+
+fn describe_fates(purchases: &[AffectedPurchase<'_>]) -> String {
     let mut fates: BTreeMap<&str, usize> = BTreeMap::new();
-    for purchase in &purchases {
-        *fates.entry(fate(purchase)).or_default() += 1;
+    for purchase in purchases {
+        *fates.entry(purchase.fate()).or_default() += 1;
     }
     let mut fates = Vec::from_iter(fates);
     fates.sort_by_key(|(_, count)| Reverse(*count));
@@ -115,51 +151,27 @@ fn what_happened(report: &IncidentReport) -> String {
     )
 }
 
-fn what_happened_without_purchases(report: &IncidentReport) -> String {
-    let acknowledged = report
-        .acknowledged
-        .iter()
-        .map(|finding| finding.money.as_ref());
-    let others = join_present([
-        tally(
-            report.refunds.iter().map(|owed| Some(&owed.money)),
-            "refund",
-            "owed",
-        ),
+/// Counts what was open or acknowledged, apart from the report's purchases.
+fn other_trouble(report: &IncidentReport) -> String {
+    let refunds = report.refunds.iter().map(|owed| Some(&owed.money));
+    let findings = (report.acknowledged.iter()).map(|finding| finding.money.as_ref());
+    // Only the audit log has the violations and settlement breaks that were acknowledged.
+    let logged: usize = (report.work.iter())
+        .filter(|work| LoggedAction::parse(&work.first.action) == LoggedAction::Acknowledge)
+        .filter(|work| work.first.result.as_deref() == Some("done"))
+        .map(|work| work.count)
+        .sum();
+    let others = logged.saturating_sub(report.acknowledged.len());
+    join_present([
+        tally(refunds, "refund", "owed"),
         tally(report.problems.iter().map(|_| None), "open problem", ""),
-        tally(acknowledged, "acknowledged finding", ""),
-    ]);
-    if others.is_empty() {
-        return "No affected payment was found.".to_owned();
-    }
-    format!("The report lists {others}.")
-}
-
-/// Says what became of a purchase, in words that follow a number.
-fn fate(purchase: &AffectedPurchase<'_>) -> &'static str {
-    use AffectedPaymentOutcome::{Disagrees, NotPaid, Open, Paid, Unconfirmed};
-    let payment = purchase.payment;
-    match (purchase.outcome, payment.resumed_with) {
-        _ if payment.is_look_alike => "paid shortly after an equal one",
-        (Paid, None) if purchase.had_double_charge && payment.state.is_over() => {
-            "charged twice, and since refunded"
-        }
-        (Paid, Some(ResumeKind::Reverse)) => {
-            "charged twice, and since refunded and marked as reversed"
-        }
-        (Paid, _) if payment.state == State::ChargedTwice => payment.state.label(),
-        (Paid, Some(ResumeKind::Adopt)) => "charged but not recorded, and since marked as paid",
-        (Paid, _) => "paid",
-        (NotPaid, Some(ResumeKind::Reverse)) => {
-            "charged and refunded, and since marked as reversed"
-        }
-        (NotPaid, _) => "not paid",
-        (Unconfirmed, Some(_)) => "finished by a resume that no lookup could confirm",
-        (Open(PaymentState::NotKnown) | Unconfirmed, _) => "whose result is NOT KNOWN",
-        (Open(PaymentState::NoCharge), _) => "without a charge",
-        (Open(state), _) => state.label(),
-        (Disagrees, _) => payment.state.label(),
-    }
+        tally(findings, "acknowledged finding", ""),
+        tally(
+            std::iter::repeat_n(None, others),
+            "acknowledged problem",
+            "",
+        ),
+    ])
 }
 
 fn when(report: &IncidentReport) -> String {
@@ -194,19 +206,24 @@ fn when(report: &IncidentReport) -> String {
 }
 
 fn customers_and_money(report: &IncidentReport) -> String {
-    let purchases = needing_attention(report);
+    let mut purchases = needing_attention(report);
     if purchases.is_empty() {
-        return if report.problems.is_empty() && report.acknowledged.is_empty() {
-            "None found."
-        } else {
-            "NOT KNOWN."
+        let has_alarm = !report.warnings.is_empty() || !report.ended_alarms.is_empty();
+        if !other_trouble(report).is_empty() {
+            return "NOT KNOWN.".to_owned();
         }
-        .to_owned();
+        purchases = purchases_with(report, Attention::OverWhenFound);
+        if purchases.is_empty() && has_alarm {
+            return "NOT KNOWN. An alarm does not say which customers it has affected.".to_owned();
+        }
+        if purchases.is_empty() {
+            return "None found.".to_owned();
+        }
     }
     let names = || {
-        purchases
-            .iter()
-            .map(|purchase| purchase.payment.names.customer_email_or_id())
+        let payments = purchases.iter();
+        let payments = payments.flat_map(AffectedPurchase::payment_of_each_customer);
+        payments.map(|payment| payment.names.customer_email_or_id())
     };
     let customers: BTreeSet<String> = names().flatten().map(str::to_lowercase).collect();
     let who = match (customers.len(), names().filter(Option::is_none).count()) {
@@ -391,17 +408,19 @@ fn join_present(parts: impl IntoIterator<Item = Option<String>>) -> String {
 #[cfg(test)]
 mod tests {
     use guard::log::LogEntry;
+    use guard::payment_state::PaymentState;
     use payments::answer::DatabaseQueryOutcome;
     use payments::balance::Basis;
     use payments::ids::{LogId, OrderId, ProviderRef, RecordId};
     use payments::names::PaymentDisplayInfo;
     use payments::query::TimeWindow;
     use payments::record::{Record, RecordStatus};
+    use payments::resume::ResumeKind;
     use payments::samples::{sample_now, seconds_before_sample_now, stuck_record_detail};
 
     use super::*;
     use crate::report::{
-        AffectedPayment, RefundOwed, RefundedCharge, SeenCauses, group_operator_actions,
+        AffectedPayment, PurchaseId, RefundOwed, RefundedCharge, SeenCauses, group_operator_actions,
     };
     use crate::snapshot::{ChangeEvent, Snapshot};
 
@@ -415,6 +434,7 @@ mod tests {
                 created_at: seconds_before_sample_now(seconds_ago),
                 ..stuck_record_detail().record
             },
+            purchase: PurchaseId::Payment(RecordId::new("shop", name)),
             names: PaymentDisplayInfo::default(),
             outcome: AffectedPaymentOutcome::Open(PaymentState::Charged),
             state: State::NotRecorded,
@@ -424,6 +444,7 @@ mod tests {
             is_set_aside: false,
             is_acknowledged: false,
             is_look_alike: false,
+            was_over_when_found: false,
         }
     }
 
@@ -548,7 +569,7 @@ mod tests {
         let mut report = resumed();
         report.payments.truncate(2);
         for payment in &mut report.payments {
-            payment.record.order = Some(OrderId::new("a"));
+            payment.purchase = PurchaseId::Payment(RecordId::new("shop", "a"));
             payment.outcome = AffectedPaymentOutcome::NotPaid;
             payment.kept = [Money::new(1_000, "EUR")].into_iter().collect();
             payment.resumed_with = None;

@@ -8,7 +8,6 @@ use super::headline::ranked_alarms;
 use super::summary::{beyond_checklist, link_target_for_alarm};
 use crate::data::{ConsoleData, WriteMode};
 use crate::dialog::acknowledge::leftover_violations;
-use crate::msg::ReportStatus;
 use crate::ui::{Line, StyleRole};
 use guard::approval::ApprovalRequest;
 use monitor::alarm::Alarm;
@@ -339,9 +338,7 @@ fn write_report(
     list: &Incident,
 ) -> Option<SuggestedAction> {
     let mut work = snapshot.details.work.of_last_day(snapshot.db_now);
-    let written = data
-        .newest_report()
-        .filter(|(status, _)| *status != ReportStatus::Failed);
+    let written = data.newest_report();
     let has_news = work.any(|work| {
         work.operator == data.setup.context.operator.as_str()
             && written.is_none_or(|(_, at)| at < work.last_at)

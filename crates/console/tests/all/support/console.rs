@@ -12,8 +12,8 @@ use console::data::team::TeamSettings;
 use console::effect::{BulkPaymentTask, DialogRunNumber, Effect};
 use console::keys::key::{Chord, Key};
 use console::msg::{
-    BulkTaskResponse, OperatorActionResult, PaymentLookUpResult, PlanDialogResponse,
-    SnapshotPollResult,
+    BulkTaskResponse, OperatorActionResult, PaymentLookUpResult, PlanDialogResponse, ReportDraft,
+    ReportStatus, SnapshotPollResult,
 };
 use console::navigation::ScreenId;
 use console::tab::Screen;
@@ -42,6 +42,37 @@ use super::recorded::RecordedConsole;
 use super::samples::{
     ago, charge, facts, hostile, incident, log, look, noon, record_facts, setup, stuck_records,
 };
+
+fn report_draft() -> Box<ReportDraft> {
+    let open =
+        "NOT CLOSED: 12 purchases open or not confirmed (EUR 1,934.20); 1 refund owed (EUR 35.50).";
+    let summary = [
+        (
+            "What happened",
+            "12 purchases needed attention: 11 charged but not recorded; 1 charged twice.",
+        ),
+        (
+            "When",
+            "For 20 min, from 2026-03-05 13:41:15Z (first affected payment) to 2026-03-05 14:01:15Z (last).",
+        ),
+        (
+            "Customers and money",
+            "12 customers. The purchases, paid or not, are for EUR 1,934.20.",
+        ),
+        (
+            "Cause",
+            "For 11 payments: pod-a was killed, after calling acme-psp. Nothing shows a cause for the other 1.",
+        ),
+        ("Status", open),
+    ];
+    Box::new(ReportDraft {
+        status: ReportStatus::Open,
+        summary: summary.map(|(label, text)| (label, text.to_owned())).into(),
+        verdict: open.to_owned(),
+        files: Vec::new(),
+    })
+}
+
 /// A model with a simulated database behind it that answers its effects.
 pub struct Console {
     /// The model.
@@ -352,7 +383,8 @@ impl Console {
                     | Effect::Simulate(_)
                     | Effect::Panel(_)
                     | Effect::Group(..)
-                    | Effect::Report(..) => {}
+                    | Effect::Report(..)
+                    | Effect::WriteReport(_) => {}
                     Effect::Quit
                     | Effect::Redraw
                     | Effect::PollNow
@@ -373,6 +405,9 @@ impl Console {
 
     fn answer(&mut self, effect: Effect) {
         match effect {
+            Effect::Report(_, snapshot, _) => {
+                self.send(Msg::ReportDrafted(snapshot.db_now, Ok(report_draft())));
+            }
             Effect::Open(id) => {
                 let read = self.read(&id).map(Box::new);
                 self.send(Msg::RecordFacts(id, Ok(read)));
@@ -463,7 +498,7 @@ impl Console {
             | Effect::PollNow
             | Effect::ScanNow
             | Effect::Refused(_)
-            | Effect::Report(..)
+            | Effect::WriteReport(_)
             | Effect::Simulate(_)
             | Effect::Panel(_)
             | Effect::Acknowledge(_) => {}
@@ -687,6 +722,7 @@ fn name(effect: &Effect) -> String {
         Effect::Group(run, BulkPaymentTask::Decide(_)) => format!("Decide({})", run.0),
         Effect::Group(run, task) => format!("Group({}, {task:?})", run.0),
         Effect::Report(..) => "Report".to_owned(),
+        Effect::WriteReport(_) => "WriteReport".to_owned(),
         Effect::Export(files) => format!("Export({})", files.len()),
         Effect::Quit
         | Effect::Redraw

@@ -1,0 +1,104 @@
+//! The summary of the incident report, which the operator reads before one key writes the files.
+
+use ratatui::layout::Rect;
+
+use crate::data::ConsoleData;
+use crate::effect::Effect;
+use crate::keys::keymap::{Command, RowCommand, SupportCaseCommand};
+use crate::list::position_after_motion;
+use crate::msg::{ReportDraft, ReportStatus};
+use crate::requests::{DialogToOpen, UiRequests};
+use crate::ui::widgets::panel::draw_dialog_box;
+use crate::ui::{Canvas, Line, StyleRole};
+use monitor::snapshot::Snapshot;
+use payments::time::Instant;
+
+/// The width of the longest label, with its gap.
+const LABEL_WIDTH: usize = 21;
+
+/// No summary has more rows than this in the narrowest window.
+const MAX_SCROLL: usize = 30;
+
+#[derive(Debug)]
+pub struct ReportDialog {
+    /// The time of the snapshot, which tells this dialog's draft from that of an earlier one.
+    as_of: Instant,
+    stage: Stage,
+    from: usize,
+}
+
+#[derive(Debug)]
+enum Stage {
+    Reading,
+    Read(Box<ReportDraft>),
+    Failed(String),
+}
+
+impl ReportDialog {
+    /// Returns the dialog, and the effect that gathers its report.
+    pub fn open(data: &ConsoleData, snapshot: &Snapshot) -> (Self, Effect) {
+        let dialog = Self {
+            as_of: snapshot.db_now,
+            stage: Stage::Reading,
+            from: 0,
+        };
+        let effect = Effect::Report(
+            data.setup.normals.clone(),
+            Box::new(snapshot.clone()),
+            Box::new(data.seen_causes.clone()),
+        );
+        (dialog, effect)
+    }
+
+    pub(crate) fn on_draft(&mut self, as_of: Instant, draft: Result<Box<ReportDraft>, String>) {
+        if as_of == self.as_of {
+            self.stage = draft.map_or_else(Stage::Failed, Stage::Read);
+        }
+    }
+
+    pub(crate) fn on_command(&mut self, command: Command) -> UiRequests {
+        match (command, &self.stage) {
+            (Command::Row(RowCommand::Back), _) => DialogToOpen::Nothing.into(),
+            (Command::Row(RowCommand::Move(motion)), _) => {
+                self.from = position_after_motion(self.from, motion, 5, MAX_SCROLL);
+                UiRequests::none()
+            }
+            (Command::Ticket(SupportCaseCommand::Export), Stage::Read(draft)) => {
+                UiRequests::from(Effect::WriteReport(draft.clone())).with_close_dialog_request()
+            }
+            _ => UiRequests::none(),
+        }
+    }
+
+    pub fn draw(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
+        let lines = match &self.stage {
+            Stage::Reading => vec![Line::plain(
+                "Asking the provider about each affected payment.",
+            )],
+            Stage::Read(draft) => summary_lines(draft),
+            Stage::Failed(why) => vec![Line::new(
+                StyleRole::Unknown,
+                format!(" ? The report could not be made: {why}."),
+            )],
+        };
+        let place = data.setup.context.environment.banner_text();
+        let title = Line::new(StyleRole::Heading, format!("Incident report on {place}"));
+        draw_dialog_box(canvas, area, &title, StyleRole::Dialog, &lines, self.from);
+    }
+}
+
+fn summary_lines(draft: &ReportDraft) -> Vec<Line> {
+    let label = |text: &str| Line::new(StyleRole::Heading, format!("{text:<LABEL_WIDTH$}"));
+    let what = match draft.status {
+        ReportStatus::Closed => " to write the report.",
+        ReportStatus::Open => " to write the report, which is NOT CLOSED.",
+    };
+    let next = label("Next")
+        .append_plain("Press ")
+        .append_styled(StyleRole::Key, "e")
+        .append_plain(what);
+    let mut lines = vec![next, Line::empty()];
+    let summary = draft.summary.iter();
+    lines.extend(summary.map(|(name, text)| label(name).append_plain(text)));
+    lines
+}
