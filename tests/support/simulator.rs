@@ -10,6 +10,7 @@ pub mod obeying;
 pub mod shop;
 pub mod staff;
 mod tables;
+mod truth;
 pub mod twins;
 
 use serde_json::Value;

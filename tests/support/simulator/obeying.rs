@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::gateway::Gateway;
 use super::shop::{ChargeState, Provider, Shop, Story};
 use super::staff::{ENVIRONMENT, Staff};
-use super::{attempt_named, findings_in, machine, printed, tables};
+use super::{attempt_named, findings_in, machine, printed, tables, truth};
 use crate::support::acting::described;
 use crate::support::obedient::{ObedientOperator, Outside, service_rows};
 use crate::support::store::{Ground, Tables};
@@ -30,7 +30,8 @@ pub async fn obey_until_the_incident_ends(shop: Shop) {
     incident.assert_ended().await;
 }
 
-/// Panics unless obeying the console leaves the rows that obeying the commands leaves in a twin of the shop.
+/// Panics unless obeying the console leaves the rows that obeying the commands leaves in a twin of the shop, and the
+/// report and the replies then tell what happened.
 pub async fn obey_the_console(shop: Shop) {
     println!("{}", shop.name());
     let mut twin = Box::pin(Incident::begin(shop.clone())).await;
@@ -45,6 +46,7 @@ pub async fn obey_the_console(shop: Shop) {
     operator
         .obey_until_rows_are(&rows, &approver, outside)
         .await;
+    truth::assert_told_truly(&incident.shop, &incident.staff.operator);
 }
 
 impl Incident {
@@ -77,7 +79,9 @@ impl Incident {
         let mut ground = Ground::new(Tables::Plain).await;
         ground.run(&tables::script(&shop)).await;
         let gateway = Gateway::start(&shop).await;
-        let schema = format!("{}\n{}", tables::mapping(&shop), tables::finish(&shop));
+        let code = r#"code = "code""#;
+        let tables = tables::mapping(&shop).replace(code, &format!("{code}\n{}", truth::EMAIL));
+        let schema = format!("{tables}\n{}", tables::finish(&shop));
         let configuration = format!("{ENVIRONMENT}\n{}\n{schema}", gateway.section());
         let mut mapping = described(&schema);
         mapping.set_default_provider(&format!("{:?}", shop.provider).to_lowercase());
