@@ -358,10 +358,9 @@ pub(crate) fn incident_report_json(report: &IncidentReport) -> Value {
         .collect();
     let open: Value = report
         .open_payments()
-        .filter(|payment| !payment.is_look_alike)
         .map(|payment| affected_payment_json(payment, &mut masks))
         .collect();
-    // Scripts read a look-alike among the problems, because its payment is finished and confirmed.
+    // A look-alike is among the open payments too, but earlier scripts read it only here.
     let problems = [report.problems.as_slice(), &report.look_alikes].concat();
     let acknowledged: Value = report
         .acknowledged

@@ -227,10 +227,7 @@ async fn a_customer_who_is_billed_through_two_orders_goes_to_a_person() {
     assert_eq!(shop.alarms(), ["I20"]);
     assert_eq!(shop.sheet(&["findings"]), [""; 0]);
     let report = shop.json(&["report"]);
-    assert_eq!(
-        (&report["closed"], &report["open"]),
-        (&json!(false), &json!([]))
-    );
+    assert_eq!(report["open"][0]["key"], "pay_second", "{report:#}");
     assert!(
         report["problems"].to_string().contains("Rule I20"),
         "{report:#}"

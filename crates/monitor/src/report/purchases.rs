@@ -137,6 +137,11 @@ impl<'r> AffectedPurchase<'r> {
             _ if payment.is_look_alike => "paid shortly after an equal one",
             _ if payment.is_acknowledged && !payment.state.is_over() => "acknowledged by a person",
             (Paid, _) if payment.state == State::ChargedTwice => payment.state.label(),
+            (Paid, Some(ResumeKind::Adopt))
+                if self.had_double_charge && payment.state.is_over() =>
+            {
+                "charged twice, refunded once, and since marked as paid"
+            }
             (Paid, _) if self.had_double_charge && payment.state.is_over() => {
                 "charged twice, and since refunded"
             }
