@@ -11,8 +11,9 @@ use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
 use monitor::alarm::AlarmThresholds;
 use monitor::report::{
-    AffectedPayment, AffectedPaymentOutcome, GivenPeriod, IncidentReport, PurchaseId, RefundOwed,
-    RefundedCharge, SeenCauses, group_operator_actions, is_resume_attempt, widen_period_by_margin,
+    AffectedPayment, AffectedPaymentOutcome, GivenPeriod, IncidentReport, ListedAs, PurchaseId,
+    RefundOwed, RefundedCharge, SeenCauses, group_operator_actions, is_resume_attempt,
+    widen_period_by_margin,
 };
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
@@ -300,7 +301,7 @@ async fn add_look_alikes(
     add_looked_up_payments(session, ids.clone(), report).await?;
     for payment in &mut report.payments {
         if ids.contains(&payment.record.id) && !payment.keeps_incident_open() {
-            payment.is_look_alike = true;
+            payment.listed_as = ListedAs::LookAlike;
             payment.next = Some(rule.rule.next.clone());
         }
     }
@@ -349,7 +350,7 @@ async fn add_refunded_doubles(
     let mut added = report.payments.split_off(payments);
     added.retain(|payment| report.has_refunded_double(payment));
     for payment in &mut added {
-        payment.was_over_when_found = true;
+        payment.listed_as = ListedAs::RefundedDouble;
     }
     report.payments.extend(added);
     Ok(())
@@ -483,8 +484,7 @@ async fn add_looked_up_payments(
                 kept: balance.map(|balance| balance.kept).unwrap_or_default(),
                 is_set_aside: false,
                 is_acknowledged: false,
-                is_look_alike: false,
-                was_over_when_found: false,
+                listed_as: ListedAs::Affected,
             });
         }
     }

@@ -138,6 +138,17 @@ impl AffectedPaymentOutcome {
     }
 }
 
+/// Why the report has a payment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ListedAs {
+    /// It was open or had a finding, or an operator has worked on it.
+    Affected,
+    /// Its payer had paid the same amount shortly before, so that a person has to ask if both were wanted.
+    LookAlike,
+    /// Its double charge had been refunded before any check saw it.
+    RefundedDouble,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AffectedPayment {
     pub record: Record,
@@ -156,10 +167,7 @@ pub struct AffectedPayment {
     pub is_set_aside: bool,
     /// Whether a person has acknowledged every finding about the payment's purchase.
     pub is_acknowledged: bool,
-    /// Whether its payer had paid the same amount shortly before, so that a person has to ask if both were wanted.
-    pub is_look_alike: bool,
-    /// Whether it is listed only for a double charge that had been refunded before any check saw it.
-    pub was_over_when_found: bool,
+    pub listed_as: ListedAs,
 }
 
 impl AffectedPayment {
@@ -174,7 +182,7 @@ impl AffectedPayment {
     /// wrong money counts, which may be newer than the comparison.
     pub fn keeps_incident_open(&self) -> bool {
         if self.record.status == RecordStatus::Done {
-            self.is_look_alike
+            self.listed_as == ListedAs::LookAlike
                 || (self.outcome == AffectedPaymentOutcome::Disagrees && !self.is_acknowledged)
         } else {
             !(self.is_set_aside && (self.is_acknowledged || self.outcome.is_open_and_uncharged()))

@@ -16,7 +16,7 @@ use reconcile::{
     VIOLATION_OPENING_PERIOD, is_live_reconciliation_rule,
 };
 
-use super::IncidentReport;
+use super::{IncidentReport, ListedAs};
 use crate::alarm::{Alarm, AlarmThresholds, Level, compute_alarms_for_snapshot};
 use crate::incident::Incident;
 use crate::snapshot::{Signal, Snapshot};
@@ -169,7 +169,10 @@ impl IncidentReport {
             .filter(|finding| self.given.contains(finding.at))
             .filter_map(|finding| finding.payment.clone())
             .collect();
-        let look_alikes = self.payments.iter().filter(|payment| payment.is_look_alike);
+        let look_alikes = self
+            .payments
+            .iter()
+            .filter(|payment| payment.listed_as == ListedAs::LookAlike);
         let look_alikes: BTreeSet<PaymentId> = look_alikes
             .filter_map(|payment| payment.record.payment.clone())
             .collect();

@@ -10,7 +10,7 @@ use payments::record::{OrderStatusCategory, RecordDetail};
 use payments::resume::ResumeKind;
 use payments::terms::OrderPaymentModel;
 
-use super::{AffectedPayment, AffectedPaymentOutcome, IncidentReport};
+use super::{AffectedPayment, AffectedPaymentOutcome, IncidentReport, ListedAs};
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PurchaseId {
@@ -134,7 +134,7 @@ impl<'r> AffectedPurchase<'r> {
         use AffectedPaymentOutcome::{Disagrees, NotPaid, Open, Paid, Unconfirmed};
         let payment = self.payment;
         match (self.outcome, payment.resumed_with) {
-            _ if payment.is_look_alike => "paid shortly after an equal one",
+            _ if payment.listed_as == ListedAs::LookAlike => "paid shortly after an equal one",
             _ if payment.is_acknowledged && !payment.state.is_over() => "acknowledged by a person",
             (Paid, _) if payment.state == State::ChargedTwice => payment.state.label(),
             (Paid, Some(ResumeKind::Adopt))
@@ -175,7 +175,7 @@ impl AffectedPayment {
     fn attention(&self) -> Attention {
         if self.is_set_aside && self.outcome.is_open_and_uncharged() {
             Attention::UnpaidCheckout
-        } else if self.was_over_when_found && !self.keeps_incident_open() {
+        } else if self.listed_as == ListedAs::RefundedDouble && !self.keeps_incident_open() {
             Attention::OverWhenFound
         } else {
             Attention::Needed

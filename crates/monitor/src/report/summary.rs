@@ -420,7 +420,8 @@ mod tests {
 
     use super::*;
     use crate::report::{
-        AffectedPayment, PurchaseId, RefundOwed, RefundedCharge, SeenCauses, group_operator_actions,
+        AffectedPayment, ListedAs, PurchaseId, RefundOwed, RefundedCharge, SeenCauses,
+        group_operator_actions,
     };
     use crate::snapshot::{ChangeEvent, Snapshot};
 
@@ -443,8 +444,7 @@ mod tests {
             kept: Totals::default(),
             is_set_aside: false,
             is_acknowledged: false,
-            is_look_alike: false,
-            was_over_when_found: false,
+            listed_as: ListedAs::Affected,
         }
     }
 

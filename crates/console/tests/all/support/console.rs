@@ -43,7 +43,7 @@ use super::samples::{
     ago, charge, facts, hostile, incident, log, look, noon, record_facts, setup, stuck_records,
 };
 
-fn report_draft() -> Box<ReportDraft> {
+fn report_draft() -> ReportDraft {
     let open =
         "NOT CLOSED: 12 purchases open or not confirmed (EUR 1,934.20); 1 refund owed (EUR 35.50).";
     let summary = [
@@ -65,12 +65,12 @@ fn report_draft() -> Box<ReportDraft> {
         ),
         ("Status", open),
     ];
-    Box::new(ReportDraft {
+    ReportDraft {
         status: ReportStatus::Open,
         summary: summary.map(|(label, text)| (label, text.to_owned())).into(),
         verdict: open.to_owned(),
         files: Vec::new(),
-    })
+    }
 }
 
 /// A model with a simulated database behind it that answers its effects.
@@ -406,7 +406,10 @@ impl Console {
     fn answer(&mut self, effect: Effect) {
         match effect {
             Effect::Report(_, snapshot, _) => {
-                self.send(Msg::ReportDrafted(snapshot.db_now, Ok(report_draft())));
+                self.send(Msg::ReportDrafted(
+                    snapshot.db_now,
+                    Ok(Box::new(report_draft())),
+                ));
             }
             Effect::Open(id) => {
                 let read = self.read(&id).map(Box::new);
