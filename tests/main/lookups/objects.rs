@@ -237,7 +237,7 @@ async fn a_refund_sheet_has_the_minor_units_the_account_and_the_subscription() {
     let ran = place.run(&["triage", "101", "--refunds", "sheet.csv"]);
     let sheet = std::fs::read_to_string(place.path().join("sheet.csv")).unwrap_or_default();
     assert!(
-        sheet.ends_with("beside sub_a\",\"4900\",\"acct_1\"\r\n"),
+        sheet.ends_with("beside sub_a\",\"4900\",\"acct_1\",\"CODE-1\"\r\n"),
         "{sheet} {ran:?}"
     );
 }
