@@ -1,4 +1,5 @@
-//! `unstuck list stuck|unknown`: the console's two lists in full, for scripts. They ask no provider.
+//! `unstuck list stuck|unknown`: the console's two lists in full, for scripts. Only `list stuck` in a terminal asks
+//! the provider.
 
 mod stuck_tab;
 

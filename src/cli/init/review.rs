@@ -201,7 +201,8 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         Ok(Box::pin(comparison::compare(&settings, mapping, setup.variable)).await?)
     }
 
-    /// A busy database must not keep a person from their dashboard. It keeps resuming off, since no doubt was looked for.
+    /// A busy database must not keep a person from their dashboard. Resuming stays off after such a failure, because
+    /// nothing has checked the draft for doubtful parts.
     async fn compare_or_explain(&mut self, out: &mut Out<'_>) -> Option<Comparison> {
         let failure = match Box::pin(self.compare(out)).await {
             Ok(comparison) => return Some(comparison),

@@ -145,7 +145,7 @@ impl PgStore {
             .is_some_and(|(_, bound)| bound.schema.scans_for_charges())
     }
 
-    /// Whether the tables are so small that reading all of their rows costs nothing.
+    /// Whether reading all rows of the mapped tables may be costly. That is assumed until they have been inspected.
     pub fn may_have_large_table(&self) -> bool {
         self.cached_database_inspection()
             .is_none_or(|(_, bound)| bound.schema.has_large_table())
