@@ -34,11 +34,16 @@ impl HttpProvider {
             None => STRIPE_ACCOUNTS_PATH.to_owned(),
         };
         let reply = self.request_list_page(&target, None).await;
-        let reply = reply.map_err(|unanswered| AccountListFailure::Unanswered(unanswered.why))?;
+        let reply = reply.map_err(|unanswered| {
+            if unanswered.is_cut_off {
+                return AccountListFailure::Blocked(unanswered.why);
+            }
+            AccountListFailure::Unavailable(unanswered.why)
+        })?;
         let failure = match reply.status {
             status if outage_meaning(status).is_some() => AccountListFailure::Unavailable,
             400.. => AccountListFailure::Refused,
-            _ => AccountListFailure::Unanswered,
+            _ => AccountListFailure::Blocked,
         };
         let body = classify_response(&reply, &[], &self.declared, &self.client);
         body.and_then(|body| parse_page(&body.unwrap_or(Json::Null), cursor))

@@ -23,7 +23,7 @@ const ACCOUNTS_PER_HOUR: u64 = 1_000;
 
 /// Says whether a provider's key can have connected accounts, and what the rows know about them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AccountNaming {
+pub enum AccountMapping {
     /// The provider has no list of accounts, or the configuration chooses one account.
     NoList,
     /// The shop may be an ordinary one, so it needs no permission for that list.
@@ -43,12 +43,12 @@ pub struct AccountPage {
 pub enum AccountListFailure {
     #[error("its connected accounts cannot be listed. Let the key read accounts ({0})")]
     Refused(String),
-    /// The provider has asked to try again.
+    /// The provider did not respond in time, or has asked to try again.
     #[error("its connected accounts could not be listed ({0})")]
     Unavailable(String),
-    /// No list arrived, as behind a proxy that lets only some paths pass.
+    /// The connection was closed, or the response was no list, as behind a proxy that lets only some paths pass.
     #[error("its connected accounts could not be listed ({0})")]
-    Unanswered(String),
+    Blocked(String),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -109,8 +109,8 @@ impl ConnectedAccounts {
         *self == Self::default()
     }
 
-    fn is_platform(&self, naming: AccountNaming) -> bool {
-        naming == AccountNaming::Mapped || !self.accounts.is_empty()
+    fn is_platform(&self, mapping: AccountMapping) -> bool {
+        mapping == AccountMapping::Mapped || !self.accounts.is_empty()
     }
 
     pub fn count(&self) -> u64 {
@@ -180,7 +180,7 @@ impl ReconciliationState {
     pub fn is_account_list_due(&self, scope: &LiveReconciliationSettings, now: Instant) -> bool {
         let connected = &self.connected;
         let is_recent = |at: Instant| at <= now && now < HOUR.after(at);
-        scope.accounts != AccountNaming::NoList
+        scope.accounts != AccountMapping::NoList
             && (connected.is_platform(scope.accounts)
                 || connected.has_failure_to_retry()
                 || !connected.asked_at.is_some_and(is_recent))
@@ -213,7 +213,7 @@ impl ReconciliationState {
                 connected.unfinished = None;
                 connected.list_failure = Some(AccountListFailure::Unavailable(why));
             }
-            Err(AccountListFailure::Refused(_)) if scope.accounts == AccountNaming::Unmapped => {
+            Err(AccountListFailure::Refused(_)) if scope.accounts == AccountMapping::Unmapped => {
                 connected.add_page(AccountPage::default(), true, start, now);
             }
             Err(failure) => connected.list_failure = Some(failure),
@@ -264,7 +264,7 @@ impl ReconciliationState {
         now: Instant,
     ) -> Option<String> {
         let connected = &self.connected;
-        if scope.accounts == AccountNaming::NoList {
+        if scope.accounts == AccountMapping::NoList {
             return None;
         }
         let is_platform = connected.is_platform(scope.accounts);
@@ -316,7 +316,7 @@ impl ReconciliationState {
     }
 
     /// Returns the period for which a quiet account has to be compared for an OK.
-    pub(crate) fn period_of_quiet_accounts(
+    pub fn period_of_quiet_accounts(
         &self,
         scope: &LiveReconciliationSettings,
         now: Instant,
@@ -350,15 +350,17 @@ impl ReconciliationState {
                  finish now, run check --audit without --wait",
                 all.min(waiting)
             )),
-            (1, _) => Some(format!("only those of {why}")),
-            _ => Some(format!("those of {failed} accounts, such as {why}")),
+            (1, _) => Some(format!("one account could not be read, {why}")),
+            _ => Some(format!(
+                "{failed} accounts could not be read, such as {why}"
+            )),
         }
     }
 
     /// Whether a round could go on with the connected accounts at once.
     pub(crate) fn has_accounts_to_catch_up(&self, scope: &LiveReconciliationSettings) -> bool {
         let connected = &self.connected;
-        scope.accounts != AccountNaming::NoList
+        scope.accounts != AccountMapping::NoList
             && connected.list_failure.is_none()
             && !connected.has_failure_to_retry()
             && (connected.asked_at.is_none() || self.left_out_accounts(scope).is_some())

@@ -6,7 +6,10 @@ use std::time::Duration;
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
 use engine::lookup::account::ProviderAccountContext;
+use engine::lookup::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use engine::service_store::ServiceStore;
+use payments::ids::{Operator, RecordId};
+use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
 use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary, ReconciliationBlindSpot};
 use serde_json::{Value, json};
@@ -32,12 +35,18 @@ impl Shop {
         self.stripe.change_both(name, &json!({"account": account}));
     }
 
-    fn unmapped_reconciler(&self) -> Reconciler {
+    fn unmapped_store(&self) -> Arc<ServiceStore> {
         let mut options = self.ground.options();
         let mapping = MAPPING.replace("provider_account = \"account\"\n", "");
         options.mapping = Some(Arc::new(described(&mapping)));
-        let store = Arc::new(ServiceStore::new(options));
-        reconciler(&self.stripe, vec![("shop".to_owned(), store)])
+        Arc::new(ServiceStore::new(options))
+    }
+
+    fn unmapped_reconciler(&self) -> Reconciler {
+        reconciler(
+            &self.stripe,
+            vec![("shop".to_owned(), self.unmapped_store())],
+        )
     }
 }
 
@@ -195,7 +204,7 @@ async fn a_large_platform_is_compared_over_several_runs_and_then_in_turns() {
     for run in 1..=12 {
         last = one_run(&mut reconciler, runs + run * 300).await;
         assert_eq!(last.status, LiveReconciliationStatus::Compared);
-        assert!(shop.stripe.take_requests() < 60);
+        assert!(shop.stripe.take_requests() < 80);
     }
     assert!(findings(&last).contains(&"pi_later not_recorded".to_owned()));
     assert!(matches!(
@@ -205,8 +214,41 @@ async fn a_large_platform_is_compared_over_several_runs_and_then_in_turns() {
 }
 
 #[tokio::test]
+async fn a_platform_of_forty_quiet_accounts_is_compared_whole_in_every_run() {
+    let shop = Shop::platform(40).await;
+    let mut reconciler = shop.unmapped_reconciler();
+    assert_eq!(found(&mut reconciler, 0).await, NONE);
+    shop.pay_on("acct_9", "lost", None, HOUR);
+    let summary = one_run(&mut reconciler, 400).await;
+    assert_eq!(findings(&summary), ["pi_lost not_recorded"]);
+    assert_eq!(summary.not_covered, []);
+}
+
+#[tokio::test]
+async fn a_lookup_before_a_change_reads_every_account_itself_and_up_to_now() {
+    let mut shop = Shop::platform(45).await;
+    shop.row(77, "", "open", 5 * HOUR).await;
+    let store = shop.unmapped_store();
+    let databases = vec![("shop".to_owned(), Arc::clone(&store))];
+    let context = ProviderAccountContext::new(setup(&shop.stripe, databases));
+    let mut reconciler = Reconciler::new(Arc::clone(&context), ReconciliationRunMode::Once);
+    assert_eq!(found(&mut reconciler, 0).await, NONE);
+    // The customer paid hours after the attempt, and no earlier listing has the charge.
+    shop.pay_on("acct_7", "late", Some(77), 600);
+
+    let id = RecordId::new("payment", "6");
+    let record = store.load_record_with_history(&id).await.unwrap().unwrap();
+    let query = ProviderLookUpQuery::for_idempotency_record(&record.detail, Operator::new("kim"));
+    let lookups =
+        ask_provider_about_payments(&store, &context, &[query], EvidenceFreshness::Fresh).await;
+    let charges = lookups[0].charges().iter();
+    let ids: Vec<&str> = charges.map(|charge| charge.provider_ref.as_str()).collect();
+    assert_eq!(ids, ["pi_late"], "{lookups:?}");
+}
+
+#[tokio::test]
 async fn an_audit_gives_every_account_its_turn() {
-    let shop = Shop::platform(30).await;
+    let shop = Shop::platform(100).await;
     let databases = vec![("shop".to_owned(), shop.store())];
     let context = ProviderAccountContext::new(setup(&shop.stripe, databases));
     let mut plain = Reconciler::new(Arc::clone(&context), ReconciliationRunMode::Once);

@@ -84,7 +84,8 @@ impl ReconciliationWorker<'_> {
             return Ok(TurnOutcome::TooLong);
         }
         let account = turn.account.as_ref();
-        (reading.charges).retain(|listed| !round.is_no_sale(&listed.charge, account));
+        (reading.charges)
+            .retain(|listed| !round.is_outside_platform_sales(&listed.charge, account));
         if !reading.charges.is_empty() {
             let purpose = ChargeListingPurpose::Compare;
             Box::pin(self.compare_with_rows(reading.charges, account, purpose, round)).await?;

@@ -17,7 +17,7 @@ use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::HttpProvider;
 use reconcile::{
-    AccountCharge, AccountNaming, ChargeItems, EndedFinding, LiveReconciliationSettings,
+    AccountCharge, AccountMapping, ChargeItems, EndedFinding, LiveReconciliationSettings,
     ProviderChargeCache, ReconciliationFinding, ReconciliationState,
 };
 
@@ -103,11 +103,11 @@ impl ProviderAccountContext {
         ]);
         let mut stores = setup.databases.iter().map(|(_, store)| store);
         let accounts = if !setup.provider.can_list_accounts() {
-            AccountNaming::NoList
+            AccountMapping::NoList
         } else if stores.any(|store| store.knows_provider_accounts()) {
-            AccountNaming::Mapped
+            AccountMapping::Mapped
         } else {
-            AccountNaming::Unmapped
+            AccountMapping::Unmapped
         };
         let scope = LiveReconciliationSettings {
             provider: setup.provider.name().clone(),

@@ -10,7 +10,7 @@ use crate::live::CONCURRENT_ACCOUNTS;
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::time::Instant;
 use provider::InspectedCharge;
-use reconcile::AccountNaming;
+use reconcile::AccountMapping;
 
 /// The longest time that is spent on the list of accounts. The next run goes on with it.
 const LIST_TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -30,7 +30,7 @@ pub struct KnownAccounts {
 impl ProviderAccountContext {
     /// Returns the connected accounts. Their list is read first if it is due.
     pub(crate) async fn connected_accounts(&self) -> KnownAccounts {
-        if self.scope.accounts == AccountNaming::NoList {
+        if self.scope.accounts == AccountMapping::NoList {
             return KnownAccounts::default();
         }
         self.ensure_state_loaded().await;

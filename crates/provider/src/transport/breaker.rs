@@ -44,6 +44,8 @@ pub struct Unanswered {
     pub why: String,
     /// The seconds until a request that was held back may be sent.
     pub retry_after_s: Option<u64>,
+    /// Whether the other side closed the connection after the request was sent.
+    pub is_cut_off: bool,
 }
 
 impl From<String> for Unanswered {
@@ -51,6 +53,7 @@ impl From<String> for Unanswered {
         Self {
             why,
             retry_after_s: None,
+            is_cut_off: false,
         }
     }
 }
@@ -93,6 +96,7 @@ impl CircuitBreaker {
         Err(Unanswered {
             why,
             retry_after_s: Some((end - now).as_secs() + 1),
+            is_cut_off: false,
         })
     }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{ChangeListRequest, ListedCharge, ReconciliationRound, ReconciliationStep};
 use crate::accounts::{account_name, named_account};
-use crate::connected::{AccountListFailure, AccountNaming, AccountPage, ConnectedAccount};
+use crate::connected::{AccountListFailure, AccountMapping, AccountPage, ConnectedAccount};
 use crate::tracked::{ChargeId, TrackedCharge};
 use payments::evidence::{ChargeOrigin, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
@@ -21,11 +21,14 @@ pub const TURNS_PER_STEP: usize = 40;
 const RETRIES_PER_STEP: usize = 8;
 
 /// A platform with at most this many quiet accounts has all of them compared in every round.
-const MIN_TURNS_PER_ROUND: usize = 5;
+const MIN_TURNS_PER_ROUND: usize = TURNS_PER_STEP;
 
 /// How often a turn includes the refunds and disputes of older payments.
 const CHANGE_INTERVAL: Seconds = Seconds(86_400);
 const FEW_ACCOUNTS_CHANGE_INTERVAL: Seconds = Seconds(3_600);
+
+/// Five connected accounts and the key's own.
+const FEW_ACCOUNTS: usize = 6;
 
 const MAX_ACCOUNTS_TO_BEGIN_WITH_CHANGES: usize = 100;
 
@@ -55,6 +58,13 @@ pub(super) struct Turns {
     have_failed: bool,
 }
 
+/// The quiet accounts that have had no turn in this round, with their names.
+struct WaitingAccounts<'s> {
+    overdue: Vec<(&'s String, &'s ConnectedAccount)>,
+    failed: Vec<(&'s String, &'s ConnectedAccount)>,
+    fresh: Vec<(&'s String, &'s ConnectedAccount)>,
+}
+
 impl ReconciliationRound<'_> {
     /// Lets the accounts without a recent sale become quiet. This precedes the choice of the accounts in use.
     pub(super) fn expire_sales(&mut self) {
@@ -63,7 +73,7 @@ impl ReconciliationRound<'_> {
         for account in accounts.values_mut() {
             account.sold_at.take_if(|at| *at < from);
         }
-        if self.scope.accounts == AccountNaming::Mapped {
+        if self.scope.accounts == AccountMapping::Mapped {
             let own = accounts.entry(String::new());
             own.or_insert_with(|| ConnectedAccount::starting_at(from));
         }
@@ -112,7 +122,11 @@ impl ReconciliationRound<'_> {
         if self.turns.have_failed {
             return None;
         }
-        let (overdue, mut failed, mut fresh) = self.accounts_without_turn();
+        let WaitingAccounts {
+            overdue,
+            mut failed,
+            mut fresh,
+        } = self.accounts_without_turn();
         let (chosen, most) = if !overdue.is_empty() {
             (overdue, TURNS_PER_STEP)
         } else if self.turns.taken.len() < self.share_of_turns() && !fresh.is_empty() {
@@ -135,8 +149,7 @@ impl ReconciliationRound<'_> {
         (!turns.is_empty()).then_some(ReconciliationStep::TakeTurns(turns))
     }
 
-    /// Returns the quiet accounts that have had no turn in this round: the overdue, the failed and the others.
-    fn accounts_without_turn(&self) -> (Named<'_>, Named<'_>, Named<'_>) {
+    fn accounts_without_turn(&self) -> WaitingAccounts<'_> {
         let wanted = self.state.period_of_quiet_accounts(self.scope, self.now);
         let (mut overdue, mut failed, mut fresh) = (Vec::new(), Vec::new(), Vec::new());
         for (name, account) in self.state.quiet_accounts(self.scope) {
@@ -152,11 +165,15 @@ impl ReconciliationRound<'_> {
             }
         }
         overdue.sort_by_key(|(_, account)| account.compared.to);
-        (overdue, failed, fresh)
+        WaitingAccounts {
+            overdue,
+            failed,
+            fresh,
+        }
     }
 
     pub(super) fn count_overdue_accounts(&self) -> usize {
-        self.accounts_without_turn().0.len()
+        self.accounts_without_turn().overdue.len()
     }
 
     /// Returns the number of turns by which all accounts get theirs in three quarters of a cycle.
@@ -196,7 +213,7 @@ impl ReconciliationRound<'_> {
 
     fn are_changes_due(&self, quiet: &ConnectedAccount) -> bool {
         // Without a mapped account, no row can have an older payment there.
-        if self.scope.accounts != AccountNaming::Mapped {
+        if self.scope.accounts != AccountMapping::Mapped {
             return false;
         }
         if quiet.changes_to < self.scope.audited_to {
@@ -207,7 +224,7 @@ impl ReconciliationRound<'_> {
             // A large platform first gets through the charges of all its accounts, which takes a quarter of the time.
             return accounts <= MAX_ACCOUNTS_TO_BEGIN_WITH_CHANGES;
         };
-        let interval = if accounts <= MIN_TURNS_PER_ROUND + 1 {
+        let interval = if accounts <= FEW_ACCOUNTS {
             FEW_ACCOUNTS_CHANGE_INTERVAL
         } else {
             CHANGE_INTERVAL
@@ -217,7 +234,11 @@ impl ReconciliationRound<'_> {
 
     /// Whether a charge on a connected account is no sale of the platform. The account's share of a destination charge
     /// never is. A seller's own business is left out where no recent row names the account.
-    pub fn is_no_sale(&self, charge: &ObservedCharge, account: Option<&ProviderAccount>) -> bool {
+    pub fn is_outside_platform_sales(
+        &self,
+        charge: &ObservedCharge,
+        account: Option<&ProviderAccount>,
+    ) -> bool {
         let mut groups = self.state.groups.iter();
         account.is_some()
             && match charge.details.origin {
@@ -235,7 +256,8 @@ impl ReconciliationRound<'_> {
         listed: &ListedCharge,
         account: Option<&ProviderAccount>,
     ) -> bool {
-        self.scope.filter.accepts(&listed.fields) && !self.is_no_sale(&listed.charge, account)
+        self.scope.filter.accepts(&listed.fields)
+            && !self.is_outside_platform_sales(&listed.charge, account)
     }
 
     pub(super) fn note_sale(&mut self, charge: &TrackedCharge) {
@@ -288,7 +310,7 @@ impl ReconciliationRound<'_> {
         }
         if !turn.changes.is_empty() {
             quiet.changes_to = Some(turn.window.to);
-        } else if self.scope.accounts == AccountNaming::Mapped {
+        } else if self.scope.accounts == AccountMapping::Mapped {
             quiet.changes_to.get_or_insert(turn.window.from);
         }
         quiet.failed_at = None;
@@ -322,5 +344,3 @@ impl ReconciliationRound<'_> {
         self.periods.push((account, window));
     }
 }
-
-type Named<'s> = Vec<(&'s String, &'s ConnectedAccount)>;

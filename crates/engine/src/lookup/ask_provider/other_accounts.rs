@@ -1,18 +1,20 @@
 //! Follows a payment to a connected account, where no row names one and the key's own account has nothing.
 //!
-//! A stored id is asked for on each account. For a payment without one, every account has to be listed for the time of its
-//! attempts. This is an addition to the proof on the payment's own account, so saved listings count.
+//! A stored id is asked for on each account. For a payment without one, every account has to be listed for the life of its
+//! order. Where a change may rest on those lists, they have to be this process's own, and reach up to the present.
 
 use std::collections::BTreeSet;
 
-use super::{BatchLookup, PartialLookup, PaymentBeingLookedUp};
+use super::{BatchLookup, EvidenceFreshness, PartialLookup, PaymentBeingLookedUp};
 use crate::clock;
 use crate::live::list_accounts_for_lookup;
 use crate::lookup::connected::{ID_SEARCH_TIME_LIMIT, KnownAccounts};
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 use payments::time::Seconds;
-use reconcile::{AccountTurn, CandidateMatchStrength, ChargeListingOrigin, TURNS_PER_STEP};
+use reconcile::{
+    AccountMapping, AccountTurn, CandidateMatchStrength, ChargeListingOrigin, TURNS_PER_STEP,
+};
 
 /// The time around a payment's attempts in which its charge is expected, since clocks differ.
 const ATTEMPT_MARGIN: Seconds = Seconds(300);
@@ -75,8 +77,18 @@ impl BatchLookup<'_> {
         }
     }
 
-    /// Returns the period that every connected account has to show. In a large platform it ends with the payment's
-    /// attempts, since a period up to now would have to begin again with each lookup.
+    /// Returns the least trusted listings that may show that no connected account has a payment's charge.
+    fn accepted_listings(&self, subject: &PaymentBeingLookedUp<'_>) -> ChargeListingOrigin {
+        // A row whose mapped account is NULL says that its charge is on the key's own account, where the proof is made.
+        let is_declared_own =
+            self.account.scope.accounts == AccountMapping::Mapped && subject.own.payment.is_some();
+        if self.freshness == EvidenceFreshness::Saved || is_declared_own {
+            return ChargeListingOrigin::Saved;
+        }
+        ChargeListingOrigin::ThisProcess
+    }
+
+    /// Returns the period that every connected account has to show.
     fn period_on_other_accounts(
         &self,
         subject: &PaymentBeingLookedUp<'_>,
@@ -86,12 +98,21 @@ impl BatchLookup<'_> {
             from: subject.life.earliest_possible_charge_time(),
             to: self.asked_at,
         };
-        match subject.own.window {
-            Some(attempts) if known.accounts.len() > TURNS_PER_STEP => TimeWindow {
-                from: ATTEMPT_MARGIN.before(attempts.from),
-                to: ATTEMPT_MARGIN.after(attempts.to).min(whole.to),
-            },
-            Some(_) | None => whole,
+        let Some(attempts) = subject.own.window else {
+            return whole;
+        };
+        if known.accounts.len() <= TURNS_PER_STEP
+            || self.accepted_listings(subject) == ChargeListingOrigin::ThisProcess
+        {
+            return whole;
+        }
+        // A period up to now would have to begin again with each ticket. So after the attempts, a large platform has to
+        // be only as current as `check` keeps it.
+        let compared = (self.state).period_of_quiet_accounts(&self.account.scope, self.asked_at);
+        let to = ATTEMPT_MARGIN.after(attempts.to).max(compared.to);
+        TimeWindow {
+            to: to.min(whole.to),
+            ..whole
         }
     }
 
@@ -103,11 +124,11 @@ impl BatchLookup<'_> {
         known: &KnownAccounts,
     ) -> Vec<TimeWindow> {
         let period = self.period_on_other_accounts(subject, known);
-        if self.state.has_compared(account, period) {
+        let accepted = self.accepted_listings(subject);
+        if accepted == ChargeListingOrigin::Saved && self.state.has_compared(account, period) {
             return Vec::new();
         }
-        let mut request =
-            self.inputs_for_no_charge_proof(subject, None, ChargeListingOrigin::Saved);
+        let mut request = self.inputs_for_no_charge_proof(subject, None, accepted);
         request.account = Some(account);
         self.known.periods_still_to_list(period, &request)
     }
@@ -120,16 +141,18 @@ impl BatchLookup<'_> {
         let mut turns = Vec::new();
         for account in &known.accounts {
             let subjects = strays.iter().map(|found| &found.subject);
-            let window = subjects
+            let first_gap = subjects
                 .filter(|subject| subject.sent.provider_ref.is_none())
                 .flat_map(|subject| self.unlisted_on(account, subject, known))
-                .reduce(|all, gap| TimeWindow {
-                    from: all.from.min(gap.from),
-                    to: all.to.max(gap.to),
-                });
-            turns.extend(window.map(|window| AccountTurn {
+                .map(|gap| gap.from)
+                .min();
+            // The listing reaches up to now, so that it also serves the next ticket.
+            turns.extend(first_gap.map(|from| AccountTurn {
                 account: Some(account.clone()),
-                window,
+                window: TimeWindow {
+                    from,
+                    to: self.asked_at,
+                },
                 changes: Vec::new(),
             }));
         }
@@ -200,6 +223,12 @@ impl BatchLookup<'_> {
             Some(why) => Some(format!(
                 "{unlisted} of {all} connected accounts could not be searched: {why}"
             )),
+            None if self.accepted_listings(subject) == ChargeListingOrigin::ThisProcess => {
+                Some(format!(
+                    "there was no time to search {unlisted} of {all} connected accounts. Map \
+                     `provider_account`, so that a row says which account to search"
+                ))
+            }
             None => Some(format!(
                 "there was no time to search {unlisted} of {all} connected accounts. Run `unstuck \
                  triage ORDER --lookup`, which goes on where this lookup ended"

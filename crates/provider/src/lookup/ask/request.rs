@@ -112,7 +112,9 @@ impl LookupRunner<'_> {
             .unwrap_or_else(|_| Err(TOO_SLOW.to_owned().into()));
         let reply = match reply {
             Ok(reply) => reply,
-            Err(Unanswered { why, retry_after_s }) => {
+            Err(Unanswered {
+                why, retry_after_s, ..
+            }) => {
                 steps.push(LookupTraceEntry {
                     asked: LookupSubject::Described(asked),
                     answered: why.clone(),

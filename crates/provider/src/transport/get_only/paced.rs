@@ -81,7 +81,10 @@ impl ReadOnlyHttpClient {
                 if error.shows_outage() {
                     breaker.note_failure(error.to_string(), Instant::now());
                 }
-                error.to_string()
+                Unanswered {
+                    is_cut_off: matches!(error, ProviderRequestError::CutOff),
+                    ..Unanswered::from(error.to_string())
+                }
             })?;
             if reply.status == 429 {
                 // The response does not say which of the provider's limits was reached.
