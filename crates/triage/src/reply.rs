@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use crate::case::{Charge, RecommendedRecoveryStep, SupportCase};
 use crate::next::SupportNextStep;
 use crate::verdict::{
-    ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict,
+    Awaited, ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict,
 };
 use payments::evidence::OrderChargeSearchCoverage;
 use payments::ids::ProviderRef;
@@ -120,6 +120,9 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
     if listed && let Some(kind) = reply_despite_loose_end(case, triage) {
         return kind;
     }
+    if listed && let Some(kind) = reply_while_waiting(triage) {
+        return kind;
+    }
     let mut statements = case.statements.iter();
     if !listed
         || is_unproven
@@ -213,6 +216,32 @@ fn reply_despite_loose_end(
         (LooseEnd::RepeatedOrder | LooseEnd::UnbookedRefund | LooseEnd::OpenAfterDecline, _) => {
             None
         }
+    }
+}
+
+/// Returns the reply for a purchase that only waits for the customer or a bank. Nobody checks it meanwhile, so the
+/// reply must not say so.
+fn reply_while_waiting(triage: &SupportCaseVerdict) -> Option<CustomerReplyKind> {
+    use DoubleChargeVerdict::{InDoubt, LatentDouble};
+    let mut orders = triage.meant_orders();
+    let (Some(order), None) = (orders.next(), orders.next()) else {
+        return None;
+    };
+    if triage.confidence == Confidence::Low || !order.refunded.is_empty() {
+        return None;
+    }
+    let is_waiting = triage.next == NextStep::Wait;
+    match (triage.verdict, order.balance.awaited?) {
+        (InDoubt, Awaited::Money) if is_waiting => Some(CustomerReplyKind::NotFinal),
+        (InDoubt, Awaited::FinalDecline) if is_waiting => Some(CustomerReplyKind::DeclinedSoFar),
+        // A person may have to cancel the checkout, which does not change what the customer is told.
+        (InDoubt, Awaited::Customer) if is_waiting || triage.next == NextStep::Escalate => {
+            Some(CustomerReplyKind::NotCompleted)
+        }
+        (LatentDouble, Awaited::FinalDecline) if is_waiting && triage.charges.len() == 1 => {
+            Some(CustomerReplyKind::Found)
+        }
+        _ => None,
     }
 }
 
@@ -333,10 +362,13 @@ fn amount_for_reply(case: &SupportCase, triage: &SupportCaseVerdict) -> Option<M
         let same = parts.all(|other| other.as_ref() == Some(&first))
             && partial_refunds(case, triage).is_empty();
         // A loose end lowers the confidence without casting doubt on the charges. Below high confidence, the only reply
-        // to `PaidNotRecorded` that names an amount is `Found`, whose one charge the provider has listed.
+        // to these two verdicts that names an amount is `Found`, whose one charge the provider has listed.
         let is_sure = triage.confidence == Confidence::High
             || triage.loose_end.is_some()
-            || triage.verdict == DoubleChargeVerdict::PaidNotRecorded;
+            || matches!(
+                triage.verdict,
+                DoubleChargeVerdict::PaidNotRecorded | DoubleChargeVerdict::LatentDouble
+            );
         return (same && is_sure).then_some(first);
     }
     let taken = parts.try_fold(first, |sum, part| sum.checked_add(&part?).ok())?;

@@ -87,6 +87,17 @@ pub enum LooseEnd {
     OpenAfterDecline,
 }
 
+/// What a purchase waits for, according to the provider. Of several, the last one here counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Awaited {
+    /// An attempt was declined, and the bank has some days in which it may overturn that.
+    FinalDecline,
+    /// The customer has yet to complete a checkout or to make a transfer.
+    Customer,
+    /// The amount is held, or on its way.
+    Money,
+}
+
 /// The verdict on one support case: whether the customer was charged twice, why, and what to do next.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SupportCaseVerdict {
@@ -153,6 +164,8 @@ pub struct OrderBalance {
     pub booked: Totals,
     /// Whether the provider lists attempts for the order, and has declined each of them.
     pub is_declined: bool,
+    /// What the order waits for, if nothing else about it is open or in doubt.
+    pub awaited: Option<Awaited>,
     /// The charge that pays an order which was charged twice.
     pub keep: Option<ProviderRef>,
     /// The status of the payment that the balance has found for each charge.

@@ -46,10 +46,7 @@ pub async fn obey_the_console(shop: Shop) {
     operator
         .obey_until_rows_are(&rows, &approver, outside)
         .await;
-    // Some finished purchases at Razorpay are still told as NOT KNOWN, as `docs/about/known-issues.md` says.
-    if !matches!(incident.shop.provider, Provider::Razorpay) {
-        truth::assert_told_truly(&incident.shop, &incident.staff.operator);
-    }
+    truth::assert_told_truly(&incident.shop, &incident.staff.operator);
 }
 
 impl Incident {

@@ -3,7 +3,7 @@
 use payments::money::Money;
 
 use super::printed;
-use super::shop::{ChargeState, Order, Shop, Story};
+use super::shop::{ChargeState, Order, Provider, Shop, Story};
 use crate::support::command::Place;
 
 /// The line that gives each order of a simulated shop a customer of its own.
@@ -31,7 +31,7 @@ pub fn assert_told_truly(shop: &Shop, place: &Place) {
         let lines: Vec<_> = customers.iter().filter(|line| line.order == code).collect();
         let ticket = printed(place, &["triage", &code, "--lookup", "--json"]);
         let reply = ticket["customer_text"].as_str().unwrap();
-        if let Err(why) = check_lines(order, &lines) {
+        if let Err(why) = check_lines(shop, order, &lines) {
             faults.push(format!("{code} {:?}: {why}: {lines:?}", order.story));
         }
         if let Err(why) = check_reply(order, reply) {
@@ -69,6 +69,13 @@ fn is_paid(order: &Order) -> bool {
     order.kept() >= order.cents
 }
 
+/// A payment that has failed at Razorpay can be authorised for three days, and no simulated attempt is older.
+fn may_still_be_authorised(shop: &Shop, order: &Order) -> bool {
+    let mut attempts = order.attempts.iter();
+    shop.provider == Provider::Razorpay
+        && attempts.any(|attempt| attempt.state == ChargeState::Cancelled)
+}
+
 fn refunded(order: &Order) -> i64 {
     let attempts = order.attempts.iter();
     let refunded = attempts.filter(|attempt| attempt.state == ChargeState::Refunded);
@@ -94,7 +101,7 @@ fn faults_of_summary(shop: &Shop, report: &str) -> Vec<String> {
     .collect()
 }
 
-fn check_lines(order: &Order, lines: &[&Customer<'_>]) -> Result<(), &'static str> {
+fn check_lines(shop: &Shop, order: &Order, lines: &[&Customer<'_>]) -> Result<(), &'static str> {
     let was_doubled = order.extra_charge().is_some() || order.story == Story::OldDoubleRefunded;
     let line = match lines {
         [] if needed_attention(order) => return Err("it has no line"),
@@ -111,6 +118,8 @@ fn check_lines(order: &Order, lines: &[&Customer<'_>]) -> Result<(), &'static st
         "finished, but"
     } else if is_paid(order) {
         "paid, confirmed"
+    } else if may_still_be_authorised(shop, order) {
+        "finished, but not confirmed"
     } else {
         "not paid, confirmed"
     };

@@ -200,6 +200,11 @@ impl ObservedCharge {
             || (self.class == ChargeStatusClass::Open && self.details.declined_because.is_some())
     }
 
+    /// Whether the attempt was declined at a provider whose banks may still overturn that.
+    pub fn is_declined_for_now(&self) -> bool {
+        self.class == ChargeStatusClass::Pending && self.details.declined_because.is_some()
+    }
+
     /// Returns the time of payment, or else that of the charge's creation.
     pub fn made_at(&self) -> Option<Instant> {
         self.details.paid_at.or(self.created_at)

@@ -135,6 +135,8 @@ fn treat_recent_declines_as_pending(
             mentions.push(format!("{} was {limit}.", charge.provider_ref));
         } else {
             charge.class = ChargeStatusClass::Pending;
+            let reason = &mut charge.details.declined_because;
+            reason.get_or_insert_with(|| charge.raw.clone());
             charge.raw = format!("{}: {limit}", charge.raw);
         }
     }

@@ -116,6 +116,9 @@ fn describe_charge_state(charge: &ObservedCharge, zone: Option<&ShopTimeZone>) -
         ChargeStatusClass::Open if charge.details.declined_because.is_some() => {
             (Tone::Faint, "declined, still open")
         }
+        ChargeStatusClass::Pending if charge.is_declined_for_now() => {
+            (Tone::Caution, "declined, not final")
+        }
         ChargeStatusClass::Succeeded => (Tone::Plain, "charged"),
         ChargeStatusClass::Authorised => (Tone::Faint, "authorised, not charged"),
         ChargeStatusClass::Pending => (Tone::Caution, "not final yet"),

@@ -94,14 +94,14 @@ fn choose_opening(
 ) -> Opening {
     use CustomerReplyKind as Kind;
     match kind {
-        Kind::Checking | Kind::Refunding => Opening::Thanks,
-        Kind::Nothing | Kind::AllDeclined | Kind::DeclinedSoFar
+        Kind::Checking | Kind::Refunding | Kind::NotFinal => Opening::Thanks,
+        Kind::Nothing | Kind::AllDeclined | Kind::DeclinedSoFar | Kind::NotCompleted
             if standing == Standing::MayBePaid =>
         {
             Opening::Thanks
         }
         Kind::Nothing | Kind::AllDeclined => Opening::NotPaid,
-        Kind::DeclinedSoFar => Opening::NotPaidSoFar,
+        Kind::DeclinedSoFar | Kind::NotCompleted => Opening::NotPaidSoFar,
         Kind::AllBack | Kind::FoundRefunded => Opening::Refunded,
         Kind::Once
         | Kind::InParts

@@ -41,6 +41,8 @@ pub(super) enum CustomerReplyKind {
     Nothing,
     AllDeclined,
     DeclinedSoFar,
+    NotCompleted,
+    NotFinal,
     TwoOrders,
     RepeatedOrder,
     PaidNotShown,
@@ -50,7 +52,7 @@ pub(super) enum CustomerReplyKind {
 }
 
 /// The texts that a file may lack, each with the text that is used in its place.
-const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 7] = [
+const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 9] = [
     (
         CustomerReplyKind::FoundRefunded,
         CustomerReplyKind::Checking,
@@ -61,6 +63,8 @@ const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 7] = [
         CustomerReplyKind::DeclinedSoFar,
         CustomerReplyKind::Checking,
     ),
+    (CustomerReplyKind::NotCompleted, CustomerReplyKind::Checking),
+    (CustomerReplyKind::NotFinal, CustomerReplyKind::Checking),
     (CustomerReplyKind::Found, CustomerReplyKind::Checking),
     (
         CustomerReplyKind::TwiceRefunded,

@@ -8,7 +8,7 @@ use super::conclude::{self, PurchaseVerdict};
 use super::forming::by_purchase::{EvidenceByPurchase, Purchase};
 use super::forming::selection::{SelectedCasePurchases, select_purchases_named_in_case};
 use super::remarks::remark::Remark;
-use super::remarks::{declined, nearby, payer, unattributed};
+use super::remarks::{awaited, declined, nearby, payer, unattributed};
 use super::to_refund::charges_to_refund;
 use super::{DoubleChargeVerdict, OrderBalance, OrderVerdict, SupportCaseVerdict};
 use crate::case::{Charge, SupportCase};
@@ -49,7 +49,7 @@ pub(super) fn combine_purchase_verdicts(evidence: &EvidenceByPurchase<'_>) -> Su
 
     let orders = all
         .iter()
-        .map(|(purchase, judged)| order_verdict(purchase, judged))
+        .map(|(purchase, judged)| order_verdict(evidence, purchase, judged))
         .collect();
     all.retain(|(_, judged)| judged.verdict == verdict);
     let (purchases, verdicts): (Vec<_>, Vec<_>) = all.into_iter().unzip();
@@ -102,7 +102,11 @@ fn case_verdict(mut judged: PurchaseVerdict) -> SupportCaseVerdict {
     }
 }
 
-fn order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) -> OrderVerdict {
+fn order_verdict(
+    evidence: &EvidenceByPurchase<'_>,
+    purchase: &Purchase<'_>,
+    judged: &PurchaseVerdict,
+) -> OrderVerdict {
     let (balance, next) = (&purchase.balance, judged.next());
     let listed = purchase.charges.iter().filter_map(|linked| linked.seen.row);
     let statuses = purchase.charges.iter().filter_map(|linked| {
@@ -131,6 +135,7 @@ fn order_verdict(purchase: &Purchase<'_>, judged: &PurchaseVerdict) -> OrderVerd
         balance: OrderBalance {
             state: balance.state,
             is_declined: declined::is_declined(purchase),
+            awaited: awaited::awaited(evidence, purchase),
             choices: balance.choices(purchase.order.as_deref().unwrap_or_default()),
             payment_statuses: statuses.collect(),
             due: balance.due.clone(),

@@ -1,5 +1,6 @@
 //! What a ticket says and asks for besides its verdict. Each file has one topic.
 
+pub(super) mod awaited;
 pub(super) mod caveats;
 pub(super) mod contradictions;
 pub(super) mod declined;

@@ -78,6 +78,10 @@ const CLAIMS: &[Claim] = &[
         "we see no successful charge for this purchase so far",
         |truth| truth.taken() == 0 && truth.has_idle_attempt(),
     ),
+    ("has not been completed", |truth| truth.taken() == 0),
+    ("it is not final yet", |truth| {
+        truth.has(&[ChargeStatusClass::Pending, ChargeStatusClass::Authorised])
+    }),
     ("The whole amount went back to you", |truth| {
         truth.is_refunded()
     }),

@@ -177,7 +177,7 @@ fn with_open_row(class: ChargeStatusClass, is_declined: bool) -> (&'static str, 
 }
 
 #[test]
-fn a_declined_card_and_a_refunded_order_are_told_although_their_rows_are_open() {
+fn what_the_provider_shows_is_told_although_the_row_is_open() {
     for (class, is_declined, headline, words) in [
         (ChargeStatusClass::Open, true, "declined", "was declined"),
         (
@@ -186,8 +186,24 @@ fn a_declined_card_and_a_refunded_order_are_told_although_their_rows_are_open() 
             "refunded, still open",
             "already refunded, EUR 49.00",
         ),
-        (ChargeStatusClass::Open, false, "in doubt", NOT_KNOWN),
-        (ChargeStatusClass::Pending, false, "in doubt", NOT_KNOWN),
+        (
+            ChargeStatusClass::Open,
+            false,
+            "in doubt",
+            "has not been completed",
+        ),
+        (
+            ChargeStatusClass::Pending,
+            false,
+            "in doubt",
+            "not final yet",
+        ),
+        (
+            ChargeStatusClass::Unrecognised,
+            false,
+            "in doubt",
+            NOT_KNOWN,
+        ),
     ] {
         let (state, text) = with_open_row(class, is_declined);
         assert!(
