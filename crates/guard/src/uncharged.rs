@@ -93,8 +93,8 @@ impl RecordWithHistory {
         let detail = &self.detail;
         if let Some(request) = self.open_resume_request() {
             let why = format!(
-                "{} is {}, and has no result yet.",
-                request.number,
+                "Decision {} is {}, and has no result yet.",
+                request.number.0,
                 request.state.as_str()
             );
             return Err(Obstacle::new(NextStep::Wait, why));

@@ -492,10 +492,10 @@ impl PlanDialog {
 
 /// Returns the reread record, or the reason why the plan cannot continue.
 fn reread_record_or_refusal(read: RecordReadResult) -> Result<Box<RecordWithHistory>, StepRefusal> {
-    let gone = "Escalate this: someone removed the record, so a retry may charge \
-     again.";
+    let gone = "If it had one, somebody has removed it and a retry may charge again, so tell the \
+                service's owners. A violation without a record can be acknowledged with a ticket.";
     read.map_err(|error| {
         refusal_needing_new_plan(format!("The record could not be read: {error}."))
     })?
-    .ok_or_else(|| StepRefusal::unsent("The record no longer exists.", gone))
+    .ok_or_else(|| StepRefusal::unsent("This key has no record.", gone))
 }

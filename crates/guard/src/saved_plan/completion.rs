@@ -114,7 +114,7 @@ impl VerifiedPlanStepOutcome {
                 let until = time::format_time_dated_unless_today(decision.not_after, after.at);
                 format!(
                     "Decision {} stays open until {until}. A new plan is possible after that.",
-                    decision.number
+                    decision.number.0
                 )
             },
         );
@@ -128,7 +128,7 @@ impl VerifiedPlanStepOutcome {
         command_end: Option<&str>,
         after: &RecordWithHistory,
     ) -> Self {
-        let number = decision.number;
+        let number = decision.number.0;
         let agreement = RecordedPaidState::from_record_detail(&after.detail);
         match decision.state {
             ResumeRequestState::Waiting

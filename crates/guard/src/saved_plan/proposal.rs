@@ -121,7 +121,7 @@ impl ProposedRecoveryStep {
         if let Some(decision) = record.resume_request_awaiting_service() {
             let why = format!(
                 "Decision {} is waiting for your service to {}, until {}.",
-                decision.number,
+                decision.number.0,
                 decision.service_task_text(),
                 time::format_timestamp(decision.not_after)
             );

@@ -173,9 +173,10 @@ impl Facts<'_> {
         }
         let events = found.ids_to_send().join(" and ");
         if let Some(decision) = rows.sent_by_decision.or(rows.fruitless_decision) {
+            let number = decision.0;
             return Some(refuse(
                 format!(
-                    "Decision {decision} may have sent {events} already, and the handler may have done part of its work."
+                    "Decision {number} may have sent {events} already, and the handler may have done part of its work."
                 ),
                 CHECK_THE_HANDLER,
             ));

@@ -165,8 +165,9 @@ fn doubt_about_application_step(
         return None;
     }
     if let Some(decision) = rows.sent_by_decision.or(rows.fruitless_decision) {
+        let number = decision.0;
         return Some(format!(
-            "Decision {decision} has ended, and the payment is still not recorded. An application that cannot complete an order \
+            "Decision {number} has ended, and the payment is still not recorded. An application that cannot complete an order \
              may refund it, so the approver has to check why the step had no effect."
         ));
     }
