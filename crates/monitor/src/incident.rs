@@ -16,7 +16,7 @@ use payments::finding::FindingKind;
 use payments::ids::{OrderId, RecordId};
 use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
-use payments::record::Record;
+use payments::record::{CountedPurchases, Record};
 use payments::resume::{Correction, ResumeKind};
 use reconcile::ReconciliationFinding;
 
@@ -171,6 +171,8 @@ pub struct Incident {
     pub without_risk: usize,
     /// How many of those have no finding either. They have a step, but need nobody's attention.
     pub unpaid_checkouts: usize,
+    /// How many of the payments belong to a purchase that another one already stands for. Each has its own step.
+    pub further_payments: usize,
     records: HashSet<RecordId>,
     orders: HashSet<OrderId>,
 }
@@ -183,6 +185,7 @@ impl Incident {
     ) -> Self {
         let mut list = Self::default();
         let mut doubled: HashSet<&OrderId> = HashSet::new();
+        let mut purchases = CountedPurchases::default();
         for record in &open.stuck {
             let known = steps.newest_lookup(record);
             let is_twice =
@@ -197,6 +200,7 @@ impl Incident {
                 list.records.insert(record.id.clone());
             } else if known.is_some() || findings.of_operation(&record.id).is_none() {
                 list.add_open_payment(record, known.as_ref(), steps);
+                purchases.add(record);
             }
         }
         for record in &open.without_risk {
@@ -204,9 +208,14 @@ impl Incident {
                 && known.next.fits_bulk_plan()
             {
                 list.add_open_payment(record, Some(&known), steps);
-                list.unpaid_checkouts += usize::from(findings.of_operation(&record.id).is_none());
+                if findings.of_operation(&record.id).is_some() {
+                    purchases.add(record);
+                } else {
+                    list.unpaid_checkouts += 1;
+                }
             }
         }
+        list.further_payments = purchases.further_payments();
         let mut unlisted = open.unlisted;
         for purchase in findings.purchases() {
             let first = &purchase.most_urgent;
@@ -302,7 +311,7 @@ impl Incident {
     /// Returns the one number by which people know an incident.
     pub fn needing_attention(&self) -> usize {
         let listed: usize = self.lines.values().map(|line| line.count).sum();
-        listed - self.unpaid_checkouts
+        listed - self.unpaid_checkouts - self.further_payments
     }
 
     pub fn unescalated(&self) -> usize {

@@ -19,7 +19,7 @@ use payments::resume::ResumeKind;
 use payments::time::Instant;
 use reconcile::ReconciliationFinding;
 
-use crate::alarm::Alarm;
+use crate::alarm::{Alarm, RecoveringRate};
 use crate::cause::{Cause, RecordsWithSameCause, group_records_by_cause};
 use crate::incident::Incident;
 use crate::lookup_summary::PaymentTally;
@@ -147,6 +147,8 @@ pub enum ListedAs {
     LookAlike,
     /// Its double charge had been refunded before any check saw it.
     RefundedDouble,
+    /// It was declined and raised no alarm, and a plan has marked it as failed along with the others.
+    TidiedCheckout,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -252,6 +254,8 @@ pub struct IncidentReport {
     pub open_purchases: Incident,
     /// The alarms that keep no incident open, such as those about the service's responses.
     pub warnings: Vec<Alarm>,
+    /// The rates among the warnings that are only falling back after the incident.
+    pub recovering: Vec<RecoveringRate>,
     /// The alarms that the console has shown, and that have ended since.
     pub ended_alarms: Vec<Alarm>,
 }
@@ -279,6 +283,7 @@ impl IncidentReport {
             statements: Vec::new(),
             open_purchases: Incident::default(),
             warnings: Vec::new(),
+            recovering: Vec::new(),
             ended_alarms: Vec::new(),
         }
     }

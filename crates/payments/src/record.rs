@@ -1,5 +1,6 @@
 //! An idempotency record and its payment, as read from the database.
 
+mod counted;
 mod decisions;
 mod order_effect;
 mod plan_facts;
@@ -21,6 +22,7 @@ use super::policy::{OperatorContext, Policy, ProviderGuarantees};
 use super::terms::{MappingTerms, OperatorHoldKind};
 use super::time::Instant;
 
+pub use counted::CountedPurchases;
 pub(crate) use decisions::has_id;
 pub use decisions::{Choice, ChoiceReach, Decisions};
 pub use order_effect::ResumeEffectOnOrder;

@@ -10,7 +10,7 @@ use monitor::cause;
 use monitor::incident::{Incident, Subject, describe_attention};
 use payments::ids::{OrderId, RecordId};
 use payments::money::Totals;
-use payments::record::Record;
+use payments::record::{CountedPurchases, Record};
 use payments::time::{age, format_duration, format_hh_mm_dated_unless_today};
 
 /// The examples of a state end once they take this many columns.
@@ -30,10 +30,15 @@ pub fn build(
     let (found, others): (Vec<&Record>, Vec<&Record>) = stuck
         .iter()
         .partition(|record| incident.covers(Some(&record.id), record.order.as_ref()));
+    let mut purchases = CountedPurchases::default();
+    for record in &others {
+        purchases.add(record);
+    }
+    let other_purchases = others.len() - purchases.further_payments();
     let mut page = Document::default();
     page.details(|page| add_each_finding(page, database, orders));
     page.summary(|page| {
-        page.add_title(verdict(database, &incident, others.len()));
+        page.add_title(verdict(database, &incident, other_purchases));
         add_states(page, database, &incident, orders);
         add_stuck_without_finding(page, &others, flags);
     });

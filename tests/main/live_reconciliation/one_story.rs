@@ -9,6 +9,7 @@ use super::one_screen::{in_terminal, shows};
 use super::resuming::FINISH;
 use super::{HOUR, Shop};
 use crate::support::command::Place;
+use crate::support::keyed_service::{FENCED, KeyedService, SENT};
 use crate::support::keys::Key;
 use crate::support::pty::Pty;
 
@@ -93,6 +94,68 @@ async fn every_view_counts_the_same_purchases() {
         console.wait_for("What happened +61 purchases needed attention");
     });
     shows(&console, "Cause +60 payments ");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_stuck_attempts_of_one_order_are_one_purchase() {
+    let service = KeyedService::start(FENCED).await;
+    for (order, key) in [
+        ("a", "a1"),
+        ("a", "a2"),
+        ("b", "b1"),
+        ("b", "b2"),
+        ("c", "c"),
+    ] {
+        service.strand_in(order, key, SENT).await;
+    }
+    service.charge("c", "c");
+    let place = &service.place;
+
+    shows(
+        &in_terminal(place, "findings", 24, 1),
+        "3 purchases need attention",
+    );
+    shows(
+        &in_terminal(place, "resume --all", 40, 1),
+        "In all, 3 purchases need attention",
+    );
+    let report = run(place, &["report"], 1).output;
+    assert!(report.contains("3 purchases needed attention"), "{report}");
+    let mut console = open_console(place);
+    block_in_place(|| {
+        console.wait_for("3 purchases need attention");
+        console.wait_for("2 of these are orders' further attempts");
+    });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn declined_checkouts_that_a_plan_marks_as_failed_do_not_join_the_count() {
+    let mut shop = Shop::open().await;
+    strand(&mut shop, 100..103).await;
+    for order in 60..62 {
+        shop.row(order, &format!("pi_{order}"), "open", HOUR).await;
+        let cancelled = super::order_intent(&order.to_string(), "canceled", Some(order), HOUR);
+        shop.stripe.add(cancelled);
+    }
+    let fail = "[schemas.shop.finish.fail]\npayments = { state = 'failed' }";
+    let place = shop
+        .operators_machine_with(&format!("last_send_after = '1m'\n{FINISH}\n{fail}"))
+        .await;
+    shows(
+        &in_terminal(&place, "findings", 24, 1),
+        "3 purchases need attention",
+    );
+
+    let plan = run(&place, &["resume", "--all", "--json"], 0).json();
+    let apply = ["resume", "--apply", plan["plan"].as_str().unwrap(), "--act"];
+    run(&place, &[&apply[..], &ACKNOWLEDGE].concat(), 0);
+    let report = run(&place, &["report"], 0).output;
+    for words in [
+        "3 purchases needed attention",
+        "2 other checkouts had been declined",
+    ] {
+        assert!(report.contains(words), "{words}: {report}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,9 +4,11 @@ use monitor::alarm::{self, Alarm, AlarmThresholds, Level};
 use monitor::checking::FirstRead;
 use monitor::outcomes::RecentOutcomes;
 use monitor::rates::{ResponseCounts, ResponseCountsPerMinute};
+use monitor::report::IncidentReport;
 use monitor::snapshot::{RejectedClient, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, Scope};
+use payments::query::TimeWindow;
 
 use crate::support::alarms::assess;
 use crate::support::console::Console;
@@ -101,6 +103,21 @@ fn a_rate_that_falls_back_ends_the_incident_on_the_screen_and_still_warns_in_che
         .shows("The incident is over. The rate of 409 is recovering: 0.0% since")
         .shows_not("ok 409")
         .shows_not("[normal]");
+}
+
+#[test]
+fn the_report_tells_a_rate_that_falls_back_as_the_screen_does() {
+    let told = |snapshot: &Snapshot| {
+        let range = TimeWindow {
+            from: ago(3_600),
+            to: noon(),
+        };
+        let mut report = IncidentReport::new("shop".to_owned(), range, noon());
+        report.add_open_items(snapshot, &AlarmThresholds::new(), &[]);
+        report.summary().what
+    };
+    assert!(told(&finished(10, storm)).starts_with("The rate of 409 is recovering"));
+    assert!(told(&responding(1, storm)).starts_with("This alarm is still on"));
 }
 
 #[test]

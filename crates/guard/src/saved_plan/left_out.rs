@@ -11,7 +11,7 @@ use payments::ids::{OrderId, RecordId};
 use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
-use payments::record::{RecordDetail, RecordStatus};
+use payments::record::{CountedPurchases, RecordDetail, RecordStatus};
 use reconcile::ReconciliationFinding;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -69,8 +69,16 @@ impl LeftOut {
         set_aside: &HashSet<RecordId>,
     ) -> Option<usize> {
         let mut planned = 0;
+        let mut purchases = CountedPurchases::default();
         for proposal in steps {
             let unpaid = proposal.state_if_unpaid_checkout(set_aside);
+            // The lines of what is left out already have a double charge only once.
+            let has_own_place = proposal.planned.is_some()
+                || (proposal.record.status != RecordStatus::Done
+                    && proposal.state != Some(PaymentState::ChargedTwice));
+            if unpaid.is_none() && has_own_place {
+                purchases.add(&proposal.record);
+            }
             if proposal.planned.is_some() {
                 planned += usize::from(unpaid.is_none());
             } else if let Some(state) = unpaid
@@ -91,7 +99,8 @@ impl LeftOut {
             );
             !is_open_ended && !proposal.is_acknowledged
         });
-        is_certain.then(|| planned + left_out.sum::<usize>())
+        let payments = planned + left_out.sum::<usize>();
+        is_certain.then(|| payments.saturating_sub(purchases.further_payments()))
     }
 }
 

@@ -9,6 +9,7 @@ use payments::command_line::CommandLine;
 use payments::finding::{FindingKind, MoneyRule};
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::record::Record;
+use payments::resume::ResumeKind;
 use payments::time::{Instant, format_timestamp};
 use reconcile::rule::{LOOK_ALIKE_RULE_ID, RuleReport};
 use reconcile::{
@@ -16,7 +17,7 @@ use reconcile::{
     VIOLATION_OPENING_PERIOD, is_live_reconciliation_rule,
 };
 
-use super::{IncidentReport, ListedAs};
+use super::{AffectedPaymentOutcome, IncidentReport, ListedAs};
 use crate::alarm::{Alarm, AlarmThresholds, Level, compute_alarms_for_snapshot};
 use crate::incident::Incident;
 use crate::snapshot::{Signal, Snapshot};
@@ -60,7 +61,9 @@ impl IncidentReport {
         self.open_purchases = Incident::of_findings(snapshot);
         self.list_acknowledged_apart(snapshot);
         self.add_findings(snapshot, unresolved);
-        for alarm in compute_alarms_for_snapshot(snapshot, thresholds).alarms {
+        self.mark_tidied_checkouts(snapshot);
+        let assessment = compute_alarms_for_snapshot(snapshot, thresholds);
+        for alarm in assessment.alarms.clone() {
             if !alarm.keeps_incident_open() {
                 if alarm.since.is_none_or(|since| since <= self.range.to) {
                     self.warnings.push(alarm);
@@ -93,6 +96,29 @@ impl IncidentReport {
         if snapshot.live.is_empty() {
             self.limits
                 .push("No provider is configured, so no charges were compared.".to_owned());
+        }
+        let shown = assessment.for_console(snapshot, thresholds, self.closed_at());
+        self.recovering = shown.recovering;
+    }
+
+    /// A declined payment without a record blocks nobody, and raises no alarm once charges are compared. So it did not
+    /// count while it was open, and must not count after it has been marked as failed.
+    fn mark_tidied_checkouts(&mut self, snapshot: &Snapshot) {
+        if snapshot
+            .live
+            .iter()
+            .all(|summary| summary.compared.is_none())
+        {
+            return;
+        }
+        for payment in &mut self.payments {
+            if payment.listed_as == ListedAs::Affected
+                && payment.record.id.is_keyless_payment()
+                && payment.resumed_with == Some(ResumeKind::Fail)
+                && payment.outcome == AffectedPaymentOutcome::NotPaid
+            {
+                payment.listed_as = ListedAs::TidiedCheckout;
+            }
         }
     }
 

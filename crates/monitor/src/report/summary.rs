@@ -125,8 +125,30 @@ fn what_happened(report: &IncidentReport) -> String {
             count(refunded, &format!("{other}purchase"))
         ));
     }
-    let warnings = report.warnings.iter();
-    sentences.extend(warnings.map(|alarm| format!("This alarm is still on: {}.", alarm.what)));
+    let tidied = purchases_with(report, Attention::TidiedCheckout).len();
+    if tidied > 0 {
+        sentences.push(format!(
+            "{} had been declined, and {} since marked as failed.",
+            count(
+                tidied,
+                if purchases.is_empty() {
+                    "checkout"
+                } else {
+                    "other checkout"
+                }
+            ),
+            if tidied == 1 { "was" } else { "were" }
+        ));
+    }
+    for alarm in &report.warnings {
+        let mut rates = report.recovering.iter();
+        sentences.push(
+            match rates.find(|rate| Some(rate.status) == alarm.error_status()) {
+                Some(rate) => rate.sentence.clone(),
+                None => format!("This alarm is still on: {}.", alarm.what),
+            },
+        );
+    }
     if sentences.is_empty() {
         return "No affected payment was found.".to_owned();
     }
@@ -213,6 +235,7 @@ fn customers_and_money(report: &IncidentReport) -> String {
             return "NOT KNOWN.".to_owned();
         }
         purchases = purchases_with(report, Attention::OverWhenFound);
+        purchases.extend(purchases_with(report, Attention::TidiedCheckout));
         if purchases.is_empty() && has_alarm {
             return "NOT KNOWN. An alarm does not say which customers it has affected.".to_owned();
         }

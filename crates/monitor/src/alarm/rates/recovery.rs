@@ -18,7 +18,7 @@ pub struct RecoveringRate {
     pub sentence: String,
 }
 
-/// Returns the time at which an operator last finished a payment.
+/// Returns the time at which an operator last resumed, escalated or acknowledged something. Each of these ends an alarm.
 pub(in crate::alarm) fn last_finished_at(snapshot: &Snapshot) -> Option<Instant> {
     let logged = snapshot.log.value().into_iter().flatten();
     let resumes = logged

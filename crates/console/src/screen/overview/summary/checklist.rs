@@ -86,11 +86,17 @@ impl SummaryBuilder {
 
 /// Says why the lines add up to more than the headline.
 fn beyond_headline(list: &Incident) -> Option<Line> {
-    let which = match list.unpaid_checkouts {
+    let which = match (list.unpaid_checkouts, list.further_payments) {
         _ if list.needing_attention() == 0 => return None,
-        0 => return None,
-        1 => "1 of these is an unpaid checkout".to_owned(),
-        count => format!("{count} of these are unpaid checkouts"),
+        (0, 0) => return None,
+        (1, 0) => "1 of these is an unpaid checkout".to_owned(),
+        (unpaid, 0) => format!("{unpaid} of these are unpaid checkouts"),
+        (0, 1) => "1 of these is an order's second attempt".to_owned(),
+        (0, further) => format!("{further} of these are orders' further attempts"),
+        (unpaid, further) => format!(
+            "{} are unpaid checkouts or further attempts",
+            unpaid + further
+        ),
     };
     Some(Line::new(
         StyleRole::Dim,
