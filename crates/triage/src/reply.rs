@@ -9,7 +9,7 @@ use crate::next::SupportNextStep;
 use crate::verdict::{
     Awaited, ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict,
 };
-use payments::evidence::OrderChargeSearchCoverage;
+use payments::evidence::{OrderChargeSearchCoverage, RefundState};
 use payments::ids::ProviderRef;
 use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
@@ -19,7 +19,7 @@ mod frame;
 mod language;
 
 use frame::Frame;
-use language::CustomerReplyKind;
+use language::{CustomerReplyKind, ReplyValues};
 pub use language::{ReplyLanguage, ReplyLanguages};
 
 /// Returns the reply to the customer as one paragraph. It names no id but the order's number, and promises nothing.
@@ -45,7 +45,7 @@ fn render_account(
         message,
         CustomerReplyKind::Checking | CustomerReplyKind::TwoOrders | CustomerReplyKind::Refunding
     ) {
-        return language.render_reply(message, None, None);
+        return language.render_reply(message, ReplyValues::default());
     }
     let made: Option<Vec<Instant>> = rows_of_charges(case, triage)
         .map(|charge| charge?.observed.created_at)
@@ -60,11 +60,25 @@ fn render_account(
         amount_for_reply(case, triage)
     };
     let amount = amount.filter(has_known_minor_units);
-    language.render_reply(
-        message,
-        amount.map(|sum| language.format_amount(&sum, &parts_of_payment(case, triage))),
-        first.and_then(|at| language.format_date(at, case.zone.as_ref())),
-    )
+    let format_date = |at| language.format_date(at, case.zone.as_ref());
+    let values = ReplyValues {
+        amount: amount.map(|sum| language.format_amount(&sum, &parts_of_payment(case, triage))),
+        date: first.and_then(format_date),
+        refund_date: last_refund_at(case, triage).and_then(format_date),
+        orders: frame::numbers_of_repeated_orders(case, triage),
+    };
+    language.render_reply(message, values)
+}
+
+/// Returns the time of the last refund that has succeeded, if all charges of the case are one order's.
+fn last_refund_at(case: &SupportCase, triage: &SupportCaseVerdict) -> Option<Instant> {
+    if triage.orders.len() != 1 {
+        return None;
+    }
+    let charges = case.charges.iter().flatten();
+    let refunds = charges.flat_map(|charge| &charge.observed.details.refunds);
+    let made = refunds.filter(|refund| refund.state == RefundState::Succeeded);
+    made.filter_map(|refund| refund.created_at).max()
 }
 
 /// Whether an amount can be shown to a customer, which needs a currency with known minor units.
@@ -223,15 +237,9 @@ fn reply_despite_loose_end(
 /// reply must not say so.
 fn reply_while_waiting(triage: &SupportCaseVerdict) -> Option<CustomerReplyKind> {
     use DoubleChargeVerdict::{InDoubt, LatentDouble};
-    let mut orders = triage.meant_orders();
-    let (Some(order), None) = (orders.next(), orders.next()) else {
-        return None;
-    };
-    if triage.confidence == Confidence::Low || !order.refunded.is_empty() {
-        return None;
-    }
     let is_waiting = triage.next == NextStep::Wait;
-    match (triage.verdict, order.balance.awaited?) {
+    match (triage.verdict, triage.awaited()?) {
+        (InDoubt, Awaited::Capture) if is_waiting => Some(CustomerReplyKind::OnlyHeld),
         (InDoubt, Awaited::Money) if is_waiting => Some(CustomerReplyKind::NotFinal),
         (InDoubt, Awaited::FinalDecline) if is_waiting => Some(CustomerReplyKind::DeclinedSoFar),
         // A person may have to cancel the checkout, which does not change what the customer is told.
@@ -389,6 +397,12 @@ pub fn message_to_on_call_engineer(triage: &SupportCaseVerdict) -> Option<String
     let request = match triage.next {
         NextStep::Refund => "Please refund the extra charge",
         NextStep::Resume(_) | NextStep::Correct(_) => "Please resume the payment",
+        NextStep::Escalate if triage.awaited() == Some(Awaited::Customer) => {
+            "Please cancel the open checkout at the provider, so that the customer can pay anew"
+        }
+        NextStep::Escalate if triage.loose_end == Some(LooseEnd::RepeatedOrder) => {
+            "Please decide about the other order of the same amount"
+        }
         NextStep::State | NextStep::Escalate => "Please look into it",
         NextStep::Nothing | NextStep::LookUp | NextStep::Wait => {
             return None;

@@ -94,7 +94,9 @@ pub enum Awaited {
     FinalDecline,
     /// The customer has yet to complete a checkout or to make a transfer.
     Customer,
-    /// The amount is held, or on its way.
+    /// The amount is held on the customer's card.
+    Capture,
+    /// The money is on its way, as with a direct debit.
     Money,
 }
 
@@ -225,6 +227,21 @@ impl SupportCaseVerdict {
                 count.saturating_sub(MAX_LISTED_ORDERS)
             )),
         }
+    }
+
+    /// Returns what the one order that is meant waits for, if that is all there is to say about it.
+    pub fn awaited(&self) -> Option<Awaited> {
+        let mut orders = self.meant_orders();
+        let (Some(order), None) = (orders.next(), orders.next()) else {
+            return None;
+        };
+        if self.confidence == Confidence::Low
+            || self.next == NextStep::LookUp
+            || !order.refunded.is_empty()
+        {
+            return None;
+        }
+        order.balance.awaited
     }
 
     /// Whether the provider has declined every attempt of every order.

@@ -52,7 +52,9 @@ fn escalate(drill: &Drill, model: &Model, open: OpenEscalation) -> String {
     let Escalation { screen, team } = match open {
         OpenEscalation::NotMade(escalation) => escalation,
         OpenEscalation::BeingMended(Escalation { team, .. }) => {
-            return format!("Wait while {team} mends the fault. The alarm then ends by itself.");
+            return format!(
+                "Wait while {team} mends the fault. Write the report when the alarm has ended."
+            );
         }
     };
     if drill.visible.is_none() {

@@ -131,9 +131,17 @@ impl TicketScreenState {
 
     fn warnings(&self, remarks: &[SearchRemark]) -> Vec<String> {
         let remarks = remarks.iter().map(ToString::to_string);
-        remarks
-            .chain(unused_terms_message(self.terms.unused_terms()))
-            .collect()
+        let mut unused = self.terms.unused_terms().to_vec();
+        // The digits of the order's own number would read like a sign that this is the wrong order.
+        if let [only] = self.orders.as_slice()
+            && let Some(number) = only.best.order_number()
+        {
+            unused.retain(|term| {
+                let prefix = number.as_str().strip_suffix(term.trim_start_matches('#'));
+                prefix.is_none_or(|prefix| prefix.ends_with(|c: char| c.is_ascii_digit()))
+            });
+        }
+        remarks.chain(unused_terms_message(&unused)).collect()
     }
 
     pub(crate) fn start_search(&mut self, text: &str, at: Instant) -> UiRequests {

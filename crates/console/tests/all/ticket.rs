@@ -660,7 +660,7 @@ fn the_page_for_support_has_its_words_and_no_frame_around_the_reply() {
     let mut console = answered("dark", "deleted");
     shows(&console, "Cause");
     console.model.data.setup.team.seat = console::data::team::ConsoleUserRole::Support;
-    shows(&console, "price USD 100.00");
+    shows(&console, "due USD 100.00");
     shows(&console, "customer paid USD 200.00");
     for technical in ["Cause", "captured less refunds", "TIMELINE", "│"] {
         shows_not(&console, technical);

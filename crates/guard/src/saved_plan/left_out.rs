@@ -148,7 +148,7 @@ impl ChargedLeftOut {
             LeftOutReason::CorrectionsOff => {
                 "corrections are off. See unstuck findings, or set corrections = true in [finish]"
             }
-            LeftOutReason::Refused => "a person has to decide. See unstuck findings",
+            LeftOutReason::Refused => "a person has to refund or decide. See unstuck findings",
             LeftOutReason::Waiting => "no step is possible yet. Plan again later",
             LeftOutReason::OtherStep => {
                 "this plan is for another step. Press F, or run unstuck resume --all"

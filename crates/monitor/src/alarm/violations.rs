@@ -18,7 +18,7 @@ const BUILT_IN_RULE_ALARM_TEXTS: &[(&str, &str, &str, &str)] = &[
     ("I6", "payment made a state change that is not allowed", "state changes of payments were not allowed", ""),
     ("I7", "lease was shorter than the provider's timeout: two workers may have charged", "leases were shorter than the provider's timeout: two workers may have charged", ""),
     ("I8", "request got another client's response", "requests got another client's response", ""),
-    ("I9", "order was sent with several keys: it may be paid twice", "orders were sent with several keys: they may be paid twice", ""),
+    ("I9", "order was sent with several keys, which can charge it twice", "orders were sent with several keys, which can charge them twice", ""),
     ("I10", "paid order was not published to other systems", "paid orders were not published to other systems", ""),
     ("I11", "provider event was applied twice", "provider events were applied twice", ""),
     ("I12", "charge in the settlement reports matches no payment", "charges in the settlement reports match no payment", ""),

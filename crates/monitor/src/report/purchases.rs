@@ -148,6 +148,7 @@ impl<'r> AffectedPurchase<'r> {
                 "charged twice, and since refunded"
             }
             (Paid, Some(ResumeKind::Adopt)) => "charged but not recorded, and since marked as paid",
+            (Paid, Some(ResumeKind::Retry)) => "retried by the service, and paid",
             (Paid, _) => "paid",
             (NotPaid, Some(ResumeKind::Reverse)) => {
                 "charged and refunded, and since marked as reversed"

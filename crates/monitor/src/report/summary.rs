@@ -14,6 +14,7 @@ use super::{
     AffectedPaymentOutcome, AffectedPurchase, IncidentReport, is_resume_attempt,
     widen_period_by_margin,
 };
+use crate::alarm::Alarm;
 use crate::cause::{Cause, is_worker_exit};
 
 /// The most causes that the summary names.
@@ -198,7 +199,16 @@ fn other_trouble(report: &IncidentReport) -> String {
 
 fn when(report: &IncidentReport) -> String {
     let Some(period) = report.incident_period() else {
-        return "No payment shows when it began.".to_owned();
+        let first = alarms(report).filter_map(|alarm| alarm.since).min();
+        return first.map_or_else(
+            || "No payment shows when it began.".to_owned(),
+            |at| {
+                format!(
+                    "The oldest case of the alarm is from {}.",
+                    format_timestamp(at)
+                )
+            },
+        );
     };
     let (from, to) = (format_timestamp(period.from), format_timestamp(period.to));
     let length = format_duration_for_prose(age(period.from, period.to));
@@ -227,17 +237,32 @@ fn when(report: &IncidentReport) -> String {
     sentences.join(" ")
 }
 
+fn alarms(report: &IncidentReport) -> impl Iterator<Item = &Alarm> {
+    report.warnings.iter().chain(&report.ended_alarms)
+}
+
+/// Several alarms may count the same money, so their sums are not added.
+fn describe_reach_of_alarms(report: &IncidentReport) -> String {
+    let mut sums = alarms(report)
+        .map(|alarm| &alarm.money)
+        .filter(|sum| !sum.is_empty());
+    let money = match (sums.next(), sums.next()) {
+        (Some(only), None) => format!(" Its cases were for {only}."),
+        _ => String::new(),
+    };
+    format!("NOT KNOWN. An alarm does not say which customers it has affected.{money}")
+}
+
 fn customers_and_money(report: &IncidentReport) -> String {
     let mut purchases = needing_attention(report);
     if purchases.is_empty() {
-        let has_alarm = !report.warnings.is_empty() || !report.ended_alarms.is_empty();
         if !other_trouble(report).is_empty() {
             return "NOT KNOWN.".to_owned();
         }
         purchases = purchases_with(report, Attention::OverWhenFound);
         purchases.extend(purchases_with(report, Attention::TidiedCheckout));
-        if purchases.is_empty() && has_alarm {
-            return "NOT KNOWN. An alarm does not say which customers it has affected.".to_owned();
+        if purchases.is_empty() && alarms(report).next().is_some() {
+            return describe_reach_of_alarms(report);
         }
         if purchases.is_empty() {
             return "None found.".to_owned();

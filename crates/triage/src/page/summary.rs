@@ -9,8 +9,8 @@ use payments::recovery::RecoveryStep;
 use super::charges::{ChargeRow, charge_rows};
 use crate::case::SupportCase;
 use crate::verdict::{
-    ChargeToRefund, ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, OrderVerdict,
-    SupportCaseVerdict,
+    Awaited, ChargeToRefund, ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd,
+    OrderVerdict, SupportCaseVerdict,
 };
 use payments::cause::DoubleChargeCause;
 use payments::next_step::{Advice, NextStep, Reason};
@@ -114,6 +114,12 @@ impl PurchaseSummary {
             doubt: match verdict.confidence {
                 _ if verdict.verdict == DoubleChargeVerdict::NotKnown => None,
                 Confidence::High => None,
+                // The headline says what is open, and it casts no doubt on the charges.
+                Confidence::Medium
+                    if verdict.loose_end.is_some() || verdict.awaited().is_some() =>
+                {
+                    None
+                }
                 Confidence::Medium => {
                     Some("Whether and how often the customer has paid is not confirmed.")
                 }
@@ -233,7 +239,15 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
         (DoubleChargeVerdict::InDoubt, None) => (
             Tone::Unknown,
             verdict.verdict.as_str(),
-            "The payment is open, and no charge is confirmed so far.",
+            match verdict.awaited() {
+                Some(Awaited::FinalDecline) => {
+                    "It was declined, but the bank may still authorise it."
+                }
+                Some(Awaited::Customer) => "The customer has not completed the payment.",
+                Some(Awaited::Capture) => "The amount is only held on the customer's card.",
+                Some(Awaited::Money) => "The money is still on its way from the bank.",
+                None => "The payment is open, and no charge is confirmed so far.",
+            },
         ),
         (DoubleChargeVerdict::TwoOrders, None) if verdict.next == NextStep::Escalate => (
             Tone::Caution,

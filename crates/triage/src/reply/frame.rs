@@ -1,10 +1,13 @@
 //! The sentences around a reply's account of the charges: whether the order is paid, and what the customer can do.
 
+use std::collections::BTreeSet;
+
 use serde::Deserialize;
 
 use super::language::CustomerReplyKind;
 use crate::case::SupportCase;
 use crate::verdict::{OrderVerdict, SupportCaseVerdict};
+use payments::ids::OrderId;
 use payments::next_step::NextStep;
 use payments::record::OrderStatusCategory;
 
@@ -30,6 +33,8 @@ pub(super) enum Opening {
 pub(super) enum Closing {
     NothingToDo,
     MayPayAgain,
+    MayComplete,
+    WaitForCancel,
 }
 
 pub(super) struct Frame {
@@ -94,14 +99,18 @@ fn choose_opening(
 ) -> Opening {
     use CustomerReplyKind as Kind;
     match kind {
-        Kind::Checking | Kind::Refunding | Kind::NotFinal => Opening::Thanks,
-        Kind::Nothing | Kind::AllDeclined | Kind::DeclinedSoFar | Kind::NotCompleted
+        Kind::Checking | Kind::Refunding | Kind::OnlyHeld => Opening::Thanks,
+        Kind::Nothing
+        | Kind::AllDeclined
+        | Kind::DeclinedSoFar
+        | Kind::NotCompleted
+        | Kind::NotFinal
             if standing == Standing::MayBePaid =>
         {
             Opening::Thanks
         }
         Kind::Nothing | Kind::AllDeclined => Opening::NotPaid,
-        Kind::DeclinedSoFar | Kind::NotCompleted => Opening::NotPaidSoFar,
+        Kind::DeclinedSoFar | Kind::NotCompleted | Kind::NotFinal => Opening::NotPaidSoFar,
         Kind::AllBack | Kind::FoundRefunded => Opening::Refunded,
         Kind::Once
         | Kind::InParts
@@ -142,6 +151,13 @@ fn choose_closing(
     standing: Standing,
 ) -> Option<Closing> {
     use CustomerReplyKind as Kind;
+    if kind == Kind::NotCompleted && standing == Standing::Payable {
+        return Some(if next == NextStep::Wait {
+            Closing::MayComplete
+        } else {
+            Closing::WaitForCancel
+        });
+    }
     if next != NextStep::Nothing {
         return None;
     }
@@ -158,11 +174,35 @@ fn choose_closing(
     }
 }
 
+/// Lists the orders of the verdict and the customer's other paid ones of that amount, if the customer knows all their numbers.
+pub(super) fn numbers_of_repeated_orders(
+    case: &SupportCase,
+    triage: &SupportCaseVerdict,
+) -> Option<String> {
+    let paid = case
+        .nearby
+        .iter()
+        .filter(|nearby| !nearby.charges.is_empty());
+    let others = paid.map(|nearby| {
+        number_to_quote(
+            nearby.payment.order_code.as_ref(),
+            nearby.payment.order.as_ref(),
+        )
+    });
+    let own = triage.meant_orders().map(known_number);
+    let numbers: BTreeSet<&str> = own.chain(others).collect::<Option<_>>()?;
+    (numbers.len() > 1).then(|| Vec::from_iter(numbers).join(", "))
+}
+
 fn known_number(order: &OrderVerdict) -> Option<&str> {
-    if let Some(code) = &order.order_code {
+    number_to_quote(order.order_code.as_ref(), order.order.as_ref())
+}
+
+fn number_to_quote<'o>(code: Option<&'o OrderId>, id: Option<&'o OrderId>) -> Option<&'o str> {
+    if let Some(code) = code {
         return Some(code.as_str());
     }
-    let id = order.order.as_ref()?.as_str();
+    let id = id?.as_str();
     let is_plain = id
         .chars()
         .all(|c| c.is_alphanumeric() || "-_#/".contains(c));

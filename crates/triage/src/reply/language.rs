@@ -42,6 +42,7 @@ pub(super) enum CustomerReplyKind {
     AllDeclined,
     DeclinedSoFar,
     NotCompleted,
+    OnlyHeld,
     NotFinal,
     TwoOrders,
     RepeatedOrder,
@@ -52,7 +53,7 @@ pub(super) enum CustomerReplyKind {
 }
 
 /// The texts that a file may lack, each with the text that is used in its place.
-const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 9] = [
+const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 10] = [
     (
         CustomerReplyKind::FoundRefunded,
         CustomerReplyKind::Checking,
@@ -64,6 +65,7 @@ const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 9] = [
         CustomerReplyKind::Checking,
     ),
     (CustomerReplyKind::NotCompleted, CustomerReplyKind::Checking),
+    (CustomerReplyKind::OnlyHeld, CustomerReplyKind::Checking),
     (CustomerReplyKind::NotFinal, CustomerReplyKind::Checking),
     (CustomerReplyKind::Found, CustomerReplyKind::Checking),
     (
@@ -76,6 +78,15 @@ const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 9] = [
         CustomerReplyKind::Checking,
     ),
 ];
+
+/// What a text may name. The fields have the names of their placeholders.
+#[derive(Debug, Default)]
+pub(super) struct ReplyValues {
+    pub amount: Option<String>,
+    pub date: Option<String>,
+    pub refund_date: Option<String>,
+    pub orders: Option<String>,
+}
 
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -115,16 +126,18 @@ impl ReplyLanguage {
         }
         for message in CustomerReplyKind::VARIANTS {
             let message = language.kind_or_stand_in(*message);
-            let full = language.render_reply(
-                message,
-                Some(language.format_money(&Money::new(1, "EUR"))),
-                language.format_date(Instant::UNIX_EPOCH, None),
-            );
-            let bare = language.render_reply(message, None, None);
+            let values = ReplyValues {
+                amount: Some(language.format_money(&Money::new(1, "EUR"))),
+                date: language.format_date(Instant::UNIX_EPOCH, None),
+                refund_date: language.format_date(Instant::UNIX_EPOCH, None),
+                orders: Some("1".to_owned()),
+            };
+            let full = language.render_reply(message, values);
+            let bare = language.render_reply(message, ReplyValues::default());
             if bare.trim().is_empty() || (bare + &full).contains(['{', '}', '[', ']']) {
                 return Err(format!(
-                    "`texts.{message}` must have text outside [ ], and may use {{amount}} \
-                     and {{date}} only inside [ ]"
+                    "`texts.{message}` must have text outside [ ], and may use {{amount}}, \
+                     {{date}}, {{refund_date}} and {{orders}} only inside [ ]"
                 ));
             }
         }
@@ -179,14 +192,17 @@ impl ReplyLanguage {
         format!("{sum} ({})", parts.join(" + "))
     }
 
-    pub(super) fn render_reply(
-        &self,
-        message: CustomerReplyKind,
-        amount: Option<String>,
-        day: Option<String>,
-    ) -> String {
+    pub(super) fn render_reply(&self, message: CustomerReplyKind, values: ReplyValues) -> String {
         let template = self.texts.get(&message).map_or("", String::as_str);
-        fill(template, &[("{amount}", amount), ("{date}", day)])
+        fill(
+            template,
+            &[
+                ("{amount}", values.amount),
+                ("{date}", values.date),
+                ("{refund_date}", values.refund_date),
+                ("{orders}", values.orders),
+            ],
+        )
     }
 
     pub(super) fn put_in_frame(&self, account: &str, frame: &Frame) -> String {

@@ -300,7 +300,7 @@ fn a_reply_names_the_order_says_whether_it_is_paid_and_what_comes_next() {
         (
             &[(5_000, 5_000)],
             "Your payment for order O1 was refunded. ",
-            "depends on your bank.",
+            "please write to us again.",
         ),
     ] {
         let text = reported(charges, None);

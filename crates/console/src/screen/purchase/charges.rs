@@ -10,8 +10,12 @@ const MAX_CHARGE_ROWS: usize = 20;
 
 const HEADINGS: [&str; 5] = ["CHARGE", "AMOUNT", "WHEN", "STATUS", "OUR STATUS"];
 
-/// Returns the table of the charges. A narrow window leaves out the last columns, and never shortens an id, because a
-/// refund needs all of it.
+/// The columns to show, from the widest window to the narrowest. A status says more than a time.
+const COLUMN_CHOICES: [&[usize]; 3] = [&[0, 1, 2, 3, 4], &[0, 1, 2, 3], &[0, 1, 3]];
+const NARROWEST_COLUMNS: &[usize] = &[0, 1];
+
+/// Returns the table of the charges. A narrow window leaves out columns, and never shortens an id, because a refund
+/// needs all of it.
 pub fn charge_table_lines(
     charges: Option<&[ChargeRow]>,
     width: usize,
@@ -38,13 +42,10 @@ pub fn charge_table_lines(
     } else {
         1
     };
-    let ends = widths.iter().scan(margin, |end, width| {
-        *end += width + 2;
-        Some(*end)
-    });
-    let columns = ends.filter(|end| *end <= width).count().max(2);
+    let columns = columns_that_fit(widths, width.saturating_sub(margin));
     let draw = |lead: Line, cells: [&str; 5], role: StyleRole| {
-        let cells = cells.into_iter().zip(widths).take(columns).enumerate();
+        let cells = cells.into_iter().zip(widths).enumerate();
+        let cells = cells.filter(|(place, _)| columns.contains(place));
         cells.fold(lead, |line, (place, (text, width))| {
             let align = if place == 1 {
                 Align::Right
@@ -75,6 +76,16 @@ pub fn charge_table_lines(
         ));
     }
     lines
+}
+
+fn columns_that_fit(widths: [usize; 5], room: usize) -> &'static [usize] {
+    for columns in COLUMN_CHOICES {
+        let chosen = columns.iter().filter_map(|place| widths.get(*place));
+        if chosen.map(|width| width + 2).sum::<usize>() <= room {
+            return columns;
+        }
+    }
+    NARROWEST_COLUMNS
 }
 
 fn cells(row: &ChargeRow) -> [&str; 5] {

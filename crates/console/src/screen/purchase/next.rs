@@ -98,15 +98,17 @@ fn for_support(next: NextStep) -> &'static [&'static str] {
     match next {
         NextStep::Nothing => &["send the reply. ", "y", " copies it."],
         NextStep::Wait => &[
-            "send the reply, and check again later. ",
+            "send the reply (",
             "y",
-            " copies it.",
+            " copies it). Later, ",
+            "l",
+            " asks the provider again.",
         ],
         NextStep::LookUp => &["ask the provider again (press ", "l", ")."],
         NextStep::Refund => &[
             "ask payments on-call for the refund (",
             "Y",
-            " copies the message), and send the reply.",
+            " copies the message), and send the reply. Write again when they have answered.",
         ],
         NextStep::Resume(_) | NextStep::Correct(_) => &[
             "ask payments on-call to finish the payment (",
@@ -116,7 +118,7 @@ fn for_support(next: NextStep) -> &'static [&'static str] {
         NextStep::State | NextStep::Escalate => &[
             "escalate it to payments on-call (",
             "Y",
-            " copies the message), and send the reply.",
+            " copies the message), and send the reply. Write again when they have answered.",
         ],
     }
 }

@@ -204,7 +204,7 @@ fn headline(summary: &PurchaseSummary, page: &PurchasePage) -> Line {
 
 /// The names of the three amounts, for on-call and for support.
 const AMOUNT_NAMES: [&str; 3] = ["due", "recorded", "captured less refunds"];
-const AMOUNT_NAMES_FOR_SUPPORT: [&str; 3] = ["price", "our shop shows", "customer paid"];
+const AMOUNT_NAMES_FOR_SUPPORT: [&str; 3] = ["due", "our shop has booked", "customer paid"];
 
 fn amounts_line(amounts: &Amounts, seat: ConsoleUserRole) -> Line {
     let names = match seat {

@@ -52,6 +52,8 @@ fn awaited_by(charge: &ObservedCharge) -> Option<Awaited> {
         Some(Awaited::FinalDecline)
     } else if status == ChargeStatusClass::Open {
         Some(Awaited::Customer)
+    } else if status == ChargeStatusClass::Authorised {
+        Some(Awaited::Capture)
     } else if status == ChargeStatusClass::Unrecognised {
         None
     } else {

@@ -80,7 +80,13 @@ const CLAIMS: &[Claim] = &[
     ),
     ("has not been completed", |truth| truth.taken() == 0),
     ("it is not final yet", |truth| {
-        truth.has(&[ChargeStatusClass::Pending, ChargeStatusClass::Authorised])
+        truth.has(&[ChargeStatusClass::Pending])
+    }),
+    ("only reserved on your card", |truth| {
+        truth.taken() == 0 && truth.has(&[ChargeStatusClass::Authorised])
+    }),
+    ("What you paid was already refunded", |truth| {
+        truth.is_refunded()
     }),
     ("The whole amount went back to you", |truth| {
         truth.is_refunded()

@@ -199,6 +199,12 @@ fn what_the_provider_shows_is_told_although_the_row_is_open() {
             "not final yet",
         ),
         (
+            ChargeStatusClass::Authorised,
+            false,
+            "in doubt",
+            "only reserved",
+        ),
+        (
             ChargeStatusClass::Unrecognised,
             false,
             "in doubt",
