@@ -1,6 +1,6 @@
 //! Decides the next step for one operation, from its rows and the provider's lookups.
 //!
-//! A [`Case`] holds all the inputs. `table.rs` is the recovery table of docs/reference/recovery-table.md, and the place
+//! A [`Case`] holds all the inputs. `table.rs` is the recovery table of docs/about/how-it-decides.md, and the place
 //! to begin reading. The other files hold the conditions that it names, each with the words of its result.
 
 mod absent;

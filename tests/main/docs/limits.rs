@@ -19,18 +19,6 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(console::data::marks::MAX_MARKED_RECORDS),
                 ),
                 (
-                    "Records whose lookups are kept in memory when they cannot be stored.",
-                    count(console::data::MAX_RECORDS_IN_LOOK_UP_CACHE),
-                ),
-                (
-                    "Lookups kept in memory for each of those records.",
-                    count(console::data::MAX_LOOK_UPS_PER_RECORD),
-                ),
-                (
-                    "Opened records kept in memory.",
-                    count(console::data::MAX_CACHED_RECORDS),
-                ),
-                (
                     "Characters of a reason that is typed in the console.",
                     count(console::dialog::form::MAX_REASON_CHARS),
                 ),
@@ -43,16 +31,12 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     bytes(unstuck::shell::recording::MAX_RECORDING_BYTES),
                 ),
                 (
-                    "Time between two runs of the command in `[changes]`.",
+                    "Time between two runs of the command that lists your deploys (`[changes]`).",
                     seconds(engine::watch::changes::CHANGES_COMMAND_INTERVAL.as_secs()),
                 ),
                 (
-                    "Timeout of that command.",
+                    "Timeout of the command that lists your deploys.",
                     seconds(engine::watch::changes::COMMAND_TIMEOUT.as_secs()),
-                ),
-                (
-                    "Changes that are kept from its output.",
-                    count(engine::watch::changes::MAX_CHANGE_EVENTS),
                 ),
             ],
         ),
@@ -69,21 +53,13 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(reconcile::rule::MAX_VIOLATIONS_PER_RULE),
                 ),
                 (
-                    "Other payments of an order that are shown. An order with this many is never \
-                 released for retry, unless it may be paid several times.",
+                    "Other payments of an order that are shown. No payment of an order with this \
+                 many is retried, unless the order may be paid several times.",
                     count(payments::record::MAX_SIBLING_PAYMENTS),
-                ),
-                (
-                    "Stored lookups that are read for one record.",
-                    count(store::MAX_LOOKUPS_PER_RECORD),
                 ),
                 (
                     "Lines of a record's timeline, newest first.",
                     count(store::MAX_TIMELINE_EVENTS),
-                ),
-                (
-                    "Decisions and retry requests that a poll reads, open ones first.",
-                    count(guard::approval::MAX_DECISIONS_PER_POLL),
                 ),
                 (
                     "Lag of a standby above which its data is not treated as current.",
@@ -99,12 +75,8 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             "Actions",
             vec![
                 (
-                    "Payments in one lookup with `L`.",
+                    "Payments that the key `L` looks up at once.",
                     count(console::data::lookup::MAX_PAYMENTS_PER_LOOK_UP),
-                ),
-                (
-                    "Payments in a plan that gives each a separate final check.",
-                    count(engine::group::SMALL_PLAN_MAX_STEPS),
                 ),
                 (
                     "Payments in one plan.",
@@ -119,15 +91,15 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(store::MAX_ACTIONS_PER_REPORT),
                 ),
                 (
-                    "Wait for the rows to agree after `command` of `[finish]`.",
+                    "Wait for your rows to show a payment as paid after your `command` has run.",
                     seconds(engine::group::WAIT_AFTER_COMMAND.as_secs()),
                 ),
                 (
-                    "Wait for your service to take a record up after `retry_command`.",
+                    "Wait for your service to begin a retry after `retry_command` has run.",
                     seconds(engine::group::WAIT_FOR_QUEUE.as_secs()),
                 ),
                 (
-                    "Wait for the rows to agree after a resent webhook.",
+                    "Wait for your rows to show a payment as paid after a resent webhook.",
                     seconds(engine::group::WAIT_FOR_HANDLER.as_secs()),
                 ),
                 (
@@ -141,18 +113,6 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 (
                     "Resends or retries in a row without effect after which a run stops.",
                     count(engine::group::MAX_WITHOUT_EFFECT),
-                ),
-                (
-                    "Pages of one list of events. With more, the events are NOT KNOWN.",
-                    count(provider::MAX_EVENT_PAGES),
-                ),
-                (
-                    "Unrecorded charges, the oldest first, whose events are counted for the cause.",
-                    count(reconcile::MAX_CHARGES_EXPLAINED),
-                ),
-                (
-                    "Charges without a row whose payer is read from the provider.",
-                    count(engine::lookup::rowless::MAX_PAYERS_READ),
                 ),
                 (
                     "Time for which plan files are kept.",
@@ -172,11 +132,11 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             "Live reconciliation",
             vec![
                 (
-                    "Time after which a round starts no further step. The next round continues.",
+                    "Time after which one comparison with the provider stops. The next one continues from there.",
                     seconds(engine::live::RECONCILIATION_ROUND_TIME_LIMIT.as_secs()),
                 ),
                 (
-                    "Pages of one listing, after which it is given up.",
+                    "Pages that are read of the provider's charges of one period.",
                     count(engine::live::MAX_PAGES_PER_WINDOW),
                 ),
                 (
@@ -188,19 +148,15 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     seconds(engine::live::MAX_CLOCK_SKEW.0),
                 ),
                 (
-                    "Charges that disagree or are not final, above which no more are listed.",
+                    "Charges that disagree with your rows or are not final. With more, the comparison lists no further charges.",
                     count(reconcile::MAX_TRACKED_CHARGES),
-                ),
-                (
-                    "Charges or records of one batch that may fail alone. Each is named, and the rest go on.",
-                    count(engine::batches::MAX_BAD_ITEMS),
                 ),
                 (
                     "Shortest time that a shop gets to record a new charge.",
                     seconds(reconcile::SHORTEST_GRACE.0),
                 ),
                 (
-                    "Longest time that a shop with slow webhooks gets for it.",
+                    "Longest time that a shop with slow webhooks gets to record a new charge.",
                     seconds(reconcile::LONGEST_GRACE.0),
                 ),
                 (
@@ -213,7 +169,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             "Support",
             vec![
                 (
-                    "Records of one case that are read in full and looked up.",
+                    "Idempotency records of one ticket that are read in full and looked up.",
                     count(engine::support::inquiry::MAX_KEYS_PER_SUPPORT_CASE),
                 ),
                 (
@@ -221,19 +177,15 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(unstuck::cli::triage::MAX_ORDERS_PER_VERDICT),
                 ),
                 (
-                    "Candidates that are listed for one search term. The answer says when there may be more.",
+                    "Matches that are listed for one search term. The answer says when there may be more.",
                     count(triage::candidates::MAX_SEARCH_CANDIDATES),
                 ),
                 (
-                    "Rows of one table in a case. The answer says when there are more.",
-                    count(store::MAX_CASE_ROWS_PER_SOURCE),
-                ),
-                (
-                    "Other customers with the same cause.",
+                    "Other customers that are listed as having the same cause.",
                     count(triage::others::MAX_AFFECTED_PURCHASES),
                 ),
                 (
-                    "An evidence bundle.",
+                    "A file of evidence (a bundle) for `unstuck triage --from`.",
                     bytes(triage::bundle::MAX_EVIDENCE_BUNDLE_BYTES),
                 ),
                 (
@@ -254,10 +206,6 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     seconds(pgconnect::PASSWORD_COMMAND_TIMEOUT.as_secs()),
                 ),
                 (
-                    "A password or key from one of those.",
-                    bytes(pgconnect::MAX_SECRET_BYTES),
-                ),
-                (
                     "One line of an access log.",
                     bytes(responses::split::MAX_LINE_BYTES),
                 ),
@@ -267,44 +215,24 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     bytes(responses::follow::MAX_HISTORY_BYTES),
                 ),
                 (
-                    "Rotated log files that are open at once.",
-                    count(responses::follow::MAX_OPEN_ROTATED_FILES),
-                ),
-                (
                     "A response of Prometheus.",
                     bytes(responses::prometheus::MAX_BODY_BYTES),
-                ),
-                (
-                    "Files in the folder of `--queries`.",
-                    count(unstuck::cli::query_files::MAX_QUERY_FILES),
                 ),
                 (
                     "A settlement report, before and after unpacking.",
                     bytes(settlement::MAX_FILE_BYTES),
                 ),
                 (
-                    "A workbook after unpacking.",
+                    "A settlement report in an Excel workbook, after unpacking.",
                     bytes(settlement::MAX_WORKBOOK_BYTES),
-                ),
-                (
-                    "Columns that are read from a workbook.",
-                    count(settlement::MAX_SHEET_COLUMNS),
                 ),
                 (
                     "Lines of a settlement report.",
                     count(settlement::MAX_FILE_LINES),
                 ),
                 (
-                    "Rows above its header row.",
+                    "Rows above the header row of a settlement report.",
                     count(settlement::MAX_RECORDS_BEFORE_HEADER),
-                ),
-                (
-                    "Characters of an id or an order in it.",
-                    count(settlement::MAX_ID_CHARS),
-                ),
-                (
-                    "One line of a settlement report.",
-                    bytes(settlement::MAX_RECORD_BYTES),
                 ),
                 (
                     "Timeout for comparing a settlement report.",
@@ -313,14 +241,6 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 (
                     "Tables that `unstuck init` examines closely.",
                     count(discover::MAX_DETAILED_TABLES),
-                ),
-                (
-                    "Newest rows that `unstuck init` reads of a table that it maps.",
-                    count(discover::NEWEST_ROWS),
-                ),
-                (
-                    "Timeout for each query with which it samples rows.",
-                    seconds(discover::QUERY_TIMEOUT.as_secs()),
                 ),
             ],
         ),
@@ -339,7 +259,7 @@ const IN_DATABASE: &[(&str, &str)] = &[
     ),
     (
         "break_glass_after_s",
-        "The wait for an approver before break-glass is allowed.",
+        "The wait for an approver before a payment may be marked as paid without one (break-glass).",
     ),
     (
         "resume_life_s",
@@ -359,7 +279,7 @@ const IN_DATABASE: &[(&str, &str)] = &[
     ),
     (
         "absence_gap_s",
-        "The shortest time between the two lookups of a proof.",
+        "The shortest time between the two lookups that prove that nothing was charged.",
     ),
     (
         "absence_gap_max_s",
@@ -367,7 +287,7 @@ const IN_DATABASE: &[(&str, &str)] = &[
     ),
     (
         "settle_s",
-        "The shortest wait after the last attempt, and after a key expires.",
+        "The shortest wait for a late charge, after a payment's last attempt and after the provider has forgotten its key.",
     ),
 ];
 
@@ -406,7 +326,7 @@ fn provider_limits() -> String {
         ),
         ("The body of one response.", bytes(limits.body)),
         (
-            "Pages of one list, for each record that it covers.",
+            "Pages that a lookup reads of one list, for each payment that it asks about.",
             count(limits.pages),
         ),
         (

@@ -110,8 +110,8 @@ fn the_page_of_built_in_rules_is_current() {
 #[test]
 fn the_recovery_table_has_every_row_that_the_code_returns() {
     let returned: BTreeSet<u8> = payments::recovery::TableRow::numbers().collect();
-    let text = page("docs/reference/recovery-table.md");
-    let listed = rows(section(&text, "The table"));
+    let text = page("docs/about/how-it-decides.md");
+    let listed = rows(section(&text, "The recovery table"));
     let listed: BTreeSet<u8> = listed
         .iter()
         .filter_map(|row| row[0].parse().ok())

@@ -1,4 +1,4 @@
-//! The recovery table, in the order of docs/reference/recovery-table.md. The first rule that matches wins.
+//! The recovery table, in the order of docs/about/how-it-decides.md. The first rule that matches wins.
 //!
 //! A row's name and number stand for a group of related cases, so a row may occur in several rules.
 
