@@ -2,6 +2,10 @@
 //!
 //! The catalogue is judged every time. The service's newest rows are compared with `[finish]` when that is due, and
 //! the result is kept as an open item.
+//!
+//! Up to ten recent paid payments and ten declined ones are compared. A column that differs in only a few of them, or
+//! that a trigger sets, does not count. A comparison is due after `install`, after a day, and at once when the columns,
+//! constraints or triggers of a written table change. A changed `[finish]` gets a new baseline.
 
 mod newest_rows;
 

@@ -2,6 +2,10 @@
 //!
 //! The database enforces the same rules with its own users. The checks here let the console explain
 //! a refusal beforehand. Like `Armed`, an [`ApprovalAction`] can only be created by its checks.
+//!
+//! The requests of one plan are approved, refused or withdrawn together. An approval does not expire while further steps
+//! of its plan are being approved, or after the run has begun. A new plan uses the approvals that are still valid, so a
+//! closed console loses none. If a retry contradicts its plan, all unused approvals to retry become invalid.
 
 mod action;
 mod asked;

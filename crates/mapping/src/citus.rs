@@ -2,6 +2,9 @@
 //!
 //! A resume locks and updates rows by their tenant, so all of them have to be in that tenant's shards. They commit together with the
 //! audit log through two-phase commit, which `queries/install/citus_writes.sql` sets up.
+//!
+//! A table that is replicated has an `xmin` on each copy, and a foreign table has no usable one. A plan about such a row
+//! is checked against its values alone. Moving a shard changes `xmin`, which refuses the open plans about its rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,9 @@
 //! Groups unresolved payments by cause. A cause is named only if the snapshot holds evidence for
 //! it.
+//!
+//! A lock is not the cause of a payment that last changed well before the lock's transaction began. It is then still
+//! mentioned, because it holds up a resume. The provider or the service's 5xx are named if the errors were at least
+//! three, and at least 5 % of the calls or responses, when the payment stopped.
 
 mod facts;
 mod service_errors;

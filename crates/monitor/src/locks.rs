@@ -1,4 +1,7 @@
 //! The database sessions that keep the service or a resume from writing.
+//!
+//! The holder of a row lock cannot be seen on a standby, on Citus, or if the table is mapped through a view or a SELECT.
+//! Nor can it be seen if several transactions share the lock, or if it was taken in a savepoint that has been released.
 
 use std::fmt;
 

@@ -5,6 +5,9 @@
 //! | not paid, in the window, including failed and cancelled ones | at once, then after a quarter of their age and at least every six hours |
 //! | open and older than the window, the newest 5,000 | at once, then after a quarter of their age |
 //! | paid, up to 3, 30 and 120 days old | every 6 hours, 3 days and 14 days, but at most 15 of each age in one round |
+//!
+//! A row is asked for by its stored id and by our reference, and never by the provider key. Rows that are marked as
+//! refunded are not read again.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,6 +2,11 @@
 //!
 //! Both leave an open row without a charge. After a failed call nobody has given up, and the client still gets "pending". Such a
 //! row carries the service's error, or it is part of a burst in a shop that had been finishing its payments.
+//!
+//! Placeholders such as `0` and `none` are no error. Where more declines stand on open rows than the evidence remembers,
+//! the search goes back only to the oldest remembered one. Stripe's list has only charges, so there an unpaid checkout is
+//! seen only if its row stores the id. A ticket makes no comparison of its own: it uses the failed calls of the last one,
+//! and also trusts a burst that the rows alone suggest.
 
 use std::collections::BTreeSet;
 

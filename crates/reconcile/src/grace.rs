@@ -1,4 +1,7 @@
 //! The time that a shop gets to record a new charge, which comes from the delays of its own payments.
+//!
+//! For a charge that was pending, such as a debit, this time begins when the charge is first read as paid. `check` is NOT
+//! KNOWN until the shop has recorded it or the time is over.
 
 use std::collections::BTreeMap;
 

@@ -3,6 +3,9 @@
 //!
 //! Two paid rows are no double charge once one is refunded, and a cancelled order needs no payment once that is
 //! refunded. Only the provider knows either.
+//!
+//! Without a provider, every candidate raises an alarm. I1 counts rows with the same provider id as one charge, and its
+//! alarm names no amount for an order that also violates P3 or P5.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,6 +2,11 @@
 //!
 //! A row belongs to a payment's finish if that transaction wrote it, or if it names the payment and has the time of the
 //! finish. Unfinished payments are the control: what they have too was written at the checkout.
+//!
+//! Views and foreign tables are not read, and each table gets three seconds. A table counts as not compared if the login
+//! may not see all of it, if its newest rows do not reach back to the sample, if it is empty and has had rows deleted, or
+//! if it has no time and no control. A table counts as written by a trigger if the source of its function inserts into it
+//! or updates it.
 
 mod checkout_rows;
 mod common_row;

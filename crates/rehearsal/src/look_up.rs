@@ -1,4 +1,7 @@
 //! Judges whether the lookup of a rewound operation finds its charge, and the recovery table chooses the service's step.
+//!
+//! The sample has paid, declined and refunded payments, and none that was resumed. Later refunds and disputes, and the
+//! order's other payments, are ignored.
 
 use payments::balance::ChargeOwner;
 use payments::evidence::{ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge};

@@ -1,4 +1,7 @@
 //! Reads stored values the way a service does: documents through their encoding, and times in any usual form.
+//!
+//! A time agrees if it lies equally long after the finish, within five minutes and 1 %. `{uuid}` agrees with any UUID,
+//! and with any id in the primary key of a new row.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

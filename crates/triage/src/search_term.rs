@@ -3,6 +3,9 @@
 //! The whole text is tried first, since it may be an id with spaces in it. Its words come next.
 //! Other spellings, e-mail address, card digits and amount are tried only if nothing was found,
 //! because they may match somebody else's purchase.
+//!
+//! If a number is both an order's number and a row's id, the order is answered. A match by amount, card digits or an
+//! ambiguous word is weak, and gets no reply until a person has confirmed the customer.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,7 @@
 //! The time zone in which a shop and its customers count their days.
+//!
+//! It is the mapping's `time_zone`, or else the zone that is set for the database, for the role that writes its tables,
+//! or for the server.
 
 use chrono::{DateTime, FixedOffset};
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,7 @@
 //! Keeps the result of the last rehearsal in the user's state directory, for `doctor`, `install` and plans.
+//!
+//! A bad result never makes them refuse anything. A change of the mapping, of `[finish]` or of a provider's settings
+//! makes it outdated.
 
 use std::fs::{self, DirBuilder};
 use std::io::{self, Write as _};

@@ -2,6 +2,10 @@
 //!
 //! Only a [`Finish`] can be added to the configuration, and its fields are private. One comes from a [`Trial`] that has
 //! passed its rehearsal, or from a person who has named the webhook handler. A step that holds a guess never becomes a trial.
+//!
+//! A step also stays off while it depends on a guess that no rehearsal can test: the table of orders, the time zone, or
+//! what marks a payment as paid. Accepting the comparison with Enter therefore does not confirm a guess about the orders
+//! or about that mark.
 
 use payments::application::CONCURRENT_RESENDS;
 use payments::terms::{SecondDelivery, SendFence};

@@ -2,6 +2,9 @@
 //!
 //! Reading a change back shows only that it did what `[finish]` says. The rules show what that
 //! section has left out, such as an outbox event, before it is left out for every other payment.
+//!
+//! The check does not cover a step that the service or the team's command carries out. A violation keeps other plans with
+//! the same kind of step waiting for at most 30 days.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,9 @@
 //! Runs queries in parallel on all databases that share a provider. A database that fails is
 //! skipped until the next reconciliation update.
+//!
+//! While one database is unreachable or lagging, the others still compare the newest charges that they can identify by
+//! provider id, or by payment and order together. Earlier findings stay, and the missed period is listed again when the
+//! database is back.
 
 use std::sync::Arc;
 use std::time::Duration;

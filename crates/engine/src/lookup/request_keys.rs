@@ -2,6 +2,11 @@
 //!
 //! Keys are reused, so a key counts only if exactly one row has it, and the charge was made during that row's
 //! attempts. Where anything cannot be read, the charge stays unattributed.
+//!
+//! The search covers the rows from 30 days before the charge, in every database that uses the account. A row's attempts
+//! end `last_send_after` after its creation, or at its last change or the end of its lease if that is later. Without that
+//! setting, they end an hour after the change or lease. A key that no row has does not make a charge somebody else's,
+//! because Stripe's libraries make up keys of their own.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

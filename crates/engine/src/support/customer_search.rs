@@ -1,6 +1,10 @@
 //! Searches for one term of a customer's message in our database, and for an e-mail address at the providers too.
 //!
 //! Many shops keep the address only at the provider, or in a table that is not mapped. Nothing about a customer is saved.
+//!
+//! At Stripe, the customers and the newest ten Checkout Sessions with the address are read first. The sessions find
+//! guests. Only if nothing has the address are the charges of the compared period listed and matched in memory. The
+//! customers and sessions of connected accounts are not searched.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,8 @@
 //! The final check with the provider, between the confirmation and the change. No database lock can
 //! detect a refund or a late charge.
+//!
+//! A final check that agrees with the operator's lookup is not stored. For a provider that cannot be asked, it reads the
+//! reports and events again instead.
 
 use super::hash::lookup_hash_input;
 use super::{Armed, GuardedCallArguments};

@@ -1,4 +1,8 @@
 //! Alarms for high shares of 409, 422 and 5xx, and for a key that gets 422 again and again.
+//!
+//! A warning suggests the line of `[normal]` that would accept the current rate. It suggests none if the rate may be the
+//! sign of an incident: beside another alarm, while one key is refused repeatedly, or if payments were finished while the
+//! rate was high.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,8 @@
 //! Judges authorisation holds. Shops that capture when they ship have many. The hold of a placed order is healthy
 //! until its last day, and leaves the order without money once it lapses.
+//!
+//! An order counts as placed if it is in the mapping's state `paid`, or if its payment has a status such as `authorized`
+//! and the order is neither a cart nor cancelled.
 
 use super::limits::HOLD_EXPIRY_WARNING;
 use super::{Discrepancy, Entry, Ledger, Row};

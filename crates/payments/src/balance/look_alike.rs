@@ -1,4 +1,9 @@
 //! The payer is a second unit: two purchases can each balance while one customer is billed twice.
+//!
+//! A ticket finds the payer's charges by the provider's customer where the adapter has `customer_parameter`. Otherwise it
+//! looks up the five nearest payments of the same amount and `customer_id` or address, or the other charges of an order
+//! that is paid several times. Rule I20 watches the whole shop, but reads only 20,000 paid payments, and so misses a pair
+//! that lies further apart.
 
 use crate::evidence::ObservedCharge;
 use crate::time::{Instant, Seconds, age};

@@ -2,6 +2,11 @@
 //!
 //! After a failover or a restore, sequences give the ids of lost rows to new customers, and other applications count
 //! from 1 too. A charge that is older than the row was then made for another one.
+//!
+//! A charge may be older by the policy's `skew`, or by an hour if the shop may write its rows after the charge, which
+//! is assumed if the mapping has neither open payments nor orders with a time, or if most calibrated payments are younger
+//! than their charges. The age does not matter if the row stores the charge's id, or if an order code, a reference or the
+//! provider key ties the two.
 
 use super::ObservedCharge;
 use super::proof::MAX_CHARGE_TIME_BEFORE_ORDER;

@@ -1,4 +1,7 @@
 //! Distinguishes our charges from those of other applications on the same provider account.
+//!
+//! A charge whose id one of our rows stores is always compared. If the filter would leave out every such charge, the
+//! comparison is NOT KNOWN.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,9 @@
 //! What a resume does with the operation's order.
+//!
+//! Common English statuses are recognised by name. Rules I17 and I18 judge any other by up to 600 neighbouring orders. It
+//! comes after payment if at least five orders with it have a paid payment, and twenty times as many as have none. It is
+//! unpaid if at least two, and at least half, have none. An order that is cancelled or missing after 30 days may have
+//! been archived, and can then raise no alarm.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,7 @@
 //! Limits what follows from a charge of which the provider shows the status, but not the amount.
+//!
+//! Such a charge is assumed to have the amount of our row, and every output says that the amount is not confirmed. A
+//! ticket about it says NOT KNOWN instead of "charged once".
 
 use super::facts::Facts;
 use super::{Decision, StepRefusal, TableRow};

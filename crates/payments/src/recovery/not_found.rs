@@ -1,5 +1,8 @@
 //! Decides when "not found" proves that nothing was charged. The same rule covers records, deleted
 //! records and payments marked failed.
+//!
+//! Without a lease, the last possible attempt is `last_send_after` after the operation's creation, or the latest known
+//! call if that is later. A run of `retry_command` counts as an attempt.
 
 use super::super::time::{self, Instant};
 use crate::evidence::{AbsenceCertainty, Evidence, LookupOutcome};

@@ -2,6 +2,10 @@
 //!
 //! This happens only when a step for a record without a charge is asked for by name. `unstuck.shows_no_charge` applies
 //! the same conditions to the stored lookups.
+//!
+//! A retry ignores the charges that have failed and can no longer be paid. Marking as not charged ignores all declines,
+//! and also the charges of other payments that have paid the whole order. A charge that carries this record's key or this
+//! payment's id is never ignored.
 
 use std::borrow::Cow;
 

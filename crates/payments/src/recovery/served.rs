@@ -2,6 +2,10 @@
 //!
 //! The installed function makes the same checks under its locks, and undoes a change that fails
 //! them. They are made here too, so that no plan promises such a change.
+//!
+//! Two refusals guard against rows that are only half written. A payment without an order is not marked as paid if four
+//! in five of the recent paid payments have one. Nor are the rows written for a payment without a record, if an open
+//! record without a payment began in the minute before it, because that record may be its own.
 
 use super::facts::Facts;
 use super::{RecoveryStep, compare_by_hand, escalate};

@@ -1,5 +1,11 @@
 //! Concludes which open payments put no money at risk. A conclusion outlasts an outage of the provider, during which the
 //! comparison itself is NOT KNOWN.
+//!
+//! An open payment is never abandoned if it is in the state `unknown`, if its record is in progress, if it has an
+//! uncaptured hold whose order is not placed, or if the provider does not know its stored id. Nor is it before the first
+//! calibrated comparison, or if it is newer than the last one. Where no charges can be compared, only a row whose status
+//! names a hold and that stores no id is set aside. That needs idempotency records, because an interrupted capture leaves
+//! its record in progress.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,7 @@
 //! What is saved of the state between runs, and how the states of earlier releases are taken over.
+//!
+//! A new database address, mapping, provider address, link or key discards the progress, which only costs a new listing
+//! of the window. The open items outlast all of these.
 
 use super::{
     ChargeItems, LiveReconciliationPhase, LiveReconciliationSettings,

@@ -1,6 +1,10 @@
 //! Groups the findings of a sample by what they have in common, and tells an incident from a wrong mapping.
 //!
 //! An incident has a beginning. A wrong mapping raises alarms about payments of every age.
+//!
+//! Charges without a row whose ids are in an unmapped table are always doubtful. Any other group is doubtful if it has
+//! over a fifth of the paid charges without its worst day, and either reaches into the oldest quarter of the sample or
+//! belongs to a status whose rows were all charged.
 
 use std::collections::BTreeSet;
 

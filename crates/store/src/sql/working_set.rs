@@ -2,6 +2,9 @@
 //!
 //! A statement keeps its own conditions, so a key too many does no harm. Where the keys may be incomplete, it reads the
 //! whole table. No write relies on any of this: its checks run in its own transaction.
+//!
+//! Views, tables without a unique key, Citus, a team's own rules and replaced queries do not use these keys. A finished
+//! row that changes without getting a new time is found only when the older rows are checked.
 
 pub(crate) mod scan;
 mod table;

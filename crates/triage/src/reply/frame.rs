@@ -1,4 +1,7 @@
 //! The sentences around a reply's account of the charges: whether the order is paid, and what the customer can do.
+//!
+//! An order without a charge is called not paid only if its own status agrees, because it may have been paid by a
+//! transfer or a voucher. A reply does not invite a new payment for an order that is cancelled.
 
 use serde::Deserialize;
 

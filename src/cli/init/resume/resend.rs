@@ -1,4 +1,8 @@
 //! Finds the webhook endpoints whose handler may record the payments.
+//!
+//! Without a person, an endpoint is chosen only if the rows cannot be written, exactly one enabled endpoint takes a
+//! success event, and no idempotency records are mapped. Its handler is then not declared idempotent, and no deliveries
+//! overlap.
 
 use config::settings::Settings;
 use discover::write::finish::Trial;

@@ -1,4 +1,7 @@
 //! Finds idempotency records by their values: the table of stored responses, and its times.
+//!
+//! The time of a lock is never taken for a record's creation, because a resume has to clear that column. A record without
+//! a creation time gets that of its payment, as a guess.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,7 @@
 //! The triggers and defaults that would fail during a resume. Their functions are judged by the names in their source.
+//!
+//! Dynamic SQL therefore always raises the warning, and a branch that a resume never takes can. An exception that a
+//! function raises on purpose is not foreseen.
 
 use std::fmt;
 
