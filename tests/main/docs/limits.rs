@@ -53,8 +53,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(reconcile::rule::MAX_VIOLATIONS_PER_RULE),
                 ),
                 (
-                    "Other payments of an order that are shown. No payment of an order with this \
-                 many is retried, unless the order may be paid several times.",
+                    "Other payments of an order that are shown. If an order has this many, none of its payments is retried, unless the order may be paid several times.",
                     count(payments::record::MAX_SIBLING_PAYMENTS),
                 ),
                 (
@@ -111,7 +110,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(payments::application::CONCURRENT_RESENDS),
                 ),
                 (
-                    "Resends or retries in a row without effect after which a run stops.",
+                    "Consecutive resends or retries that have no effect. After this many, the run stops.",
                     count(engine::group::MAX_WITHOUT_EFFECT),
                 ),
                 (
@@ -140,7 +139,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(engine::live::MAX_PAGES_PER_WINDOW),
                 ),
                 (
-                    "Pages that are read of the list of disputes at Square or Razorpay, also in a lookup.",
+                    "Pages that are read of the list of disputes at Square or Razorpay. This limit applies to lookups too.",
                     count(provider::MAX_REFUND_OR_DISPUTE_LIST_PAGES),
                 ),
                 (
@@ -148,7 +147,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     seconds(engine::live::MAX_CLOCK_SKEW.0),
                 ),
                 (
-                    "Charges that disagree with your rows or are not final. With more, the comparison lists no further charges.",
+                    "Charges that disagree with your rows or are not final. With more, the comparison stops fetching new charges from the provider.",
                     count(reconcile::MAX_TRACKED_CHARGES),
                 ),
                 (
@@ -267,7 +266,7 @@ const IN_DATABASE: &[(&str, &str)] = &[
     ),
     (
         "resume_answer_s",
-        "When a retry request counts as unanswered.",
+        "How long a retry request may stay unclaimed before it counts as unanswered.",
     ),
     (
         "key_margin_s",
