@@ -156,12 +156,12 @@ pub struct CheckArgs {
     /// Write the output to this file atomically instead of printing it
     #[arg(long, value_name = "FILE")]
     pub output: Option<PathBuf>,
-    /// Check every rule against all rows, not only those that changed since the last run, and
-    /// compare the provider's whole window however long that takes
+    /// Check every rule against all rows, not only those that changed since the last run, and compare
+    /// all of the provider's charges in the period of `compare_back`, however long that takes
     #[arg(long, visible_alias = "full")]
     pub audit: bool,
-    /// How long to wait for a slow database [default with several databases: 8, or 2 if another one
-    /// is critical]
+    /// How long to wait for a slow database [default with several databases: 8, or 2 once one of them
+    /// has reported a critical alarm]
     #[arg(long, visible_alias = "timeout", value_name = "SECONDS")]
     pub wait: Option<u64>,
 }
@@ -179,8 +179,9 @@ pub enum CheckFormat {
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ShowArgs {
-    /// An order number, or the scope of the idempotency key, such as a tenant, user or client. With your
-    /// own tables, write "payment" before a payment id, or "key" before a key that has no scope
+    /// An order number, or the scope of the idempotency key, such as a tenant, user or client. For a
+    /// payment that has no idempotency record, write "payment" here and its id as KEY. If your keys
+    /// have no scope, write "key" here
     #[arg(value_name = "ORDER_OR_SCOPE")]
     pub scope: String,
     /// The idempotency key, or the payment id
@@ -210,7 +211,8 @@ pub struct InstallArgs {
     /// Let operators have this privilege in production; name it as `unstuck doctor` does, and repeat the flag for more
     #[arg(long, value_name = "PRIVILEGE", requires = "apply")]
     pub accept: Vec<String>,
-    /// Let `[finish]` write your tables on a Citus cluster that was installed by version 0.4 or earlier
+    /// Let `[finish]` write your tables on a Citus cluster where unstuck 0.4 or earlier installed
+    /// schema `unstuck`
     #[arg(long)]
     pub write_on_citus: bool,
     /// Accepted for compatibility with version 0.1; only one value is allowed
@@ -266,8 +268,8 @@ pub struct TriageArgs {
     /// Search only this scope, such as a tenant, user or client
     #[arg(long)]
     pub scope: Option<String>,
-    /// Look up each payment at the provider first (it is only read; nothing is stored). In a
-    /// terminal this is the default for text
+    /// Look up each payment at the provider first (it is only read; nothing is stored). This is the
+    /// default when the answer is printed as text to a terminal
     #[arg(long)]
     pub lookup: bool,
     #[command(flatten)]
@@ -319,8 +321,8 @@ pub enum AuditCommand {
     Verify(VerifyArgs),
     /// Print the audit log for a report or an archive, and check its hash chain
     Export(ExportArgs),
-    /// Find the outcome of actions that were logged as started but never as finished, and close
-    /// those that did not take effect (exit 0 all closed, 3 not known)
+    /// Find and log the outcome of actions that were logged as started but never as finished, and
+    /// cancel those that never reached the database (exit 0 all resolved, 3 not known)
     #[command(visible_alias = "resolve")]
     ReadBack(ResolveUnfinishedActionsArgs),
     /// Mark a stored lookup at the provider as untrustworthy and escalate its record (needs --act,
@@ -390,8 +392,8 @@ pub enum AuditExportFormat {
 
 #[derive(Debug, Clone, PartialEq, Eq, Subcommand)]
 pub enum LabCommand {
-    /// Send the same requests to both services and compare the results with the expected ones (exit
-    /// 0 as expected, 1 different, 3 not known)
+    /// Send the same requests to a naive and a correct payment service, and compare the results with
+    /// the expected ones (exit 0 as expected, 1 different, 3 not known)
     #[command(visible_alias = "run")]
     Verify {
         /// Print the results as one JSON object

@@ -27,7 +27,8 @@ use pgconnect::EnvVarReader;
     after_help = "Every affected payment is read again and looked up at the provider. No payment is changed.\n\nExit codes:\n  0  the incident is closed\n  1  something is still open\n  3  the report could not be made"
 )]
 pub struct ReportArgs {
-    /// The start of the incident, as a time or as a duration before now [default: all that is open, and the work of the last 24 hours]
+    /// The start of the incident, as a time or as a duration before now [default: every open problem,
+    /// and those that were resolved in the last 24 hours]
     #[arg(long, value_name = "TIME", value_parser = since)]
     pub since: Option<TimeRangeStart>,
     /// The end of the incident, as a time or as a duration before now [default: now]

@@ -62,8 +62,8 @@ pub struct ResumeArgs {
     #[arg(long)]
     pub all: bool,
     /// Ask for a step by name. For records without a charge, hand_back lets your service retry, which
-    /// charges customers, and not_charged marks them as failed; both need --act. resend also sends
-    /// webhooks that Stripe has delivered before
+    /// charges customers, and not_charged marks them as failed; both need --act. With resend, a webhook
+    /// is sent again even if Stripe has already delivered it
     #[arg(long, value_name = "STEP", conflicts_with_all = ["stated", "apply", "approve", "watch"], value_parser = parse_step)]
     pub step: Option<NamedStep>,
     /// Plan from what you found in the provider's portal: a table with the columns payment and charge,
