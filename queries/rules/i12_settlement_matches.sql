@@ -2,7 +2,7 @@
 -- sentence: Every settled charge has one payment in our database, in the same currency and for at least the captured amount.
 -- severity: critical
 -- cadence: 40s
--- next: Find the order at the provider by the provider id. An orphan is a charge that no order records, and a mismatch needs a correction. Escalate it.
+-- next: Find the order at the provider by the provider id. Either no payment records the charge, or its payment has to be corrected. Escalate it.
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
 -- A payment also counts if only its record stores the provider id so far (charged, but not
 -- finished). The captured amount may be less than the authorised one, and may be spread over

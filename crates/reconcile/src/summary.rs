@@ -252,7 +252,7 @@ const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 8] = [
         "P7",
         Severity::Unclear,
         "Every order with several charges is explained.",
-        "Check the order's total with unstuck triage. Refund a charge that is too much, or \
+        "Check the order's total with unstuck triage. Refund a surplus charge, or \
          acknowledge the finding.",
     ),
     (
