@@ -18,6 +18,7 @@ use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
 use payments::record::{CountedPurchases, Record};
 use payments::resume::{Correction, ResumeKind};
+use payments::terms::OrderPaymentModel;
 use reconcile::ReconciliationFinding;
 
 pub use findings::{FindingsByPurchase, PurchaseFindings};
@@ -57,6 +58,7 @@ pub struct OpenPayments<'s> {
     pub without_risk: Vec<&'s Record>,
     /// The number of stuck payments that do not fit into the lists.
     pub unlisted: usize,
+    pub order_model: OrderPaymentModel,
 }
 
 /// Whether a line can be worked on.
@@ -185,7 +187,7 @@ impl Incident {
     ) -> Self {
         let mut list = Self::default();
         let mut doubled: HashSet<&OrderId> = HashSet::new();
-        let mut purchases = CountedPurchases::default();
+        let mut purchases = CountedPurchases::new(open.order_model);
         for record in &open.stuck {
             let known = steps.newest_lookup(record);
             let is_twice =
@@ -265,6 +267,7 @@ impl Incident {
         Self::new(
             &OpenPayments {
                 stuck,
+                order_model: snapshot.order_model,
                 ..OpenPayments::default()
             },
             &findings,

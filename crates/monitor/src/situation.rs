@@ -104,6 +104,7 @@ impl SnapshotWithAlarms {
         let open = OpenPayments {
             unlisted: counted.unwrap_or(0).saturating_sub(stuck.len()),
             stuck,
+            order_model: self.snapshot.order_model,
             without_risk: self.listed_payments_not_at_risk(),
         };
         Incident::new(&open, self.findings(), steps)

@@ -20,6 +20,7 @@ use payments::ids::{Key, Operator, OrderId, ProviderName, RecordId, Scope};
 use payments::money::{ExactOrCappedCount, MoneyAtRisk, Totals};
 use payments::names::PaymentDisplayInfo;
 use payments::record::Record;
+use payments::terms::OrderPaymentModel;
 use payments::time::{Instant, Seconds};
 use reconcile::rule::RuleReport;
 use reconcile::settlement::Reconciliation;
@@ -290,6 +291,9 @@ pub struct Snapshot {
     /// reason.
     #[serde(default)]
     pub signals_off: BTreeMap<Signal, String>,
+    /// Says whether the payments of one order are one purchase.
+    #[serde(default)]
+    pub order_model: OrderPaymentModel,
     /// The total amount of all payments that are stuck or have an unknown outcome, counting each
     /// payment once. If it is `None`, only the separate sums in `signals` are known.
     #[serde(default)]

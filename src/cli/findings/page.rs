@@ -30,7 +30,7 @@ pub fn build(
     let (found, others): (Vec<&Record>, Vec<&Record>) = stuck
         .iter()
         .partition(|record| incident.covers(Some(&record.id), record.order.as_ref()));
-    let mut purchases = CountedPurchases::default();
+    let mut purchases = CountedPurchases::new(snapshot.order_model);
     for record in &others {
         purchases.add(record);
     }

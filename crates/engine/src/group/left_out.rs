@@ -38,8 +38,11 @@ impl OperatorSession {
             let unpaid = records.filter(|record| self.was_no_failed_call(record, at));
             set_aside.extend(unpaid.map(|record| record.id.clone()));
         }
+        let Ok(order_model) = self.store.order_payment_model().await else {
+            return;
+        };
         let left_out = &mut proposals.left_out;
-        let count = left_out.count_apart_from_unpaid(&proposals.steps, &set_aside);
+        let count = left_out.count_apart_from_unpaid(&proposals.steps, &set_aside, order_model);
         if compared_to.is_some() && proposals.gaps.is_empty() {
             left_out.needing_attention = count;
         }

@@ -12,6 +12,7 @@ use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::record::{CountedPurchases, RecordDetail, RecordStatus};
+use payments::terms::OrderPaymentModel;
 use reconcile::ReconciliationFinding;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -67,9 +68,10 @@ impl LeftOut {
         &mut self,
         steps: &[ProposedRecoveryStep],
         set_aside: &HashSet<RecordId>,
+        order_model: OrderPaymentModel,
     ) -> Option<usize> {
         let mut planned = 0;
-        let mut purchases = CountedPurchases::default();
+        let mut purchases = CountedPurchases::new(order_model);
         for proposal in steps {
             let unpaid = proposal.state_if_unpaid_checkout(set_aside);
             // The lines of what is left out already have a double charge only once.

@@ -4,16 +4,30 @@ use std::collections::HashSet;
 
 use super::Record;
 use crate::ids::{OrderId, Scope};
+use crate::terms::OrderPaymentModel;
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct CountedPurchases<'r> {
+    model: OrderPaymentModel,
     /// Clients may number their orders alike, so an order is known by its scope too.
     orders: HashSet<(&'r Scope, &'r OrderId)>,
     further_payments: usize,
 }
 
 impl<'r> CountedPurchases<'r> {
+    pub fn new(model: OrderPaymentModel) -> Self {
+        Self {
+            model,
+            orders: HashSet::new(),
+            further_payments: 0,
+        }
+    }
+
     pub fn add(&mut self, record: &'r Record) {
+        // Each renewal or donation is a purchase of its own.
+        if self.model == OrderPaymentModel::PaidSeveralTimes {
+            return;
+        }
         if let Some(order) = &record.order
             && !self.orders.insert((&record.id.scope, order))
         {
@@ -21,8 +35,34 @@ impl<'r> CountedPurchases<'r> {
         }
     }
 
-    /// Returns the number of payments whose order had been added before.
+    /// Returns the number of payments whose purchase had been added before.
     pub fn further_payments(&self) -> usize {
         self.further_payments
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::RecordId;
+    use crate::samples::stuck_record_detail;
+
+    #[test]
+    fn only_attempts_of_one_client_at_an_order_that_is_paid_once_are_joined() {
+        let records = [("a", "1"), ("a", "2"), ("b", "3")].map(|(scope, key)| Record {
+            id: RecordId::new(scope, key),
+            order: Some(OrderId::new("ord-1")),
+            ..stuck_record_detail().record
+        });
+        for (model, further) in [
+            (OrderPaymentModel::PaidOnce, 1),
+            (OrderPaymentModel::PaidSeveralTimes, 0),
+        ] {
+            let mut purchases = CountedPurchases::new(model);
+            for record in &records {
+                purchases.add(record);
+            }
+            assert_eq!(purchases.further_payments(), further);
+        }
     }
 }

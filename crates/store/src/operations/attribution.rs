@@ -239,6 +239,10 @@ impl PgStore {
         Ok(sent)
     }
 
+    pub async fn order_payment_model(&self) -> Result<OrderPaymentModel, StoreError> {
+        Ok(self.get_or_inspect_database().await?.profile.terms.orders)
+    }
+
     /// Returns the terms by which serial ids on charges are judged. `calibrated` holds only where the mapping has a
     /// dated row that waits for its charge.
     pub async fn serial_ids(

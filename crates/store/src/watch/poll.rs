@@ -329,6 +329,7 @@ pub(crate) async fn run_poll_queries(
         warnings,
         signals: pulse,
         signals_off,
+        order_model: profile.terms.orders,
         at_risk,
         set_aside,
         checking,

@@ -122,11 +122,15 @@ fn summary_lines(
         charset,
     ));
     lines.push(Line::empty());
-    lines.extend(next::next_step_lines(data, page, (id, triage), now));
+    let next = next::next_step_lines(data, page, (id, triage), now);
+    let spans = next.iter().flat_map(|line| &line.0);
+    let told: String = spans.map(|span| span.text.as_str()).collect();
+    lines.extend(next);
     // A cause speaks of keys and leases. Support passes it on with the message for on-call.
     let is_technical = (triage.cause).is_some_and(|cause| cause != DoubleChargeCause::Unknown);
     if let Some(why) = &summary.why
         && (seat == ConsoleUserRole::OnCall || !is_technical)
+        && !told.contains(why)
     {
         let why = strip_payment_row_ids(why, case);
         lines.push(Line::new(StyleRole::Heading, "   Cause ").append_plain(why));

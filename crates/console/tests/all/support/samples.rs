@@ -442,6 +442,7 @@ fn build_incident() -> Snapshot {
         set_aside: None,
         live: Vec::new(),
         signals_off: BTreeMap::new(),
+        order_model: payments::terms::OrderPaymentModel::PaidOnce,
         // Every unknown payment here is one of a stuck record.
         at_risk: Some(MoneyAtRisk {
             money: [Money::new(108_670, "EUR")].into_iter().collect(),
