@@ -241,6 +241,9 @@ fn reply_while_waiting(triage: &SupportCaseVerdict) -> Option<CustomerReplyKind>
     match (triage.verdict, triage.awaited()?) {
         (InDoubt, Awaited::Capture) if is_waiting => Some(CustomerReplyKind::OnlyHeld),
         (InDoubt, Awaited::Money) if is_waiting => Some(CustomerReplyKind::NotFinal),
+        (InDoubt, Awaited::FinalDecline) if is_waiting && refunded_amount(triage).is_some() => {
+            Some(CustomerReplyKind::FoundRefunded)
+        }
         (InDoubt, Awaited::FinalDecline) if is_waiting => Some(CustomerReplyKind::DeclinedSoFar),
         // A person may have to cancel the checkout, which does not change what the customer is told.
         (InDoubt, Awaited::Customer) if is_waiting || triage.next == NextStep::Escalate => {

@@ -235,13 +235,12 @@ impl SupportCaseVerdict {
         let (Some(order), None) = (orders.next(), orders.next()) else {
             return None;
         };
-        if self.confidence == Confidence::Low
-            || self.next == NextStep::LookUp
-            || !order.refunded.is_empty()
-        {
+        if self.confidence == Confidence::Low || self.next == NextStep::LookUp {
             return None;
         }
-        order.balance.awaited
+        let awaited = order.balance.awaited?;
+        // Beside a refund, it would be unclear which payment is meant.
+        (order.refunded.is_empty() || awaited == Awaited::FinalDecline).then_some(awaited)
     }
 
     /// Whether the provider has declined every attempt of every order.
