@@ -27,7 +27,7 @@ use payments::evidence::Statement;
 use payments::ids::RecordId;
 use payments::resume::NamedStep;
 
-/// The run reads each charge again, so a plan may rest on saved evidence.
+/// The run reads each charge again, so a plan may rest on saved evidence or a search.
 const PLAN_STORAGE: LookupStorage = LookupStorage::Memory;
 
 /// The number of payments that are planned between two updates of the progress bar.
@@ -181,7 +181,7 @@ impl BulkPaymentTaskRunner {
     }
 
     async fn plan_chosen(&self, session: &OperatorSession, ids: &[RecordId]) -> BulkTaskResponse {
-        let mut planning = PlanningJob::new(session, ids, PLAN_STORAGE);
+        let mut planning = PlanningJob::new(session, ids, PLAN_STORAGE).followed_by_run();
         if self.look_up_all(&mut planning, ids.len()).await.is_break() {
             return BulkTaskResponse::Ended;
         }

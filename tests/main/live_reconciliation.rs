@@ -1,6 +1,7 @@
 //! Live reconciliation between a real database and a provider on loopback.
 
 mod bad_items;
+mod busy_shop;
 mod catching_up;
 mod check;
 mod closing;

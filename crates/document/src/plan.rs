@@ -44,8 +44,15 @@ pub fn add_retry_preface(page: &mut Document, effects: &PlanEffects) {
     }
 }
 
-/// Adds what follows from the steps outside the database.
+/// Adds what the run still has to check, and what follows from the steps outside the database.
 pub fn add_consequences(page: &mut Document, plan: &PlanSummary) {
+    if plan.checked_by_run > 0 {
+        page.add_remark(format!(
+            "For {} of the payments, a second charge or a recent refund is not ruled out yet, because only the \
+             provider's search was asked. The run checks each of them, and leaves out any that has one.",
+            plan.checked_by_run
+        ));
+    }
     if let Some(resends) = &plan.resends {
         page.add_remark(resends);
     }

@@ -287,7 +287,7 @@ async fn repeat_with_new_ids(
     reread_payments_with_new_ids(store, repeated).await;
 }
 
-fn provider_query_for_record(
+pub(crate) fn provider_query_for_record(
     store: &ServiceStore,
     record: &RecordWithHistory,
     operator: &Operator,

@@ -31,6 +31,8 @@ use crate::transport::credentials::Credentials;
 use crate::transport::get_only::{ProviderRequestLimits, ReadOnlyHttpClient};
 use crate::transport::rate_limit::ProviderRateLimiters;
 
+const TYPICAL_PAGE_SIZE: usize = 100;
+
 /// The reason why a configured provider cannot be used. It never holds a secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProviderSetupError {
@@ -173,6 +175,52 @@ impl HttpProvider {
         }
         Box::pin(runner.prefetch_shared_lists()).await;
         self.look_up_concurrently(queries, &runner).await
+    }
+
+    /// Whether one search can ask for several payments, and its charges can be read again and listed by time.
+    pub fn can_share_searches(&self) -> bool {
+        self.declared.capacity.any_of.is_some()
+            && self.can_fetch_charge_by_id()
+            && self.can_filter_charge_list_by_time()
+    }
+
+    /// Returns about how many charges the list of a payment's attempts may have. A longer one is left unread once a
+    /// search has found the payment's charge.
+    pub fn most_charges_listed_for_lookup(&self) -> u64 {
+        let charges = self.limits.pages.saturating_mul(TYPICAL_PAGE_SIZE);
+        u64::try_from(charges).unwrap_or(u64::MAX)
+    }
+
+    /// Asks only the provider's search, for several payments at a time. A payment for which it shows no money gets no
+    /// reply, because the index may lag.
+    pub async fn search_together(
+        &self,
+        queries: &[ProviderLookUpQuery],
+    ) -> Vec<Option<LookUpReply>> {
+        // A stored id would cost a request of its own.
+        let without_id = |query: &ProviderLookUpQuery| ProviderLookUpQuery {
+            provider_ref: None,
+            ..query.clone()
+        };
+        let queries: Vec<ProviderLookUpQuery> = queries.iter().map(without_id).collect();
+        let adapter = self.adapter_with_detected_id_fields();
+        let mut runner = self.runner(&queries, &adapter);
+        runner.attempt_period = AttemptPeriodListing::Skip;
+        Box::pin(runner.prefetch_purchases()).await;
+        let mut lookups = Vec::with_capacity(queries.len());
+        for query in &queries {
+            let mut own = runner.for_account(query.account.clone());
+            lookups.push(async move {
+                if !own.has_found_money(query) {
+                    return None;
+                }
+                Some(self.look_up_payment(query, &mut own).await)
+            });
+        }
+        stream::iter(lookups)
+            .buffered(MAX_CONCURRENT_LOOKUPS)
+            .collect()
+            .await
     }
 
     /// Reads charges as they are now. Each query comes from [`ProviderLookUpQuery::for_single_charge`].

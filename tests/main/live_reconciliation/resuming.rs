@@ -20,10 +20,10 @@ late_worker = 'guarded'
 payments = { state = 'paid', intent = '{ref}' }";
 
 /// Each write waits for this lock.
-const WAITING_TRIGGER: &str = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(7); RETURN NEW; END';
+pub(super) const WAITING_TRIGGER: &str = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(7); RETURN NEW; END';
     CREATE TRIGGER wait BEFORE UPDATE ON pays FOR EACH ROW EXECUTE FUNCTION public.wait()";
 
-fn plan(place: &Place, code: i32) -> Value {
+pub(super) fn plan(place: &Place, code: i32) -> Value {
     serde_json::from_str(&run(place, &["resume", "--all", "--json"], code).output).unwrap()
 }
 

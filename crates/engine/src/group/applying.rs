@@ -2,9 +2,10 @@
 //!
 //! Each payment is read, looked up at the provider, planned again, changed under its own lock and
 //! read back. A payment that has changed is skipped. A result that contradicts the plan ends the run
-//! after its batch. The charges and rows of the next batch are read meanwhile. The audit log says what
+//! after its batch. The charges and rows of the next batches are read meanwhile. The audit log says what
 //! an earlier run has done, so nothing is done twice, and a contradiction is not forgotten.
 
+mod ahead;
 mod resending;
 mod retrying;
 mod trial;
@@ -14,7 +15,7 @@ mod writing;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, FutureExt as _, OptionFuture, Shared, join, join_all};
+use futures_util::future::{join, maybe_done};
 use guard::plan::{planned_external_command, planned_resend};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{
@@ -22,7 +23,7 @@ use guard::saved_plan::{
     PlanStepStatus, SavedPlanStep,
 };
 use monitor::store_error::StoreError;
-use payments::ids::{PlanHash, ProviderRef, RecordId};
+use payments::ids::{PlanHash, RecordId};
 use payments::next_step::NextStep;
 use payments::record::Record;
 use store::audit::contradictions::ContradictedChange;
@@ -32,12 +33,11 @@ use super::canary::blocking_reason_from_earlier_runs;
 use super::watcher::BatchProgressReporter;
 use super::{BATCH_SIZE, freshness_for_steps};
 use crate::act::executor::LookupStorage;
-use crate::act::session::{
-    OperatorSession, RecordLookupResult, RecordProcessingError, is_provider_unreachable,
-};
+use crate::act::session::{OperatorSession, RecordLookupResult, is_provider_unreachable};
 use crate::clock;
-use crate::lookup::ask_provider::{ChargeReadings, EvidenceFreshness, read_charges_ahead};
+use crate::lookup::ask_provider::EvidenceFreshness;
 use crate::lookup::other_purchases;
+use ahead::{BATCHES_AHEAD, BatchesAhead, LaterBatch, Rows, alongside, read_rows};
 use resending::RESEND_BATCH_SIZE;
 use trial::Trial;
 use verifying::{approval_request_result, verified_step_result};
@@ -87,11 +87,7 @@ pub struct ApplyPlanJob<'a> {
     /// The reason why this resume plan may change nothing, if an earlier run had a result that contradicted its plan.
     objection: Option<String>,
     watcher: BatchProgressReporter<'a>,
-    /// The reading of the next batch's charges. It goes on while that batch's rows are read.
-    reading_ahead: Option<Shared<BoxFuture<'a, Vec<ChargeReadings>>>>,
-    /// The rows of the first steps of `rest`, read while the last batch was written. They only decide which payments
-    /// are looked up. Each payment is read again after its lookup, and that reading decides the change.
-    rows_ahead: Vec<Result<RecordWithHistory, RecordProcessingError>>,
+    ahead: BatchesAhead<'a>,
     write_session: Option<WriteSessionKeeper>,
     trial: Trial,
     wait_for_handler: Duration,
@@ -165,8 +161,7 @@ impl<'a> ApplyPlanJob<'a> {
             verified: BTreeSet::new(),
             halted: None,
             watcher: BatchProgressReporter::default(),
-            reading_ahead: None,
-            rows_ahead: Vec::new(),
+            ahead: BatchesAhead::default(),
             write_session: None,
             trial: Trial::Untried,
             wait_for_handler: WAIT_FOR_HANDLER,
@@ -297,19 +292,32 @@ impl<'a> ApplyPlanJob<'a> {
             return false;
         }
         let next: Vec<&SavedPlanStep> = self.rest.iter().take(count).collect();
-        let read: Result<Vec<_>, _> = self.read_rows_of(&next).await.into_iter().collect();
+        let read: Result<Vec<_>, _> = read_rows(self.session, &next).await.into_iter().collect();
         read.is_ok_and(|records| self.plan.only_requests_approval(&records))
     }
 
-    /// Returns the charges of the next batch's steps that only mark a payment as paid.
-    fn charges_to_read_ahead(&self) -> Vec<&'a ProviderRef> {
+    /// Returns the batches to read ahead, after the first `queued` of the remaining ones.
+    fn later_batches(&self, queued: usize) -> Vec<LaterBatch<'a>> {
         let may_only_ask = self.plan.only_requests_approval(&[]) && self.verified.is_empty();
-        if self.objection.is_some() || may_only_ask {
+        // A step with a command or a webhook has batches of another size.
+        let has_command = |step: &SavedPlanStep| planned_external_command(&step.promises).is_some();
+        if self.objection.is_some() || may_only_ask || self.rest.iter().any(has_command) {
             return Vec::new();
         }
-        let next = self.rest.iter().take(BATCH_SIZE);
-        next.filter(|step| !self.applied.contains(&step.hash))
-            .filter_map(SavedPlanStep::plainly_adopted_charge)
+        let shares_readings = self.required_freshness() == EvidenceFreshness::FreshInBulk;
+        let charge_of = |step: &'a SavedPlanStep| {
+            if !shares_readings || self.applied.contains(&step.hash) {
+                return None;
+            }
+            step.plainly_adopted_charge()
+        };
+        let batches = self.rest.chunks(BATCH_SIZE).take(BATCHES_AHEAD);
+        batches
+            .skip(queued)
+            .map(|steps| LaterBatch {
+                steps,
+                charges: steps.iter().map(charge_of).collect(),
+            })
             .collect()
     }
 
@@ -326,47 +334,55 @@ impl<'a> ApplyPlanJob<'a> {
     }
 
     async fn run_batch(&mut self, slots: &mut [PlanStepWithResult<'a>]) {
-        let reading = OptionFuture::from(self.reading_ahead.take());
-        let rows_ahead = std::mem::take(&mut self.rows_ahead);
-        let ((due, records), readings) =
-            join(self.precheck_steps(slots, rows_ahead), reading).await;
-        let accounts = self.session.providers.iter();
-        for (account, readings) in accounts.zip(readings.unwrap_or_default()) {
-            account.keep_readings(readings);
-        }
+        let mut ahead = std::mem::take(&mut self.ahead);
+        Box::pin(self.run_batch_beside(slots, &mut ahead)).await;
+        self.ahead = ahead;
+    }
+
+    async fn run_batch_beside(
+        &mut self,
+        slots: &mut [PlanStepWithResult<'a>],
+        ahead: &mut BatchesAhead<'a>,
+    ) {
+        let session = self.session;
+        let steps: Vec<&SavedPlanStep> = slots.iter().map(|slot| slot.step).collect();
+        let rows = match ahead.take(session, &steps).await {
+            Some(rows) => rows,
+            None => read_rows(session, &steps).await,
+        };
+        let (due, records) = ahead
+            .during(Box::pin(self.precheck_steps(slots, rows)))
+            .await;
         let mut freshness = self.required_freshness();
         if freshness == EvidenceFreshness::FreshInBulk && self.plan.only_requests_approval(&records)
         {
             // The approver's lookup and the run's own will be fresh.
-            freshness = EvidenceFreshness::Saved;
+            freshness = EvidenceFreshness::Proposal;
         }
-        let session = self.session;
         session.expect_more_lookups(records.len(), self.rest.len());
         if records.len() < FIRST_BATCH_SIZE {
-            let answers = session.look_up_at_providers(records, LookupStorage::Database, freshness);
-            return self
-                .plan_again_and_write(due, Box::pin(answers).await)
-                .await;
+            let asking = session.look_up_at_providers(records, LookupStorage::Database, freshness);
+            let answers = ahead.during(Box::pin(asking)).await;
+            let writing = self.plan_again_and_write(due, answers);
+            return ahead.during(Box::pin(writing)).await;
         }
-        let reading = read_ahead(session, self.charges_to_read_ahead())
-            .boxed()
-            .shared();
-        self.reading_ahead = Some(reading.clone());
         let asking =
             Box::pin(session.look_up_at_providers(records, LookupStorage::Memory, freshness));
         let mut answers = if self.write_session.is_some() {
-            alongside(asking, reading.clone()).await
+            ahead.during(asking).await
         } else {
-            // The first lookup loads the saved charges and the calibration that reading ahead needs.
             self.write_session = Some(session.store.keep_write_session());
             let (answers, ()) = join(asking, session.store.open_write_session_ahead()).await;
             answers
         };
-        let writing = async {
+        // Reading ahead needs the saved charges, the calibration and the choice of a reading, which the first lookup brings.
+        let later = self.later_batches(ahead.count());
+        let mut writing = Box::pin(maybe_done(async {
             session.store_lookups_in_batches(&mut answers).await;
             self.plan_again_and_write(due, answers).await;
-        };
-        alongside(Box::pin(writing), reading).await;
+        }));
+        alongside(Box::pin(ahead.extend(session, later)), &mut writing).await;
+        ahead.during(writing).await;
     }
 
     async fn plan_again_and_write(
@@ -419,33 +435,13 @@ impl<'a> ApplyPlanJob<'a> {
         self.apply_changes(changes).await;
     }
 
-    async fn read_rows_of(
-        &self,
-        steps: &[&SavedPlanStep],
-    ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
-        let mut ids = Vec::new();
-        for step in steps {
-            if let Some(order) = &step.named_order {
-                self.session
-                    .store
-                    .remember_order_id(&step.id, order.clone());
-            }
-            ids.push(step.id.clone());
-        }
-        self.session.read_records(&ids).await
-    }
-
     /// Records the result of each step that can be decided from its rows, without a provider lookup. Returns the
-    /// remaining steps. The rows are read unless `rows` has them all.
+    /// remaining steps.
     async fn precheck_steps<'s>(
         &self,
         slots: &'s mut [PlanStepWithResult<'a>],
-        mut rows: Vec<Result<RecordWithHistory, RecordProcessingError>>,
+        rows: Rows,
     ) -> (Vec<&'s mut PlanStepWithResult<'a>>, Vec<RecordWithHistory>) {
-        if rows.len() != slots.len() {
-            let steps: Vec<&SavedPlanStep> = slots.iter().map(|slot| slot.step).collect();
-            rows = self.read_rows_of(&steps).await;
-        }
         let mut due = Vec::new();
         let mut records = Vec::new();
         for (slot, read) in slots.iter_mut().zip(rows) {
@@ -477,23 +473,5 @@ impl<'a> ApplyPlanJob<'a> {
             }
         }
         (due, records)
-    }
-}
-
-/// Returns one set of readings for each provider account.
-async fn read_ahead(session: &OperatorSession, charges: Vec<&ProviderRef>) -> Vec<ChargeReadings> {
-    let mut readings = Vec::new();
-    for account in &session.providers {
-        readings.push(read_charges_ahead(account, &charges));
-    }
-    join_all(readings).await
-}
-
-/// Runs `work`, and lets `other` make progress meanwhile without waiting for its end.
-async fn alongside<T>(mut work: impl Future<Output = T> + Unpin, other: impl Future) -> T {
-    tokio::select! {
-        biased;
-        result = &mut work => result,
-        _ = other => work.await,
     }
 }

@@ -1,9 +1,11 @@
 //! Looks up a group of payments and proposes a step for each. No payment is changed.
 //!
+//! A plan authorises nothing, so a large one uses the cheapest reading that finds the charges, where a run can follow it.
 //! For a step that rests on finding no charge, the job also makes the further lookups of the proof.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use futures_util::future::join;
 use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{KnownFinding, LeftOut, ProposedRecoveryStep, select_bulk_steps};
@@ -13,9 +15,11 @@ use payments::ids::{ProviderName, RecordId};
 use payments::resume::{NamedStep, UnchargedStep};
 use payments::time::Seconds;
 
+use super::BATCH_SIZE;
 use crate::act::executor::LookupStorage;
 use crate::act::session::{OperatorSession, RecordLookupResult};
 use crate::clock;
+use crate::lookup::ask_provider::{EvidenceFreshness, load_state_and_calibrate};
 use crate::lookup::other_purchases;
 use reconcile::ReconciliationFinding;
 
@@ -56,6 +60,7 @@ pub struct BulkProposals {
 pub struct PlanningJob<'a> {
     session: &'a OperatorSession,
     storage: LookupStorage,
+    freshness: EvidenceFreshness,
     /// The payments that are still to be looked up, oldest first.
     ids: Vec<RecordId>,
     named: Option<NamedStep>,
@@ -71,6 +76,7 @@ impl<'a> PlanningJob<'a> {
         Self {
             session,
             storage,
+            freshness: storage.required_freshness(),
             ids: ids.to_vec(),
             named: None,
             proving: None,
@@ -78,6 +84,18 @@ impl<'a> PlanningJob<'a> {
             proposals: Vec::new(),
             gaps: Vec::new(),
         }
+    }
+
+    /// Leaves it to the run to rule out a second charge, where that saves requests. Lookups that are stored keep their
+    /// whole proof, and so do steps that no run can follow, as before `install`.
+    #[must_use]
+    pub fn followed_by_run(mut self) -> Self {
+        if self.storage == LookupStorage::Memory
+            && self.session.resume_unavailable_reason().is_none()
+        {
+            self.freshness = EvidenceFreshness::Proposal;
+        }
+        self
     }
 
     /// Plans the payments about which the operator has made these statements.
@@ -131,6 +149,7 @@ impl<'a> PlanningJob<'a> {
         Self {
             proving: Some(proving),
             storage: LookupStorage::Database,
+            freshness: LookupStorage::Database.required_freshness(),
             ..self
         }
     }
@@ -220,6 +239,15 @@ impl<'a> PlanningJob<'a> {
         proposal
     }
 
+    /// Calibrates while the rows of a large batch are read. With several providers, only those rows say which is needed.
+    async fn calibrate_ahead(&self, payments: usize) {
+        if let [account] = self.session.providers.as_slice()
+            && payments > BATCH_SIZE
+        {
+            load_state_and_calibrate(&self.session.store, account, self.freshness).await;
+        }
+    }
+
     /// Looks up the next batch of payments at the provider. Returns the result for each, or `None` if none were left.
     pub async fn next_batch(&mut self) -> Option<Vec<(RecordId, RecordLookupResult)>> {
         if self.ids.is_empty() {
@@ -230,7 +258,12 @@ impl<'a> PlanningJob<'a> {
         let context = &self.session.context;
         let mut records = Vec::new();
         let mut results = Vec::with_capacity(ids.len());
-        for (id, read) in ids.iter().zip(self.session.read_records(&ids).await) {
+        let (rows, ()) = join(
+            Box::pin(self.session.read_records(&ids)),
+            Box::pin(self.calibrate_ahead(ids.len())),
+        )
+        .await;
+        for (id, read) in ids.iter().zip(rows) {
             match read {
                 Ok(record) => records.push(record),
                 Err(why) => {
@@ -239,11 +272,10 @@ impl<'a> PlanningJob<'a> {
                 }
             }
         }
-        let (storage, freshness) = (self.storage, self.storage.required_freshness());
         let mut answers = Box::pin(self.session.look_up_at_providers(
             records.clone(),
-            storage,
-            freshness,
+            self.storage,
+            self.freshness,
         ))
         .await;
         Box::pin(other_purchases::search_after(

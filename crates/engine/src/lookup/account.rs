@@ -18,12 +18,12 @@ use payments::time::Instant;
 use provider::HttpProvider;
 use reconcile::{
     AccountCharge, AccountNaming, ChargeItems, EndedFinding, LiveReconciliationSettings,
-    ProviderChargeCache, ReconciliationFinding, ReconciliationState,
+    ProviderChargeCache, ReconciliationFinding, ReconciliationState, merge_touching_windows,
 };
 
 use crate::clock;
 use crate::live::{ReconciliationPersistence, ReconciliationStorage, SharedDatabases};
-use crate::lookup::ask_provider::ChargeReadings;
+use crate::lookup::ask_provider::ReadAhead;
 use crate::lookup::repeats::RecentPurchases;
 use crate::lookup::request_keys::RecentTies;
 
@@ -64,7 +64,9 @@ struct SharedState {
     added: Option<ProviderChargeCache>,
     is_loaded: bool,
     /// The charges that were read ahead for the next batch of a plan. They are never saved.
-    readings: ChargeReadings,
+    readings: ReadAhead,
+    /// The periods of a busy shop whose payments this process has found by shared searches.
+    searched_periods: Vec<TimeWindow>,
     /// The number of batches that follow the next lookup, and will use what it lists.
     later_batches: usize,
     /// The connected accounts on which this process has found charges that it was asked about, by each of their ids.
@@ -140,7 +142,8 @@ impl ProviderAccountContext {
                 state: ReconciliationState::new(&scope),
                 added: None,
                 is_loaded: false,
-                readings: ChargeReadings::new(),
+                readings: ReadAhead::default(),
+                searched_periods: Vec::new(),
                 later_batches: 0,
                 found_on: BTreeMap::new(),
                 not_found: BTreeSet::new(),
@@ -273,13 +276,22 @@ impl ProviderAccountContext {
         state.has_position() && open_payments > state.findings().count() + least
     }
 
-    pub(crate) fn keep_readings(&self, readings: ChargeReadings) {
+    pub(crate) fn keep_readings(&self, readings: ReadAhead) {
         self.lock().readings = readings;
     }
 
     /// Removes and returns what was read ahead, so that a reading is used only once.
-    pub(crate) fn take_readings(&self) -> ChargeReadings {
+    pub(crate) fn take_readings(&self) -> ReadAhead {
         std::mem::take(&mut self.lock().readings)
+    }
+
+    pub(crate) fn searched_periods(&self) -> Vec<TimeWindow> {
+        self.lock().searched_periods.clone()
+    }
+
+    pub(crate) fn note_searched_periods(&self, periods: Vec<TimeWindow>) {
+        let known = &mut self.lock().searched_periods;
+        *known = merge_touching_windows(known.drain(..).chain(periods));
     }
 
     pub(crate) fn expect_batches(&self, later: usize) {

@@ -6,11 +6,13 @@
 //!
 //! The hour around the payment's own attempts is listed even where saved evidence covers it. That list also shows checkouts
 //! that can still be paid, and the payer, which is never saved. The paid charges of a large plan are the exception; see
-//! `from_lists`.
+//! `from_lists` and `from_searches`.
 //!
 //! A calibration searches for payments that are known to be paid, to test that a lookup finds them. Each one also learns the
 //! links, which are the fields of a charge that hold our ids, so that a hand-written configuration gets them too.
 //! The result is in our own ids, so the recovery table knows nothing about links.
+
+use futures_util::future::{OptionFuture, join};
 
 use crate::service_store::ServiceStore;
 use monitor::store_error::StoreError;
@@ -23,7 +25,7 @@ use payments::ids::ProviderRef;
 use payments::links::ChargeFieldLinks;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
-use provider::{AttemptPeriodListing, HttpProvider};
+use provider::{AttemptPeriodListing, HttpProvider, LookUpReply};
 use reconcile::{
     CandidateMatchStrength, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
     ReconciliationFailure, ReconciliationState,
@@ -33,17 +35,21 @@ use store::operations::attribution::LookUpQueryWithIdsAsSent;
 use super::account::ProviderAccountContext;
 use super::calibration::calibrate_provider;
 use crate::clock;
+use from_lists::{Listing, refunded_or_disputed};
+use from_searches::SharedSearch;
 
+mod ahead;
 mod attribution;
 mod by_report;
 mod by_request_key;
 mod fresh_list;
 mod from_lists;
+mod from_searches;
 mod open_charges;
 mod order_search;
 mod other_accounts;
 
-pub(crate) use fresh_list::{ChargeReadings, read_charges_ahead};
+pub(crate) use ahead::{PlannedCharge, ReadAhead, WantedAhead};
 pub(crate) use from_lists::MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
 
 /// Selects whether a provider lookup may rely on saved charge evidence, which any operator can overwrite.
@@ -52,15 +58,28 @@ pub enum EvidenceFreshness {
     /// The provider lookup may use charges that were fetched and saved earlier. This is enough for screens, support
     /// tickets and planning.
     Saved,
+    /// Like `Saved`, but for a large plan whose run will read each charge again. A paid charge may be taken from the
+    /// provider's search index alone.
+    Proposal,
     /// Every charge is read from the provider now, and the absence of a charge is proven only by charge lists that this
     /// process has fetched. This is required for changing a payment or approving a change.
     Fresh,
     /// Like `Fresh`, but for a large resume plan. A paid charge may be taken from the provider's list of all charges in
-    /// a period, and the period of that payment's attempts is then not listed again.
+    /// a period, or be found by a search, and the period of that payment's attempts is then not listed.
     FreshInBulk,
     /// Like `Fresh`, but for a payment that the service finished, perhaps weeks ago. Once its paid charge is found, the
     /// weeks since are not listed, which a resume at the time would not have had to do either.
     Rehearsed,
+}
+
+impl EvidenceFreshness {
+    /// Whether saved evidence is enough, because no change is made or approved on this lookup.
+    pub(crate) fn accepts_saved(self) -> bool {
+        match self {
+            Self::Saved | Self::Proposal => true,
+            Self::Fresh | Self::FreshInBulk | Self::Rehearsed => false,
+        }
+    }
 }
 
 /// A payment that is being looked up.
@@ -79,6 +98,7 @@ struct PartialLookup<'q> {
     evidence: Evidence,
     /// What the provider's own search for the order's charges returned, if it was read completely.
     search: Option<OrderSearchResult>,
+    shared_search: Option<SharedSearch>,
     /// The charges that came only from the provider's search index, whose data may be out of date.
     unconfirmed: Vec<ProviderRef>,
     /// The declines of the payment's amount and time that are not part of the evidence.
@@ -108,6 +128,8 @@ struct BatchLookup<'a> {
     account_failure: Option<String>,
     /// The number of batches of the same plan that follow this one.
     later_batches: usize,
+    /// What was read for this batch while earlier ones were written.
+    ahead: ReadAhead,
 }
 
 /// Looks up several payments at the provider, and returns one result for each, in the same order. A
@@ -122,11 +144,7 @@ pub async fn ask_provider_about_payments(
         return Vec::new();
     }
     let provider = account.provider();
-    account.ensure_state_loaded().await;
-    if freshness == EvidenceFreshness::Saved {
-        account.reuse_saved_calibration();
-    }
-    let report = calibrate_provider(store, provider).await;
+    let report = load_state_and_calibrate(store, account, freshness).await;
     let mut lookup = BatchLookup::new(store, account, freshness, &report);
     let sent = store
         .read_provider_ids_and_order_times(queries, &lookup.links)
@@ -147,9 +165,7 @@ pub async fn ask_provider_about_payments(
     let mut all = Box::pin(lookup.find_each_payments_charges(subjects)).await;
     Box::pin(lookup.follow_to_other_accounts(&mut all)).await;
     Box::pin(lookup.add_reported_charges(&mut all)).await;
-    if !matches!(lookup.calibration, LookUpCalibrationResult::Failed { .. }) {
-        Box::pin(lookup.search_order_charges(&mut all)).await;
-    }
+    Box::pin(lookup.look_for_further_charges_and_changes(&mut all)).await;
     Box::pin(lookup.add_unmatched_charges(&mut all)).await;
     Box::pin(lookup.tie_by_request_keys(&mut all)).await;
     lookup
@@ -164,6 +180,19 @@ pub async fn ask_provider_about_payments(
     all.into_iter()
         .map(|found| found.finish(freshness, &report.calibration))
         .collect()
+}
+
+/// Does what every lookup begins with. The account keeps the results, so a caller may do this ahead.
+pub(crate) async fn load_state_and_calibrate(
+    store: &ServiceStore,
+    account: &ProviderAccountContext,
+    freshness: EvidenceFreshness,
+) -> ProviderCalibrationReport {
+    account.ensure_state_loaded().await;
+    if freshness.accepts_saved() {
+        account.reuse_saved_calibration();
+    }
+    calibrate_provider(store, account.provider()).await
 }
 
 impl<'q> PaymentBeingLookedUp<'q> {
@@ -190,7 +219,29 @@ impl<'q> PaymentBeingLookedUp<'q> {
     }
 }
 
-impl PartialLookup<'_> {
+impl<'q> PartialLookup<'q> {
+    fn new(subject: PaymentBeingLookedUp<'q>, evidence: Evidence) -> Self {
+        Self {
+            subject,
+            evidence,
+            search: None,
+            shared_search: None,
+            unconfirmed: Vec::new(),
+            unlinked_declines: Vec::new(),
+            order_search: None,
+            left_out: None,
+        }
+    }
+
+    fn from_reply(subject: PaymentBeingLookedUp<'q>, reply: LookUpReply) -> Self {
+        Self {
+            search: reply.search,
+            unconfirmed: reply.unconfirmed,
+            unlinked_declines: reply.unlinked_declines,
+            ..Self::new(subject, reply.evidence)
+        }
+    }
+
     /// Records in the evidence how far it can be trusted.
     fn finish(
         self,
@@ -207,9 +258,8 @@ impl PartialLookup<'_> {
         // A search shows the order's money, but not every attempt. So a sibling's charge must not turn it into a
         // proof that this payment was never sent, and the upgrade by `with_order_search` is undone below. A `Saved`
         // lookup keeps the upgrade, but no change is made or approved on its evidence.
-        let stays_unproven = may_have_missed
-            && freshness != EvidenceFreshness::Saved
-            && self.has_only_charges_of_siblings();
+        let stays_unproven =
+            may_have_missed && !freshness.accepts_saved() && self.has_only_charges_of_siblings();
         let left_out = (self.left_out).map(|why| OrderChargeSearchCoverage::Incomplete { why });
         let mut evidence = match left_out.or(self.order_search) {
             Some(search) => self.evidence.with_order_search(search),
@@ -258,6 +308,11 @@ impl<'a> BatchLookup<'a> {
             list_failure: None,
             account_failure: None,
             later_batches: account.take_later_batches(),
+            ahead: if freshness == EvidenceFreshness::FreshInBulk {
+                account.take_readings()
+            } else {
+                ReadAhead::default()
+            },
         }
     }
 
@@ -300,29 +355,62 @@ impl<'a> BatchLookup<'a> {
         }
     }
 
-    /// Finds each payment's own charges at the provider, in charge lists that the batch shares or one by one.
+    /// Searches for the other charges of each order, and meanwhile for the refunds and disputes of those that were read ahead.
+    async fn look_for_further_charges_and_changes(&mut self, all: &mut [PartialLookup<'_>]) {
+        let (account, now) = (self.account, self.asked_at);
+        let oldest = all.iter().filter_map(PartialLookup::read_ahead_at).min();
+        let changes = OptionFuture::from(oldest.map(|at| refunded_or_disputed(account, at, now)));
+        let searching = async {
+            if !matches!(self.calibration, LookUpCalibrationResult::Failed { .. }) {
+                Box::pin(self.search_order_charges(all)).await;
+            }
+        };
+        let (changed, ()) = join(Box::pin(changes), searching).await;
+        let changed = changed.flatten();
+        for found in all {
+            found.doubt_early_reading(changed.as_ref());
+        }
+    }
+
+    /// Answers for as many payments as it can with the cheapest reading that they can share. A list shows more than a
+    /// search, so it is preferred unless it is long.
+    async fn look_up_together<'q>(
+        &mut self,
+        subjects: &[PaymentBeingLookedUp<'q>],
+    ) -> Option<Vec<Option<PartialLookup<'q>>>> {
+        if self.has_chosen_searches(subjects) {
+            let periods = self.account.searched_periods();
+            return Box::pin(self.look_up_by_searches(subjects, periods)).await;
+        }
+        let listing = Box::pin(self.weigh_listing(subjects)).await;
+        if !listing.as_ref().is_some_and(Listing::is_short) {
+            let busy = self.busy_periods(subjects).await;
+            if let Some(found) = Box::pin(self.look_up_by_searches(subjects, busy)).await {
+                return Some(found);
+            }
+        }
+        let listed = Box::pin(self.look_up_in_charge_lists(subjects, listing?)).await;
+        let answer = |(subject, evidence): (&PaymentBeingLookedUp<'q>, Option<Evidence>)| {
+            Some(PartialLookup::new(subject.clone(), evidence?))
+        };
+        Some(subjects.iter().zip(listed).map(answer).collect())
+    }
+
+    /// Finds each payment's own charges at the provider, in a reading that the batch shares or one by one.
     async fn find_each_payments_charges<'q>(
         &mut self,
         subjects: Vec<PaymentBeingLookedUp<'q>>,
     ) -> Vec<PartialLookup<'q>> {
-        let from_lists = Box::pin(self.look_up_in_charge_lists(&subjects)).await;
+        let shared = Box::pin(self.look_up_together(&subjects)).await;
+        let mut shared = shared.unwrap_or_default().into_iter();
         let (mut all, mut listing, mut skipping) = (Vec::new(), Vec::new(), Vec::new());
-        for (position, (subject, listed)) in subjects.into_iter().zip(from_lists).enumerate() {
-            let Some(evidence) = listed else {
+        for (position, subject) in subjects.into_iter().enumerate() {
+            let Some(found) = shared.next().flatten() else {
                 match self.decide_whether_to_list_charges(&subject) {
                     AttemptPeriodListing::List => listing.push((position, subject)),
                     AttemptPeriodListing::Skip => skipping.push((position, subject)),
                 }
                 continue;
-            };
-            let found = PartialLookup {
-                subject,
-                evidence,
-                search: None,
-                unconfirmed: Vec::new(),
-                unlinked_declines: Vec::new(),
-                order_search: None,
-                left_out: None,
             };
             all.push((position, found));
         }
@@ -336,16 +424,7 @@ impl<'a> BatchLookup<'a> {
                 .collect();
             let replies = Box::pin(self.account.provider().lookup_many(&sent, period)).await;
             for ((position, subject), reply) in subjects.into_iter().zip(replies) {
-                let found = PartialLookup {
-                    subject,
-                    evidence: reply.evidence,
-                    search: reply.search,
-                    unconfirmed: reply.unconfirmed,
-                    unlinked_declines: reply.unlinked_declines,
-                    order_search: None,
-                    left_out: None,
-                };
-                all.push((position, found));
+                all.push((position, PartialLookup::from_reply(subject, reply)));
             }
         }
         all.sort_by_key(|(position, _)| *position);

@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use futures_util::stream::{self, StreamExt as _};
-use payments::evidence::{ChargeStatusClass, LookupOutcome, ObservedCharge, RepeatedPurchase};
+use payments::evidence::{
+    ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge, RepeatedPurchase,
+};
 use payments::ids::{OrderId, ProviderAccount, ProviderRef};
 use payments::money::Money;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
@@ -97,13 +99,17 @@ pub(crate) async fn note_repeats(
     if store.knows_payers() || !provider.can_list_charges_of_customer() {
         return;
     }
+    let is_group = lookups.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
     // The charges of a group may come from saved evidence, which holds no payer.
-    let may_lack_payers = lookups.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
+    let may_lack_payers = is_group
+        && !lookups
+            .iter()
+            .all(|lookup| has_own_response(lookup.evidence));
     let mut sought = paid_charges(store, provider, lookups).await;
     if !may_lack_payers {
         sought.retain(|sought| sought.charge.details.customer.is_some());
     }
-    if may_lack_payers && let Some(listed) = Box::pin(list_purchases(account, &sought)).await {
+    if is_group && let Some(listed) = Box::pin(list_purchases(account, &sought)).await {
         let mut by_customer: BTreeMap<&str, Vec<&Purchase>> = BTreeMap::new();
         for purchase in listed.purchases.values() {
             let of_customer = by_customer.entry(&purchase.customer).or_default();
@@ -129,6 +135,11 @@ pub(crate) async fn note_repeats(
     }
     let searches = stream::iter(searches).buffer_unordered(CONCURRENT_READS);
     searches.collect::<()>().await;
+}
+
+/// Whether the provider was asked about this payment, whereas an answer from shared lists has no response of its own.
+fn has_own_response(evidence: &Evidence) -> bool {
+    evidence.steps.iter().any(|step| step.response.is_some())
 }
 
 /// Returns the charges with which a payment could be marked as paid.

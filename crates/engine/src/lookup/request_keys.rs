@@ -83,7 +83,7 @@ pub(crate) async fn find_ties(
     }
     let mut requests = Box::pin(account.provider().find_creating_requests(charges)).await;
     let mut ties = KeyTies::new();
-    if freshness == EvidenceFreshness::Saved {
+    if freshness.accepts_saved() {
         for (id, answer) in account.key_ties.current().iter() {
             if let (Some(_), Some(tie)) = (requests.remove(id), &answer.tie) {
                 ties.insert(id.clone(), tie.clone());

@@ -9,7 +9,6 @@ use crate::plan::{
     named_step, plan_action,
 };
 use crate::record_history::RecordWithHistory;
-use payments::evidence::Evidence;
 use payments::policy::OperatorContext;
 use payments::time::{self, Instant, Now};
 
@@ -214,9 +213,11 @@ impl ConfirmedPlan {
             ApprovalProgress::NotNeeded => self.check_not_expired(start)?,
             ApprovalProgress::Approved(_) => {}
         }
-        // Any operator can overwrite saved evidence, so it never authorises a change.
+        // Any operator can overwrite saved evidence, and a search index may lag, so neither authorises a change.
         let lookup = record.newest_provider_look_up();
-        if lookup.is_some_and(Evidence::is_from_saved_evidence) {
+        if lookup
+            .is_some_and(|lookup| lookup.is_from_saved_evidence() || lookup.is_from_search_index())
+        {
             return Err(needs_new_plan(
                 "The step was expected to wait for approval, so its charge was not read again.",
             ));

@@ -55,6 +55,8 @@ pub struct ProposedRecoveryStep {
     pub(super) is_acknowledged: bool,
     /// Whether it is left out only because the plan is for another step.
     pub(super) has_other_step: bool,
+    /// Whether only the provider's search index has shown the charge, so that the run has to rule out a second one.
+    pub(super) is_from_search_index: bool,
     pub assumptions: Option<PlanAssumptions>,
     pub unwanted_retry: Option<UnwantedRetry>,
 }
@@ -68,6 +70,7 @@ impl ProposedRecoveryStep {
         context: &OperatorContext,
         now: Now,
     ) -> Self {
+        let is_from_search_index = lookup.is_from_search_index();
         record.add_unstored_lookup(lookup);
         let is_open = record.detail.record.status != RecordStatus::Done;
         let is_unasked = is_open && !matches!(named, Some(NamedStep::Uncharged(_)));
@@ -83,6 +86,7 @@ impl ProposedRecoveryStep {
             order_code: rows.step_facts.order_code.clone(),
             order_tenant: rows.order.as_ref().and_then(|order| order.tenant.clone()),
             state,
+            is_from_search_index,
             too_much: balance.and_then(|balance| balance.too_much()),
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
@@ -186,6 +190,7 @@ impl ProposedRecoveryStep {
             progress: ApprovalProgress::NotNeeded,
             is_acknowledged: false,
             has_other_step: false,
+            is_from_search_index: false,
             unwanted_retry: None,
             assumptions: None,
         }

@@ -44,6 +44,9 @@ pub struct PlanSummary {
     /// The payments that were looked up and are not part of the plan.
     pub exceptions: Vec<Subtotal>,
     pub needing_approval: usize,
+    /// The number of planned payments for which only the run can rule out a second charge.
+    #[serde(default, skip_serializing_if = "super::is_zero")]
+    pub checked_by_run: usize,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reasons_for_approval: Vec<String>,
     /// What the plan's corrections change and what was not checked, each with the number of its payments.
@@ -245,6 +248,7 @@ impl PlanSummary {
             let money = proposal.record.money.as_ref();
             if let Some(step) = &proposal.planned {
                 Subtotal::add_payment(&mut summary.planned, (proposal.step.in_plan(), None), money);
+                summary.checked_by_run += usize::from(proposal.is_from_search_index);
                 summary.needing_approval +=
                     usize::from(proposal.approval != ApprovalRequirement::No);
                 if summary.command.is_none() && !step.resends_webhook() {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 const SETTLEMENT_REPORT: &str = "settlement report";
 const VERIFIED_EVENT: &str = "verified event";
 const SAVED_EVIDENCE: &str = "saved evidence";
+const SEARCH_INDEX: &str = "search index";
 const ID_OF_OTHER_KIND: &str = "stored id of another kind";
 const ID_NOT_SHOWN: &str = "stored id not shown";
 // `unstuck.as_stated` reads this one.
@@ -23,6 +24,8 @@ pub enum LookupSubject {
     VerifiedEvent(String),
     /// The charge was taken from saved evidence, and was not read again.
     SavedEvidence,
+    /// The charge was taken from the provider's search index, and was not read again.
+    SearchIndex,
     /// See [`super::UnknownIdReason::OtherKind`].
     IdOfOtherKind,
     /// See [`super::UnknownIdReason::HiddenIfUnpaid`].
@@ -57,6 +60,7 @@ impl From<String> for LookupSubject {
         }
         match stored.as_str() {
             SAVED_EVIDENCE => Self::SavedEvidence,
+            SEARCH_INDEX => Self::SearchIndex,
             ID_OF_OTHER_KIND => Self::IdOfOtherKind,
             ID_NOT_SHOWN => Self::IdNotShown,
             NOTHING_TO_ASK => Self::NothingToAsk,
@@ -78,6 +82,7 @@ impl fmt::Display for LookupSubject {
             Self::SettlementReport(rest) => write!(f, "{SETTLEMENT_REPORT}{rest}"),
             Self::VerifiedEvent(rest) => write!(f, "{VERIFIED_EVENT}{rest}"),
             Self::SavedEvidence => f.write_str(SAVED_EVIDENCE),
+            Self::SearchIndex => f.write_str(SEARCH_INDEX),
             Self::IdOfOtherKind => f.write_str(ID_OF_OTHER_KIND),
             Self::IdNotShown => f.write_str(ID_NOT_SHOWN),
             Self::NothingToAsk => f.write_str(NOTHING_TO_ASK),
@@ -103,6 +108,7 @@ mod tests {
                 Subject::VerifiedEvent(" of ch_1".into()),
             ),
             ("saved evidence", Subject::SavedEvidence),
+            ("search index", Subject::SearchIndex),
             ("stored id of another kind", Subject::IdOfOtherKind),
             ("stored id not shown", Subject::IdNotShown),
             ("nothing to ask", Subject::NothingToAsk),

@@ -47,6 +47,7 @@ impl Evidence {
             LookupSubject::SettlementReport(_)
             | LookupSubject::VerifiedEvent(_)
             | LookupSubject::SavedEvidence
+            | LookupSubject::SearchIndex
             | LookupSubject::NothingToAsk
             | LookupSubject::NeverComplete
             | LookupSubject::Described(_) => None,

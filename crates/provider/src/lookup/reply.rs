@@ -62,6 +62,14 @@ pub(crate) fn found_only_by_search(responses: &[LookupResponse<'_>]) -> Vec<Prov
     searched
 }
 
+/// Returns the kinds of id of which each finds all charges of a payment's purchase.
+pub(crate) fn ids_on_all_charges(query: &ProviderLookUpQuery) -> &'static [LookupIdKind] {
+    match query.order {
+        Some(_) => &[LookupIdKind::Order],
+        None => &[LookupIdKind::Payment, LookupIdKind::ProviderKey],
+    }
+}
+
 /// Returns the result of the provider search by order id, which all of the order's charges carry. For a payment without
 /// an order, the search by its payment id or idempotency key is used.
 pub(crate) fn search_by_order(
@@ -70,10 +78,7 @@ pub(crate) fn search_by_order(
     responses: &[LookupResponse<'_>],
     now: Instant,
 ) -> Option<OrderSearchResult> {
-    let ids: &[LookupIdKind] = match query.order {
-        Some(_) => &[LookupIdKind::Order],
-        None => &[LookupIdKind::Payment, LookupIdKind::ProviderKey],
-    };
+    let ids = ids_on_all_charges(query);
     let known_paid: Vec<&ObservedCharge> = responses
         .iter()
         .flat_map(|response| &response.charges)

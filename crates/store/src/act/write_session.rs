@@ -45,7 +45,7 @@ impl PgStore {
     }
 
     /// Keeps a connection that is known to work if there is a [`WriteSessionKeeper`], and closes it otherwise.
-    pub(super) async fn release_write_session(&self, session: DatabaseSession) {
+    pub(crate) async fn release_write_session(&self, session: DatabaseSession) {
         let idle = lock_ignoring_poison(&self.idle_write_session).upgrade();
         let unwanted = match idle {
             Some(idle) => lock_ignoring_poison(&idle).replace((monotonic_now(), session)),

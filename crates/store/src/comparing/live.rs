@@ -206,13 +206,16 @@ impl PgStore {
             .await
     }
 
-    /// Counts the paid payments in these periods, which are in order and do not overlap. They may cover hours of a busy
+    /// Counts the paid payments in each of these periods, which are in order and do not overlap. They may cover hours of a busy
     /// shop, so the long timeout applies.
-    pub async fn count_paid_payments(&self, periods: &[TimeWindow]) -> Result<u64, StoreError> {
+    pub async fn count_paid_payments(
+        &self,
+        periods: &[TimeWindow],
+    ) -> Result<Vec<u64>, StoreError> {
         let checksums = self
             .checksums_within(self.options.audit_within, periods)
             .await?;
-        Ok(checksums.iter().map(|period| period.count).sum())
+        Ok(checksums.iter().map(|period| period.count).collect())
     }
 
     async fn checksums_within(

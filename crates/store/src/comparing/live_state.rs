@@ -117,7 +117,11 @@ impl PgStore {
             expect_done(call.await)
         };
         let saved = saving.await;
-        line.close().await;
+        if saved.is_ok() {
+            self.release_write_session(line).await;
+        } else {
+            line.close().await;
+        }
         saved
     }
 }

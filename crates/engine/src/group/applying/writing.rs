@@ -1,8 +1,7 @@
 //! Sends the changes of a batch. The first of each kind goes alone, and is checked before the others follow.
 
-use futures_util::future::join;
 use guard::plan::{Armed, planned_external_command};
-use guard::saved_plan::{PlanStepResult, PlanStepStatus, SavedPlanStep};
+use guard::saved_plan::{PlanStepResult, PlanStepStatus};
 use store::MAX_SHARED_RESUMES;
 
 use super::{
@@ -10,7 +9,6 @@ use super::{
     WAIT_AFTER_COMMAND,
 };
 use crate::act::executor::FinalProviderCheck;
-use crate::group::BATCH_SIZE;
 use crate::group::canary::{CanaryCheck, RulesSatisfiedBeforeChange};
 use crate::lookup::ask_provider::EvidenceFreshness;
 
@@ -44,11 +42,7 @@ impl<'a> ApplyPlanJob<'a> {
         if self.halted.is_some() || slots.is_empty() {
             return;
         }
-        // Writes have their own connection, so the other one is free meanwhile.
-        let next: Vec<&SavedPlanStep> = self.rest.iter().take(BATCH_SIZE).collect();
-        let writing = Box::pin(self.apply_together(slots, together));
-        let ((), rows) = join(writing, Box::pin(self.read_rows_of(&next))).await;
-        self.rows_ahead = rows;
+        Box::pin(self.apply_together(slots, together)).await;
     }
 
     async fn apply_together(

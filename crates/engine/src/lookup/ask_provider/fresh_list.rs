@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use futures_util::stream::{self, StreamExt as _};
 
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderRef;
 use payments::query::TimeWindow;
@@ -29,25 +28,12 @@ const SHORTEST_SLICE: Seconds = Seconds(8);
 
 /// A charge as this process has read it.
 #[derive(Debug, Clone)]
-pub(crate) struct ChargeReading {
+pub(super) struct ChargeReading {
     pub charge: ObservedCharge,
     pub read_at: Instant,
 }
 
-pub(crate) type ChargeReadings = BTreeMap<ProviderRef, ChargeReading>;
-
-/// Reads the charges that the next batch of a plan will ask about. The batch uses a reading only after the lists of
-/// refunds and disputes have shown that it still holds.
-pub async fn read_charges_ahead(
-    account: &ProviderAccountContext,
-    ids: &[&ProviderRef],
-) -> ChargeReadings {
-    if account.provider().lists_every_change_at_once() {
-        read_from_list(account.provider(), account.saved_charges(ids)).await
-    } else {
-        ChargeReadings::new()
-    }
-}
+pub(super) type ChargeReadings = BTreeMap<ProviderRef, ChargeReading>;
 
 /// Reads these saved charges again. A charge that the list does not show in time is left out, and so is one whose order
 /// has another charge in the list.

@@ -11,7 +11,7 @@ use payments::evidence::{
     LookupSubject, LookupTraceEntry, ObservedCharge,
 };
 use payments::ids::ProviderRef;
-use payments::query::TimeWindow;
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::{Instant, Seconds, age, format_timestamp};
 use reconcile::{
     CandidateCharge, CandidateMatchStrength, ChargeListDetailLevel, ChargeListingOrigin,
@@ -34,6 +34,10 @@ const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
 /// and a half. Without the list, a payment costs half a request to a whole one in the plan, and most of another in the run.
 const MAX_LISTED_CHARGES_PER_PAYMENT: usize = 150;
 
+/// The same where searches can find the charges. They cost a tenth of a request for each payment, in the plan and again
+/// in the run, and a provider allows about half as many of them as of pages.
+const MAX_LISTED_CHARGES_BESIDE_SEARCHES: usize = 40;
+
 /// The time limit of a plan's listing. It is long, because the listing is known to be cheaper than what it replaces.
 const PLAN_LISTING_TIME_LIMIT: Duration = Duration::from_mins(15);
 
@@ -41,7 +45,21 @@ const LONG_LISTING: Seconds = Seconds(60);
 
 /// The age up to which a saved charge is used without reading it again, at a provider that cannot list refunds and
 /// disputes.
-const MAX_SAVED_CHARGE_AGE: Seconds = Seconds(300);
+pub(super) const MAX_SAVED_CHARGE_AGE: Seconds = Seconds(300);
+
+/// The periods that a batch has to list before the lists can answer for it.
+pub(super) struct Listing {
+    gaps: Vec<TimeWindow>,
+    /// The shop's paid payments in those periods, for each payment that will share the list.
+    paid_per_payment: usize,
+}
+
+impl Listing {
+    /// Whether listing costs little more than searching would.
+    pub fn is_short(&self) -> bool {
+        self.paid_per_payment < MAX_LISTED_CHARGES_BESIDE_SEARCHES
+    }
+}
 
 impl BatchLookup<'_> {
     /// Returns a lookup result for each payment that the provider's charge lists cover, so that it needs no request of
@@ -49,41 +67,43 @@ impl BatchLookup<'_> {
     pub(super) async fn look_up_in_charge_lists(
         &mut self,
         subjects: &[PaymentBeingLookedUp<'_>],
+        listing: Listing,
     ) -> Vec<Option<Evidence>> {
-        let list = self.account.scope.capabilities.list;
-        let may_use_lists = match self.freshness {
-            EvidenceFreshness::Saved | EvidenceFreshness::FreshInBulk => true,
-            EvidenceFreshness::Fresh | EvidenceFreshness::Rehearsed => false,
-        };
-        let is_possible = may_use_lists
-            && subjects.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS
-            && self.calibration == LookUpCalibrationResult::Confirmed
-            && list.is_some_and(|list| list.items == ChargeListDetailLevel::Whole)
-            && !self.account.provider().look_ups_warn_about_paid_charges()
-            && !self.store.finish_needs_whole_charge().await;
-        if !is_possible {
-            return vec![None; subjects.len()];
-        }
-        let read_ahead = current_readings(self.account, self.freshness, self.asked_at);
-        let (is_listed, readings) = join(self.list_uncovered_periods(subjects), read_ahead).await;
-        if !is_listed {
-            return vec![None; subjects.len()];
-        }
-        if self.freshness != EvidenceFreshness::Saved {
+        let read_ahead = std::mem::take(&mut self.ahead.listed);
+        let read_ahead = current_readings(self.account, read_ahead, self.asked_at);
+        let ((), readings) = join(self.list_gaps(listing), read_ahead).await;
+        if !self.freshness.accepts_saved() {
             return self.look_up_in_fresh_charge_list(subjects, readings).await;
         }
         let now = clock::now().0;
         if age(self.asked_at, now) > LONG_LISTING {
             // The answers would be old on arrival. Only the charges of the meantime are missing for new ones.
             self.asked_at = now;
-            self.list_uncovered_periods(subjects).await;
+            if let Some(listing) = self.weigh_listing(subjects).await {
+                self.list_gaps(listing).await;
+            }
         }
         self.look_up_in_saved_charges(subjects).await
     }
 
-    /// Lists the provider's charges in those periods of the orders' lifetimes that have not been listed yet. Returns
-    /// false if looking the payments up one by one is faster.
-    async fn list_uncovered_periods(&mut self, subjects: &[PaymentBeingLookedUp<'_>]) -> bool {
+    async fn can_use_lists(&self) -> bool {
+        let list = self.account.scope.capabilities.list;
+        (self.freshness.accepts_saved() || self.freshness == EvidenceFreshness::FreshInBulk)
+            && self.calibration == LookUpCalibrationResult::Confirmed
+            && list.is_some_and(|list| list.items == ChargeListDetailLevel::Whole)
+            && !self.account.provider().look_ups_warn_about_paid_charges()
+            && !self.store.finish_needs_whole_charge().await
+    }
+
+    /// Returns those periods of the orders' lifetimes that have not been listed yet. Returns `None` if lists cannot
+    /// answer, or if looking the payments up one by one is faster.
+    pub(super) async fn weigh_listing(
+        &self,
+        subjects: &[PaymentBeingLookedUp<'_>],
+    ) -> Option<Listing> {
+        if subjects.len() < MIN_PAYMENTS_TO_USE_CHARGE_LISTS || !self.can_use_lists().await {
+            return None;
+        }
         let gaps_of = |subject: &PaymentBeingLookedUp<'_>| {
             let request =
                 self.inputs_for_no_charge_proof(subject, None, ChargeListingOrigin::Saved);
@@ -96,32 +116,36 @@ impl BatchLookup<'_> {
             .filter(|gaps| total_duration(gaps) <= MAX_UNLISTED_DURATION)
             .collect();
         if short.len() < MIN_PAYMENTS_TO_USE_CHARGE_LISTS {
-            return false;
+            return None;
         }
         // A plan begins with its oldest payments, and their periods reach until now. So they cover the later batches too.
         let payments = short.len().saturating_mul(1 + self.later_batches);
         let gaps = merge_touching_windows(short.into_iter().flatten());
         if total_duration(&gaps) > MAX_UNLISTED_DURATION {
-            return false;
+            return None;
         }
-        let most = payments.saturating_mul(MAX_LISTED_CHARGES_PER_PAYMENT);
-        if self.count_paid(&gaps).await.is_none_or(|paid| paid >= most) {
-            return false;
-        }
-        let time_limit = if self.freshness == EvidenceFreshness::Saved {
+        let paid_per_payment = self.count_paid(&gaps).await? / payments;
+        (paid_per_payment < MAX_LISTED_CHARGES_PER_PAYMENT).then_some(Listing {
+            gaps,
+            paid_per_payment,
+        })
+    }
+
+    async fn list_gaps(&mut self, listing: Listing) {
+        let time_limit = if self.freshness.accepts_saved() {
             PLAN_LISTING_TIME_LIMIT
         } else {
             self.listing_time_limit()
         };
-        self.list_charges_within(time_limit, None, gaps, &[]).await;
-        true
+        self.list_charges_within(time_limit, None, listing.gaps, &[])
+            .await;
     }
 
     /// Counts the paid payments of these periods, which are given newest first.
     async fn count_paid(&self, periods: &[TimeWindow]) -> Option<usize> {
         let oldest_first: Vec<TimeWindow> = periods.iter().rev().copied().collect();
-        let count = self.store.count_paid_payments(&oldest_first).await.ok()?;
-        usize::try_from(count).ok()
+        let counts = self.store.count_paid_payments(&oldest_first).await.ok()?;
+        usize::try_from(counts.into_iter().sum::<u64>()).ok()
     }
 
     async fn look_up_in_saved_charges(
@@ -253,13 +277,9 @@ impl BatchLookup<'_> {
 /// Returns the charges that were read ahead for this batch of a plan, and have had no refund or dispute since.
 async fn current_readings(
     account: &ProviderAccountContext,
-    freshness: EvidenceFreshness,
+    mut readings: ChargeReadings,
     now: Instant,
 ) -> ChargeReadings {
-    if freshness != EvidenceFreshness::FreshInBulk {
-        return ChargeReadings::new();
-    }
-    let mut readings = account.take_readings();
     readings.retain(|_, reading| MAX_SAVED_CHARGE_AGE.after(reading.read_at) >= now);
     let Some(oldest) = readings.values().map(|reading| reading.read_at).min() else {
         return readings;
@@ -275,7 +295,7 @@ async fn current_readings(
 }
 
 /// Returns the charges that got a refund or a dispute since `from`, or `None` if those cannot be listed.
-async fn refunded_or_disputed(
+pub(super) async fn refunded_or_disputed(
     account: &ProviderAccountContext,
     from: Instant,
     now: Instant,
@@ -300,15 +320,16 @@ fn is_own_paid_charge(charge: &ObservedCharge, subject: &PaymentBeingLookedUp<'_
     let stored = subject.sent.provider_ref.as_ref();
     subject.sent.account.is_none()
         && !subject.own.has_paid_sibling
-        && charge.class == ChargeStatusClass::Succeeded
-        && charge.money.refunded.unwrap_or_default() == 0
+        && holds_price(charge, subject.own)
         && charge.has_any_id_from_query(&subject.sent)
-        && subject
-            .own
-            .money
-            .as_ref()
-            .is_none_or(|price| charge.is_for_price(price))
         && stored.is_none_or(|id| charge.is_known_by_id(id))
+}
+
+/// Whether a charge has succeeded, is for the payment's price, and has no refund.
+pub(super) fn holds_price(charge: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
+    charge.class == ChargeStatusClass::Succeeded
+        && charge.money.refunded.unwrap_or_default() == 0
+        && (query.money.as_ref()).is_none_or(|price| charge.is_for_price(price))
 }
 
 fn total_duration(periods: &[TimeWindow]) -> Seconds {

@@ -15,6 +15,7 @@ use reconcile::{
     ListFailureKind, OrderSearchResult, ReconciliationFailure,
 };
 
+use super::from_searches::SharedSearch;
 use super::{BatchLookup, EvidenceFreshness, PartialLookup, PaymentBeingLookedUp};
 use crate::live::list_charges_for_lookup;
 
@@ -59,7 +60,7 @@ impl BatchLookup<'_> {
     ) -> AbsenceProofRequest<'s> {
         // A paid charge that was just read authorises its own adoption. Any other change rests on
         // the proof.
-        let accepts = if self.freshness != EvidenceFreshness::Saved
+        let accepts = if !self.freshness.accepts_saved()
             && (!found.evidence.has_charge_that_moved_money()
                 || found.has_only_charges_of_siblings())
         {
@@ -86,7 +87,9 @@ impl BatchLookup<'_> {
         let beginnings = answered.iter().map(|found| found.subject.life.began_at);
         let newest = beginnings.max();
         for found in &answered {
-            if self.is_settled_history(found, newest) {
+            // The run lists the charges that are too new for the index.
+            let is_left_to_run = found.shared_search == Some(SharedSearch::IndexOnly);
+            if is_left_to_run || self.is_settled_history(found, newest) {
                 continue;
             }
             let (periods, charges) = missing
@@ -122,7 +125,24 @@ impl BatchLookup<'_> {
                     Err(missing) => self.coverage_of_incomplete_order_search(&missing),
                 },
             );
+            self.require_newest_charges(found);
         }
+    }
+
+    /// A plan that rests on searches has promised that its run rules out a second charge. So a change waits until the
+    /// charges that are too new for the index have been listed.
+    fn require_newest_charges(&self, found: &mut PartialLookup<'_>) {
+        if self.freshness.accepts_saved() || found.shared_search.is_none() {
+            return;
+        }
+        let request = self.proof_request_after_lookup(found);
+        if self.known.periods_to_list(&request).is_empty() {
+            return;
+        }
+        found.evidence.mark_incomplete(&match &self.list_failure {
+            Some(why) => format!("the newest charges could not be listed: {why}"),
+            None => "there was no time to list the newest charges".to_owned(),
+        });
     }
 
     /// Whether a rehearsal has found the paid charge of a payment that is much older than its newest one.
@@ -165,7 +185,9 @@ impl BatchLookup<'_> {
 
     pub(super) fn listing_time_limit(&self) -> Duration {
         match self.freshness {
-            EvidenceFreshness::Saved => TICKET_CHARGE_LISTING_TIME_LIMIT,
+            EvidenceFreshness::Saved | EvidenceFreshness::Proposal => {
+                TICKET_CHARGE_LISTING_TIME_LIMIT
+            }
             EvidenceFreshness::Fresh
             | EvidenceFreshness::FreshInBulk
             | EvidenceFreshness::Rehearsed => FRESH_LOOK_UP_TIME_LIMIT,

@@ -194,9 +194,7 @@ impl<'a> LookupRunner<'a> {
     async fn are_all_found_by_id(&self, queries: &[&'a ProviderLookUpQuery]) -> bool {
         let mut stored = Vec::new();
         for query in queries {
-            let searches = self.cached_search_results(query);
-            let mut charges = searches.iter().flat_map(|list| &list.charges);
-            if charges.any(|charge| charge.took_money_for(query)) {
+            if self.has_found_money(query) {
                 continue;
             }
             let Some(id) = &query.provider_ref else {

@@ -12,7 +12,7 @@ use super::pages::{ChargeList, ListFilter};
 use super::{Completeness, LookupRequestLog, LookupRunner};
 use crate::adapter::template::{self, LookupIdKind};
 use crate::adapter::{LookupConsistency, LookupDefinition, LookupResponseShape};
-use crate::lookup::reply::AttemptPeriodListing;
+use crate::lookup::reply::{AttemptPeriodListing, ids_on_all_charges};
 use crate::transport::get_only::OnRateLimit;
 use crate::transport::rate_limit::MultiIdSearchSyntax;
 
@@ -30,6 +30,8 @@ pub(super) enum SearchesToPrefetch {
     /// Prefetches only the searches that cover several payments, because a payment may turn out not to need a search of
     /// its own.
     Combined,
+    /// Like `Combined`, but a payment that is left over gets a search of its own.
+    EveryGroup,
     All,
 }
 
@@ -99,6 +101,27 @@ impl<'a> LookupRunner<'a> {
         self.shared = Arc::new(std::mem::take(&mut self.lists));
     }
 
+    /// Searches for the charges of these purchases, several at a time, and asks nothing else.
+    pub async fn prefetch_purchases(&mut self) {
+        let mut wanted = BTreeMap::new();
+        for query in self.queries {
+            let ids = ids_on_all_charges(query);
+            let mut searches = self.searches_for(query).into_iter();
+            let search =
+                searches.find(|search| search.lookup.matched.is_some_and(|id| ids.contains(&id)));
+            wanted.extend(search.map(|search| (search.key.clone(), search)));
+        }
+        let found = Box::pin(self.run_searches(wanted, SearchesToPrefetch::EveryGroup)).await;
+        self.shared = Arc::new(found);
+    }
+
+    /// Whether a search that was already sent has found a charge that took money for this payment.
+    pub fn has_found_money(&self, query: &'a ProviderLookUpQuery) -> bool {
+        let searches = self.cached_search_results(query);
+        let mut charges = searches.iter().flat_map(|list| &list.charges);
+        charges.any(|charge| charge.took_money_for(query))
+    }
+
     /// Fetches all pages of the provider's list of the charges that carry one of a payment's ids.
     pub(super) async fn list_charges_for_payment(
         &self,
@@ -143,7 +166,7 @@ impl<'a> LookupRunner<'a> {
     }
 
     /// Returns the results of a payment's searches that were already sent.
-    pub(super) fn cached_search_results(&self, query: &'a ProviderLookUpQuery) -> Vec<&ChargeList> {
+    fn cached_search_results(&self, query: &'a ProviderLookUpQuery) -> Vec<&ChargeList> {
         let searches = self.searches_for(query);
         searches
             .iter()
@@ -194,7 +217,9 @@ impl<'a> LookupRunner<'a> {
     ) -> ChargeListCache {
         let mut combined = Vec::new();
         for (target, group) in self.group_combinable_searches(&wanted) {
-            combined.push(self.run_combined_search(target, group));
+            if group.len() > 1 || which == SearchesToPrefetch::EveryGroup {
+                combined.push(self.run_combined_search(target, group));
+            }
         }
         let found: Vec<ChargeListCache> = stream::iter(combined)
             .buffer_unordered(MAX_CONCURRENT_LOOKUPS)
@@ -239,7 +264,7 @@ impl<'a> LookupRunner<'a> {
         let separator: String = template::percent_encoded(&any_of.separator).collect();
         let mut groups = Vec::new();
         for ((_, _, before, after), searches) in alike {
-            for group in searches.chunks(any_of.most).filter(|group| group.len() > 1) {
+            for group in searches.chunks(any_of.most) {
                 let values: Vec<&str> = group.iter().map(|(value, _)| *value).collect();
                 let target = format!("{before}{}{after}", values.join(&separator));
                 groups.push((
