@@ -52,7 +52,6 @@ pub fn plan_json(
         "plan": id,
         "expires_at": expires_at,
         "why_no_plan": why_no_plan,
-        "checked_by_run": summary.checked_by_run,
         "totals": plan_subtotals_json(&summary.planned),
     "exceptions": plan_subtotals_json(&summary.excluded_subtotals_by_step()),
     "steps": proposals.iter().map(step).collect::<Vec<_>>(),

@@ -293,17 +293,32 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/group/applying/writing.rs",
+        "crates/engine/src/act/session.rs",
         "join",
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/group/applying.rs",
+        "crates/engine/src/act/session.rs",
+        "reading",
+        "reads rows by queries that are steps",
+    ),
+    (
+        "crates/engine/src/group/applying/ahead.rs",
         "join_all",
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/group/applying.rs",
+        "crates/engine/src/group/applying/ahead.rs",
+        "reading",
+        "reads a batch's charges by requests that are steps",
+    ),
+    (
+        "crates/engine/src/group/applying/ahead.rs",
+        "earlier",
+        "reads an earlier batch's charges by requests that are steps",
+    ),
+    (
+        "crates/engine/src/group/applying/ahead.rs",
         "work",
         "the lookups or the changes of a batch, whose requests are steps",
     ),
@@ -318,9 +333,19 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/group/applying.rs",
-        "answers",
-        "the lookups of a small batch, whose requests are steps",
+        "crates/engine/src/lookup/ask_provider.rs",
+        "join",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/engine/src/lookup/ask_provider/ahead.rs",
+        "join",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/engine/src/lookup/ask_provider/from_searches.rs",
+        "join",
+        "runs calls that lead on at the same time",
     ),
     (
         "crates/engine/src/group/backlog.rs",

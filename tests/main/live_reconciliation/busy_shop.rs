@@ -62,6 +62,18 @@ fn count_planned(plan: &Value) -> usize {
     steps.filter(|step| step["planned"] == true).count()
 }
 
+fn count_left_to_run(plan: &Value) -> usize {
+    let steps = plan["steps"].as_array().unwrap().iter();
+    steps
+        .filter(|step| {
+            step["detail"]
+                .as_str()
+                .unwrap()
+                .contains("The run will check for a second charge")
+        })
+        .count()
+}
+
 impl Shop {
     /// Adds a payment with the number of its order, and a charge that names both.
     async fn charge_row(&mut self, order: u32, stored: &str, state: &str, ago: i64) {
@@ -108,7 +120,7 @@ async fn a_plan_takes_one_search_for_ten_payments_and_says_what_the_run_will_che
         5
     );
     let planned = plan(&place, 0);
-    assert_eq!(planned["checked_by_run"], 41);
+    assert_eq!(count_left_to_run(&planned), 41);
     // Besides the searches, there is only the calibration.
     let requests = shop.stripe.take_requests();
     assert!(requests <= 5 + 10, "{requests} requests");
@@ -228,7 +240,7 @@ async fn payments_that_a_lagging_index_lacks_are_looked_up_one_by_one() {
     let place = shop.operators_machine_with(FINISH).await;
     let planned = plan(&place, 0);
     assert_eq!(count_planned(&planned), 44);
-    assert_eq!(planned["checked_by_run"], 41);
+    assert_eq!(count_left_to_run(&planned), 41);
 
     apply(&place, &planned, 0);
     assert_eq!(shop.open_orders().await, "");
@@ -244,7 +256,7 @@ async fn steps_that_no_run_follows_and_a_plan_of_one_payment_keep_their_proof() 
     let steps = before_install["steps"].as_array().unwrap().iter();
     let adopted = steps.filter(|step| step["step"] == "adopt");
     assert_eq!(adopted.count(), 40, "{before_install}");
-    assert_eq!(before_install["checked_by_run"], 0);
+    assert_eq!(count_left_to_run(&before_install), 0);
 
     let place = shop.operators_machine_with(FINISH).await;
     let alone = run(&place, &["resume", "ord-111", "--json"], 1).output;
@@ -278,7 +290,7 @@ async fn an_approver_and_the_approved_run_each_look_for_a_second_charge() {
         .with("UNSTUCK_OPERATOR", "lee");
 
     let planned = plan(&place, 0);
-    assert_eq!(planned["checked_by_run"], 41);
+    assert_eq!(count_left_to_run(&planned), 41);
     let asked = run(&place, &apply_words(&planned), 1).output;
     assert_eq!(asked.matches("awaiting_approval").count(), 41, "{asked}");
 

@@ -9,13 +9,14 @@ use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::lookup::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
 use engine::lookup::look_up_idempotency_records;
 use payments::evidence::{ChargeStatusClass, Evidence};
-use payments::ids::{Operator, RecordId};
-use payments::query::ProviderLookUpQuery;
-use payments::time::Seconds;
+use payments::ids::{Operator, ProviderRef, RecordId};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
+use payments::time::{Instant, Seconds};
 use serde_json::{Value, json};
 
 use super::{Shop, charges};
 use crate::support::acting::context;
+use crate::support::stripe::{Stripe, intent, seconds_ago, with_fields};
 
 const STUCK: std::ops::Range<i32> = 10..40;
 
@@ -183,4 +184,37 @@ async fn a_lookup_after_a_slow_read_is_not_in_the_future_of_its_record() {
     .await;
     let record = all.remove(0).into_record();
     assert!(record.evidence[0].started_at <= record.at, "{record:?}");
+}
+
+#[tokio::test]
+async fn known_charges_share_pages_although_the_newest_is_alone_on_its_own() {
+    let stripe = Stripe::start().await.with_page_size(11);
+    let mut queries = Vec::new();
+    for number in 0..23 {
+        let created = seconds_ago(1_000 + number);
+        let paid = intent(&number.to_string(), 500, "succeeded");
+        stripe.add(with_fields(paid, &json!({"created": created})));
+        if (1..12).contains(&number) {
+            continue;
+        }
+        let at = Instant::from_timestamp(created, 0).unwrap();
+        queries.push(ProviderLookUpQuery {
+            id: RecordId::new("payment", number.to_string()),
+            provider_ref: Some(ProviderRef::new(format!("pi_{number}"))),
+            provider_key: None,
+            payment: None,
+            order: None,
+            tenant: None,
+            money: None,
+            window: Some(TimeWindow { from: at, to: at }),
+            account: None,
+            has_paid_sibling: false,
+            operator: Operator::new("kim"),
+        });
+    }
+
+    let provider = stripe.adapter("stripe");
+    let read = provider.fetch_current_charge_states(&queries).await;
+    assert_eq!(read.iter().flat_map(Evidence::charges).count(), 12);
+    assert_eq!(stripe.take_requests(), 2);
 }

@@ -8,9 +8,10 @@ use crate::act::executor::{LookupStorage, find_stored_lookup};
 use crate::batches::{Batches, Remedy};
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::ask_provider::{EvidenceFreshness, load_state_and_calibrate};
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records, rowless};
 use crate::service_store::ServiceStore;
+use futures_util::future::join;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput, StepRefusal, plan_requested_action};
@@ -239,6 +240,20 @@ impl OperatorSession {
         let now = clock::now();
         let plan = plan_requested_action(RequestedAction::LookUp, record, &self.context, now)?;
         plan.authorise(record, &OperatorInput::default(), &self.context, now)
+    }
+
+    /// Calibrates the provider while `reading` gets the rows that are about to be looked up. With several providers,
+    /// only those rows say which one is needed.
+    pub(crate) async fn calibrate_during<T>(
+        &self,
+        reading: impl Future<Output = T>,
+        freshness: EvidenceFreshness,
+    ) -> T {
+        let [account] = self.providers.as_slice() else {
+            return reading.await;
+        };
+        let calibrating = Box::pin(load_state_and_calibrate(&self.store, account, freshness));
+        join(calibrating, reading).await.1
     }
 
     /// Announces that the next lookup is a batch of a plan, which has `later` more payments after it.

@@ -321,6 +321,14 @@ impl<'a> ApplyPlanJob<'a> {
             .collect()
     }
 
+    /// Whether this is the first run of a large plan, which is all but certain to ask the provider afresh.
+    fn will_look_up_many(&self) -> bool {
+        self.rest.len() > BATCH_SIZE
+            && self.applied.is_empty()
+            && self.objection.is_none()
+            && !self.plan.only_requests_approval(&[])
+    }
+
     fn required_freshness(&self) -> EvidenceFreshness {
         freshness_for_steps(self.plan.steps().iter().map(|step| step.step))
     }
@@ -348,6 +356,10 @@ impl<'a> ApplyPlanJob<'a> {
         let steps: Vec<&SavedPlanStep> = slots.iter().map(|slot| slot.step).collect();
         let rows = match ahead.take(session, &steps).await {
             Some(rows) => rows,
+            None if self.will_look_up_many() => {
+                let reading = read_rows(session, &steps);
+                Box::pin(session.calibrate_during(reading, self.required_freshness())).await
+            }
             None => read_rows(session, &steps).await,
         };
         let (due, records) = ahead

@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use futures_util::future::join;
 use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{KnownFinding, LeftOut, ProposedRecoveryStep, select_bulk_steps};
@@ -19,7 +18,7 @@ use super::BATCH_SIZE;
 use crate::act::executor::LookupStorage;
 use crate::act::session::{OperatorSession, RecordLookupResult};
 use crate::clock;
-use crate::lookup::ask_provider::{EvidenceFreshness, load_state_and_calibrate};
+use crate::lookup::ask_provider::EvidenceFreshness;
 use crate::lookup::other_purchases;
 use reconcile::ReconciliationFinding;
 
@@ -239,15 +238,6 @@ impl<'a> PlanningJob<'a> {
         proposal
     }
 
-    /// Calibrates while the rows of a large batch are read. With several providers, only those rows say which is needed.
-    async fn calibrate_ahead(&self, payments: usize) {
-        if let [account] = self.session.providers.as_slice()
-            && payments > BATCH_SIZE
-        {
-            load_state_and_calibrate(&self.session.store, account, self.freshness).await;
-        }
-    }
-
     /// Looks up the next batch of payments at the provider. Returns the result for each, or `None` if none were left.
     pub async fn next_batch(&mut self) -> Option<Vec<(RecordId, RecordLookupResult)>> {
         if self.ids.is_empty() {
@@ -258,11 +248,12 @@ impl<'a> PlanningJob<'a> {
         let context = &self.session.context;
         let mut records = Vec::new();
         let mut results = Vec::with_capacity(ids.len());
-        let (rows, ()) = join(
-            Box::pin(self.session.read_records(&ids)),
-            Box::pin(self.calibrate_ahead(ids.len())),
-        )
-        .await;
+        let reading = self.session.read_records(&ids);
+        let rows = if ids.len() > BATCH_SIZE {
+            Box::pin(self.session.calibrate_during(reading, self.freshness)).await
+        } else {
+            reading.await
+        };
         for (id, read) in ids.iter().zip(rows) {
             match read {
                 Ok(record) => records.push(record),

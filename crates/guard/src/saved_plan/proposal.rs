@@ -24,6 +24,8 @@ use payments::time::{self, Instant, Now};
 const PROOF_ADVICE: &str = "This lookup is not stored, so it does not count as proof. With --act and --step hand_back or \
     --step not_charged, unstuck resume makes both lookups by itself.";
 
+const LEFT_TO_RUN: &str = "The run will check for a second charge, a refund and a dispute.";
+
 /// The proposed recovery step for one idempotency record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProposedRecoveryStep {
@@ -82,7 +84,7 @@ impl ProposedRecoveryStep {
             balance.as_ref().map(PaymentState::from_balance)
         };
         let rows = &record.detail.rows;
-        Self {
+        let mut proposal = Self {
             order_code: rows.step_facts.order_code.clone(),
             order_tenant: rows.order.as_ref().and_then(|order| order.tenant.clone()),
             state,
@@ -91,7 +93,11 @@ impl ProposedRecoveryStep {
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
             ..Self::from_record_with_history(record, named, context, now)
+        };
+        if is_from_search_index && proposal.planned.is_some() {
+            proposal.why = format!("{} {LEFT_TO_RUN}", proposal.why);
         }
+        proposal
     }
 
     fn from_record_with_history(

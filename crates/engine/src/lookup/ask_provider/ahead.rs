@@ -8,7 +8,7 @@ use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 
 use super::fresh_list::{ChargeReadings, read_from_list};
-use super::from_searches::{EarlySearches, is_searchable, search_ahead};
+use super::from_searches::{PaymentSearches, is_searchable, search_and_read};
 use crate::lookup::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 
@@ -28,7 +28,7 @@ pub(crate) struct WantedAhead {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ReadAhead {
     pub(super) listed: ChargeReadings,
-    pub(super) searched: EarlySearches,
+    pub(super) searched: PaymentSearches,
 }
 
 impl WantedAhead {
@@ -68,7 +68,7 @@ impl WantedAhead {
         let provider = account.provider();
         let (listed, searched) = join(
             Box::pin(read_from_list(provider, self.saved)),
-            Box::pin(search_ahead(provider, self.searches)),
+            Box::pin(search_and_read(provider, self.searches)),
         )
         .await;
         ReadAhead { listed, searched }

@@ -7,6 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures_util::future::join;
+
 use payments::evidence::{
     Evidence, LookUpCalibrationResult, LookupOutcome, LookupSubject, LookupTraceEntry,
     ObservedCharge,
@@ -15,9 +17,9 @@ use payments::ids::{ProviderRef, RecordId};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::{Instant, age, format_timestamp};
 use provider::{HttpProvider, LookUpReply};
-use reconcile::{OrderSearchResult, merge_touching_windows};
+use reconcile::{ChargeListingOrigin, OrderSearchResult, merge_touching_windows};
 
-use super::from_lists::{MAX_SAVED_CHARGE_AGE, MIN_PAYMENTS_TO_USE_CHARGE_LISTS};
+use super::from_lists::{MAX_SAVED_CHARGE_AGE, MIN_PAYMENTS_TO_USE_CHARGE_LISTS, holds_price};
 use super::{BatchLookup, EvidenceFreshness, PartialLookup, PaymentBeingLookedUp};
 use crate::clock;
 
@@ -32,15 +34,15 @@ pub(super) enum SharedSearch {
     Ahead(Instant),
 }
 
-/// The reply to a search that was made before the batch of its payment began.
+/// What a shared search has found for one payment.
 #[derive(Debug, Clone)]
-pub(super) struct EarlySearch {
+pub(super) struct PaymentSearch {
     sent: ProviderLookUpQuery,
     reply: LookUpReply,
     at: Instant,
 }
 
-pub(super) type EarlySearches = BTreeMap<RecordId, EarlySearch>;
+pub(super) type PaymentSearches = BTreeMap<RecordId, PaymentSearch>;
 
 impl BatchLookup<'_> {
     pub(super) fn may_share_searches(&self) -> bool {
@@ -94,45 +96,59 @@ impl BatchLookup<'_> {
         subjects: &[PaymentBeingLookedUp<'q>],
         periods: Vec<TimeWindow>,
     ) -> Option<Vec<Option<PartialLookup<'q>>>> {
-        let mut all: Vec<Option<PartialLookup<'q>>> = subjects
+        let mut searches = std::mem::take(&mut self.ahead.searched);
+        searches.retain(|_, search| MAX_SAVED_CHARGE_AGE.after(search.at) >= self.asked_at);
+        let unsearched: Vec<&PaymentBeingLookedUp<'q>> = subjects
             .iter()
-            .map(|subject| self.take_early_search(subject))
+            .filter(|subject| is_searchable(&periods, &subject.sent))
+            .filter(|subject| {
+                (searches.get(&subject.sent.id)).is_none_or(|search| search.sent != subject.sent)
+            })
             .collect();
-        let (mut open, mut queries) = (Vec::new(), Vec::new());
-        for (slot, subject) in all.iter_mut().zip(subjects) {
-            if slot.is_none() && is_searchable(&periods, &subject.sent) {
-                open.push((slot, subject));
-                queries.push(subject.sent.clone());
+        let queries = unsearched.iter().map(|subject| subject.sent.clone());
+        let provider = self.account.provider();
+        if self.freshness == EvidenceFreshness::Proposal {
+            searches = search(provider, queries.collect()).await;
+            // A small plan keeps the whole proof, which costs little for so few payments.
+            if searches.len() < MIN_PAYMENTS_TO_USE_CHARGE_LISTS {
+                return None;
             }
+        } else {
+            let searching = Box::pin(search_and_read(provider, queries.collect()));
+            let (found, ()) = join(searching, self.list_unindexed_charges(&unsearched)).await;
+            searches.extend(found);
         }
-        let replies = Box::pin(self.account.provider().search_together(&queries)).await;
-        for ((slot, subject), reply) in open.into_iter().zip(replies) {
-            if let Some(reply) = reply.filter(|reply| shows_own_money(reply, &subject.sent)) {
-                *slot = Some(self.lookup_from_search(subject, reply));
-            }
-        }
-        // A small plan keeps the whole proof, which costs little for so few payments.
-        let least = match self.freshness {
-            EvidenceFreshness::Proposal => MIN_PAYMENTS_TO_USE_CHARGE_LISTS,
-            EvidenceFreshness::Saved
-            | EvidenceFreshness::Fresh
-            | EvidenceFreshness::FreshInBulk
-            | EvidenceFreshness::Rehearsed => 1,
-        };
-        if all.iter().flatten().count() < least {
+        if searches.is_empty() {
             return None;
         }
         self.account.note_searched_periods(periods);
-        Some(all)
+        let answer = |subject: &PaymentBeingLookedUp<'q>| {
+            let search = searches.remove(&subject.sent.id)?;
+            (search.sent == subject.sent).then(|| self.lookup_from_search(subject, search))
+        };
+        Some(subjects.iter().map(answer).collect())
+    }
+
+    /// Lists the charges that are too new for the index while the searches are under way. The proof would list them afterwards.
+    async fn list_unindexed_charges(&mut self, subjects: &[&PaymentBeingLookedUp<'_>]) {
+        let lag = self.account.provider().key_retention_and_delays().settle;
+        let mut periods = Vec::new();
+        for subject in subjects {
+            let search = Some(OrderSearchResult::Paid { lag });
+            let request =
+                self.inputs_for_no_charge_proof(subject, search, ChargeListingOrigin::Saved);
+            periods.extend(self.known.periods_to_list(&request));
+        }
+        self.list_charges_within(self.listing_time_limit(), None, periods, &[])
+            .await;
     }
 
     fn lookup_from_search<'q>(
         &self,
         subject: &PaymentBeingLookedUp<'q>,
-        reply: LookUpReply,
+        PaymentSearch { reply, at, .. }: PaymentSearch,
     ) -> PartialLookup<'q> {
         let mut found = PartialLookup::from_reply(subject.clone(), reply);
-        found.shared_search = Some(SharedSearch::Now);
         // Anything but one paid charge may leave the payment out of the plan, and then no run would read it again.
         if self.freshness == EvidenceFreshness::Proposal
             && sole_paid_charge(&found.evidence, &subject.sent).is_some()
@@ -140,34 +156,22 @@ impl BatchLookup<'_> {
             found.shared_search = Some(SharedSearch::IndexOnly);
             found.unconfirmed.clear();
             found.evidence.mark_as_from_search_index();
+            return found;
         }
-        found
-    }
-
-    fn take_early_search<'q>(
-        &mut self,
-        subject: &PaymentBeingLookedUp<'q>,
-    ) -> Option<PartialLookup<'q>> {
-        let EarlySearch {
-            sent,
-            mut reply,
-            at,
-        } = self.ahead.searched.remove(&subject.own.id)?;
-        if sent != subject.sent || MAX_SAVED_CHARGE_AGE.after(at) < self.asked_at {
-            return None;
+        if at >= self.asked_at {
+            found.shared_search = Some(SharedSearch::Now);
+            return found;
         }
-        reply.search = reply
-            .search
-            .map(|search| search.made_earlier_by(age(at, self.asked_at)));
-        reply.evidence.started_at = self.asked_at;
-        reply.evidence.steps.push(LookupTraceEntry {
+        found.shared_search = Some(SharedSearch::Ahead(at));
+        let time = age(at, self.asked_at);
+        found.search = found.search.map(|search| search.made_earlier_by(time));
+        found.evidence.started_at = self.asked_at;
+        found.evidence.steps.push(LookupTraceEntry {
             asked: LookupSubject::described("the time of these requests"),
             answered: format!("{}, ahead of their batch", format_timestamp(at)),
             ..LookupTraceEntry::default()
         });
-        let mut found = PartialLookup::from_reply(subject.clone(), reply);
-        found.shared_search = Some(SharedSearch::Ahead(at));
-        Some(found)
+        found
     }
 }
 
@@ -192,29 +196,34 @@ impl PartialLookup<'_> {
     }
 }
 
-/// Searches for the payments of a later batch, and reads the paid charge of each whose order has no other.
-pub(super) async fn search_ahead(
-    provider: &HttpProvider,
-    queries: Vec<ProviderLookUpQuery>,
-) -> EarlySearches {
+async fn search(provider: &HttpProvider, queries: Vec<ProviderLookUpQuery>) -> PaymentSearches {
     let at = clock::now().0;
     let replies = Box::pin(provider.search_together(&queries)).await;
-    let mut searches = Vec::new();
+    let mut searches = PaymentSearches::new();
     for (sent, reply) in queries.into_iter().zip(replies) {
         if let Some(reply) = reply.filter(|reply| shows_own_money(reply, &sent)) {
-            searches.push(EarlySearch { sent, reply, at });
+            searches.insert(sent.id.clone(), PaymentSearch { sent, reply, at });
         }
     }
-    // An unpaid attempt can be paid without a refund or a dispute to show that, so its batch reads it.
+    searches
+}
+
+/// Searches for these payments, and reads the paid charge of each whose order has no other.
+pub(super) async fn search_and_read(
+    provider: &HttpProvider,
+    queries: Vec<ProviderLookUpQuery>,
+) -> PaymentSearches {
+    let mut searches = search(provider, queries).await;
+    // An unpaid attempt can be paid without a refund or a dispute to show that, so it is read as late as possible.
     let (mut paid, mut by_id) = (Vec::new(), Vec::new());
-    for search in &mut searches {
+    for search in searches.values_mut() {
         if let Some(charge) = sole_paid_charge(&search.reply.evidence, &search.sent) {
             by_id.push(search.sent.for_single_charge(charge));
             paid.push(search);
         }
     }
     let readings = Box::pin(provider.fetch_current_charge_states(&by_id)).await;
-    for (EarlySearch { sent, reply, .. }, reading) in paid.into_iter().zip(readings) {
+    for (PaymentSearch { sent, reply, .. }, reading) in paid.into_iter().zip(readings) {
         if let Some(current) = sole_paid_charge(&reading, sent)
             && reply.unconfirmed == [current.provider_ref.clone()]
         {
@@ -223,8 +232,7 @@ pub(super) async fn search_ahead(
             reply.unconfirmed.clear();
         }
     }
-    let keyed = |search: EarlySearch| (search.sent.id.clone(), search);
-    searches.into_iter().map(keyed).collect()
+    searches
 }
 
 /// The lists of new charges, refunds and disputes are those of the API key's own account. Beside a paid sibling, a search
@@ -266,5 +274,5 @@ fn sole_paid_charge<'e>(
     let [charge] = evidence.charges() else {
         return None;
     };
-    super::from_lists::holds_price(charge, sent).then_some(charge)
+    holds_price(charge, sent).then_some(charge)
 }

@@ -83,6 +83,7 @@ impl LookupRunner<'_> {
             ))
         };
         let mut found = ChargeListCache::new();
+        let mut pages = 0;
         for next in wanted {
             let (Some(next_key), Some(TimeWindow { to, .. })) = (key(next), next.window) else {
                 continue;
@@ -107,8 +108,10 @@ impl LookupRunner<'_> {
                     found.insert(key, own);
                 }
             }
-            // The others are too far apart for a page to save a request.
-            if found.len() <= before + 1 {
+            pages += 1;
+            // The others are too far apart for a page to save a request. A single page does not show that, because the
+            // neighbours of its charge may belong to another group.
+            if found.len() == before || (pages > 1 && found.len() <= pages) {
                 break;
             }
         }
