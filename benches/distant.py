@@ -1,23 +1,39 @@
-"""Handles a large incident over a slow connection, with unstuck and with a hand-written script."""
+#!/usr/bin/env python3
+"""Handles a large incident over a slow connection, with unstuck and with a hand-written script.
 
+`all.py` measures all of it. Run this file itself to measure only a part.
+"""
+
+import argparse
 import json
-from collections.abc import Sequence
-from contextlib import closing
+import sys
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, field
 from http.client import HTTPConnection
+from pathlib import Path
 from urllib.parse import urlencode
 
+sys.dont_write_bytecode = True
+
+from server import temporary_server
 from service import APPLY, Bench, Figures, psql, require, table
-from shop import COST_COLUMNS, Shop, choose_incident, open_shop, recent_sales
+from shop import COST_COLUMNS, Result, Shop, choose_incident, open_shop, recent_sales
 from stripe_mock import RESPONSE_SECONDS
 
 ROUND_TRIP_MS = 60
 MOST_CHECKS = 3
+# The shop's payments a second, by the number of stuck ones.
+SALES_PER_SECOND = {20: 1, 400: 10, 4_000: 100}
+# Several runs of `check` would compare only the newest part of a larger shop.
+MOST_STUCK_WITH_CHECK = 400
 
 
 def run_script(shop: Shop, stuck: Sequence[int]) -> int:
     """Lists the time of the incident at Stripe, runs one UPDATE, and returns how many rows that changed.
 
-    The script is told when the incident began and ended. It rolls back, so that unstuck finds the same rows.
+    The script is told when the incident began and ended. It rolls back.
     """
     sales = shop.stripe.sales
     query: dict[str, object] = {
@@ -58,48 +74,109 @@ def check_until_complete(shop: Shop, stuck: int) -> int:
     raise RuntimeError(f"check did not compare every charge: {result['line']}")
 
 
-def measure(bench: Bench) -> Figures:
-    per_second, count = (1, 20) if bench.small else (10, 400)
-    sales = recent_sales(2 * 3600, per_second)
-    stuck = choose_incident(sales, count)
-    rows: list[list[str]] = []
-    with open_shop(bench, sales, ROUND_TRIP_MS, stuck) as shop:
-        service = shop.service
-        service.install()
+@dataclass
+class Incident:
+    """A shop with its stuck payments, and a row of costs for each piece of work that was done there."""
 
-        def check(label: str) -> None:
-            runs, cost = shop.measure(lambda: check_until_complete(shop, count))
-            rows.append([label if runs == 1 else f"{label}, complete after {runs} runs", *cost])
+    shop: Shop
+    stuck: Sequence[int]
+    rows: list[list[str]] = field(default_factory=list)
+    seconds: float = 0  # The time of the last piece of work.
 
-        def plan(label: str) -> str:
-            result, cost = shop.measure(lambda: service.run_json("resume", "--all"))
-            planned = sum(step["planned"] and step["step"] == "adopt" for step in result["steps"])
-            require(planned == count, f"{planned} of {count} payments were planned: {result}")
-            rows.append([label, *cost])
-            return str(result["plan"])
+    def record(self, label: str, work: Callable[[], Result]) -> Result:
+        started = time.monotonic()
+        result, cost = self.shop.measure(work)
+        self.seconds = time.monotonic() - started
+        self.rows.append([label, *cost])
+        return result
 
-        updated, cost = shop.measure(lambda: run_script(shop, stuck))
-        require(updated == count, f"the script updated {updated} of {count} payments")
-        rows.append(["the script", *cost])
-
-        plan("`resume --all`, without an earlier `check`")
-        service.forget_state()
-        check("the first `check`")
-        check("a repeated `check`")
-
-        answer, cost = shop.measure(lambda: service.run_json("triage", f"order-{stuck[-1]}", "--lookup"))
-        require(answer["verdict"] == "paid_not_recorded", f"triage gave the verdict {answer['verdict']}")
-        rows.append(["`triage ORDER --lookup`", *cost])
-
-        plan_id = plan("`resume --all`, after `check`")
-        _, cost = shop.measure(lambda: service.run_json("resume", "--apply", plan_id, *APPLY))
+    def resume(self, when: str) -> float:
+        """Plans and applies, and returns the seconds of both."""
+        service, count = self.shop.service, len(self.stuck)
+        plan = self.record(f"`resume --all`, {when}", lambda: service.run_json("resume", "--all"))
+        planning = self.seconds
+        planned = sum(step["planned"] and step["step"] == "adopt" for step in plan["steps"])
+        require(planned == count, f"{planned} of {count} payments were planned: {plan}")
+        self.record(
+            "`resume --apply` of that plan", lambda: service.run_json("resume", "--apply", plan["plan"], *APPLY)
+        )
         finished = "status = 'paid' AND stripe_id = replace(id, 'payment-', 'pi_')"
         left = service.sql(f"SELECT count(*) FROM payments WHERE ({finished}) IS NOT TRUE")
         require(left == "0", f"{left} payments were not finished")
-        rows.append(["`resume --apply`", *cost])
+        return planning + self.seconds
 
-    setting = (
-        f"Of {sales.count:,} payments in two hours, {count} are stuck within half an hour. The database is "
-        f"{ROUND_TRIP_MS} ms away, and a mock of Stripe responds\nafter {RESPONSE_SECONDS * 1000:.0f} ms."
+    def script(self) -> float:
+        """Makes the payments stuck again, runs the script, and returns its seconds."""
+        ids = ", ".join(f"'payment-{number}'" for number in self.stuck)
+        self.shop.service.sql(f"UPDATE payments SET status = 'pending', stripe_id = NULL WHERE id IN ({ids})")
+        updated = self.record("the script", lambda: run_script(self.shop, self.stuck))
+        require(updated == len(self.stuck), f"the script updated {updated} of {len(self.stuck)} payments")
+        return self.seconds
+
+    def check(self, label: str) -> None:
+        runs = self.record(label, lambda: check_until_complete(self.shop, len(self.stuck)))
+        if runs > 1:
+            self.rows[-1][0] += f", complete after {runs} runs"
+
+    def triage(self) -> None:
+        words = ("triage", f"order-{self.stuck[-1]}", "--lookup")
+        answer = self.record("`triage ORDER --lookup`", lambda: self.shop.service.run_json(*words))
+        require(answer["verdict"] == "paid_not_recorded", f"triage gave the verdict {answer['verdict']}")
+
+
+@contextmanager
+def stage_incident(bench: Bench, count: int) -> Iterator[Incident]:
+    sales = recent_sales(2 * 3600, SALES_PER_SECOND[count])
+    stuck = choose_incident(sales, count)
+    with open_shop(bench, sales, ROUND_TRIP_MS, stuck) as shop:
+        shop.service.install()
+        yield Incident(shop, stuck)
+
+
+def measure_size(bench: Bench, count: int, skipped: Sequence[str]) -> str:
+    ratio = ""
+    with stage_incident(bench, count) as incident:
+        # unstuck goes first. It lists the newest charges before each batch, and the mock has stopped selling.
+        seconds = incident.resume("without an earlier `check`")
+        if "script" not in skipped:
+            share = seconds / incident.script()
+            ratio = (
+                f"\n\nWithout an earlier `check`, plan and run together take {seconds:.1f} s, "
+                f"which is {share:.2f} of the script's time."
+            )
+        rows, sold = incident.rows, incident.shop.stripe.sales.count
+    if "check" not in skipped and count <= MOST_STUCK_WITH_CHECK:
+        with stage_incident(bench, count) as incident:
+            incident.check("the first `check`")
+            incident.check("a repeated `check`")
+            incident.triage()
+            incident.resume("after `check`")
+            rows += incident.rows
+    setting = f"Of {sold:,} payments in two hours, {count:,} are stuck within half an hour."
+    return f"{setting}\n\n{table(['work', *COST_COLUMNS], rows)}{ratio}"
+
+
+def measure_sizes(bench: Bench, counts: Sequence[int], skipped: Sequence[str] = ()) -> str:
+    distance = f"The database is {ROUND_TRIP_MS} ms away, and a mock of Stripe responds after {RESPONSE_SECONDS * 1000:.0f} ms."
+    return "\n\n".join([distance, *(measure_size(bench, count, skipped) for count in counts)])
+
+
+def measure(bench: Bench) -> Figures:
+    return {"distant": measure_sizes(bench, [20] if bench.small else [400, 4_000])}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binary", type=Path, help="the unstuck binary to measure")
+    parser.add_argument(
+        "--stuck", nargs="+", type=int, choices=SALES_PER_SECOND, default=[400, 4_000], help="measure only these sizes"
     )
-    return {"distant": f"{setting}\n\n{table(['work', *COST_COLUMNS], rows)}"}
+    parser.add_argument("--skip", nargs="+", choices=["script", "check"], default=[], help="leave these parts out")
+    arguments = parser.parse_args()
+    with temporary_server() as server:
+        bench = Bench(str(arguments.binary.resolve()), server, small=False)
+        print(measure_sizes(bench, arguments.stuck, arguments.skip))
+
+
+if __name__ == "__main__":
+    main()
