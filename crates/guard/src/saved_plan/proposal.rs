@@ -26,6 +26,14 @@ const PROOF_ADVICE: &str = "This lookup is not stored, so it does not count as p
 
 const LEFT_TO_RUN: &str = "The run will check for a second charge, a refund and a dispute.";
 
+/// How much the lookup of a proposal has asked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum LookupDepth {
+    Usual,
+    /// Only the provider's search index has shown the charge, so the run has to rule out a second one.
+    SearchIndex,
+}
+
 /// The proposed recovery step for one idempotency record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProposedRecoveryStep {
@@ -57,8 +65,7 @@ pub struct ProposedRecoveryStep {
     pub(super) is_acknowledged: bool,
     /// Whether it is left out only because the plan is for another step.
     pub(super) has_other_step: bool,
-    /// Whether only the provider's search index has shown the charge, so that the run has to rule out a second one.
-    pub(super) is_from_search_index: bool,
+    pub(super) depth: LookupDepth,
     pub assumptions: Option<PlanAssumptions>,
     pub unwanted_retry: Option<UnwantedRetry>,
 }
@@ -72,7 +79,11 @@ impl ProposedRecoveryStep {
         context: &OperatorContext,
         now: Now,
     ) -> Self {
-        let is_from_search_index = lookup.is_from_search_index();
+        let depth = if lookup.is_from_search_index() {
+            LookupDepth::SearchIndex
+        } else {
+            LookupDepth::Usual
+        };
         record.add_unstored_lookup(lookup);
         let is_open = record.detail.record.status != RecordStatus::Done;
         let is_unasked = is_open && !matches!(named, Some(NamedStep::Uncharged(_)));
@@ -88,13 +99,13 @@ impl ProposedRecoveryStep {
             order_code: rows.step_facts.order_code.clone(),
             order_tenant: rows.order.as_ref().and_then(|order| order.tenant.clone()),
             state,
-            is_from_search_index,
+            depth,
             too_much: balance.and_then(|balance| balance.too_much()),
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
             ..Self::from_record_with_history(record, named, context, now)
         };
-        if is_from_search_index && proposal.planned.is_some() {
+        if depth == LookupDepth::SearchIndex && proposal.planned.is_some() {
             proposal.why = format!("{} {LEFT_TO_RUN}", proposal.why);
         }
         proposal
@@ -196,7 +207,7 @@ impl ProposedRecoveryStep {
             progress: ApprovalProgress::NotNeeded,
             is_acknowledged: false,
             has_other_step: false,
-            is_from_search_index: false,
+            depth: LookupDepth::Usual,
             unwanted_retry: None,
             assumptions: None,
         }

@@ -6,6 +6,7 @@ use payments::next_step::StepInPlan;
 use payments::resume::ResumeKind;
 use serde::{Deserialize, Serialize};
 
+use super::proposal::LookupDepth;
 use super::{LeftOut, ProposedRecoveryStep};
 use crate::approval::ApprovalRequirement;
 use crate::payment_state::PaymentState;
@@ -248,7 +249,7 @@ impl PlanSummary {
             let money = proposal.record.money.as_ref();
             if let Some(step) = &proposal.planned {
                 Subtotal::add_payment(&mut summary.planned, (proposal.step.in_plan(), None), money);
-                summary.checked_by_run += usize::from(proposal.is_from_search_index);
+                summary.checked_by_run += usize::from(proposal.depth == LookupDepth::SearchIndex);
                 summary.needing_approval +=
                     usize::from(proposal.approval != ApprovalRequirement::No);
                 if summary.command.is_none() && !step.resends_webhook() {
