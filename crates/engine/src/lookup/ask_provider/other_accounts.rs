@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{BatchLookup, EvidenceFreshness, PartialLookup, PaymentBeingLookedUp};
+use super::{BatchLookup, PartialLookup, PaymentBeingLookedUp};
 use crate::clock;
 use crate::live::list_accounts_for_lookup;
 use crate::lookup::connected::{ID_SEARCH_TIME_LIMIT, KnownAccounts};
@@ -82,7 +82,7 @@ impl BatchLookup<'_> {
         // A row whose mapped account is NULL says that its charge is on the key's own account, where the proof is made.
         let is_declared_own =
             self.account.scope.accounts == AccountMapping::Mapped && subject.own.payment.is_some();
-        if self.freshness == EvidenceFreshness::Saved || is_declared_own {
+        if self.freshness.accepts_saved() || is_declared_own {
             return ChargeListingOrigin::Saved;
         }
         ChargeListingOrigin::ThisProcess
