@@ -18,6 +18,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
+import commands
 import compared
 import cost
 import distant
@@ -31,6 +32,7 @@ from service import ROOT, Bench, Figures, psql
 
 # `cost` is last because the server goes on writing its large tables to disk.
 BENCHMARKS: dict[str, Callable[[Bench], Figures]] = {
+    "commands": commands.measure,
     "compared": compared.measure,
     "distant": distant.measure,
     "unrecorded": unrecorded.measure,
