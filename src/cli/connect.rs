@@ -27,7 +27,7 @@ use payments::time::Seconds;
 use pgconnect::{ConnectionPoolingMode, EnvVarReader};
 use provider::{HttpProvider, ProviderRequestLimits, ProviderSetupError};
 use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
-use store::options::{QueryCheck, StoreClientKind, StoreOptions};
+use store::options::{AccessCheck, QueryCheck, StoreClientKind, StoreOptions};
 
 /// Returns a PostgreSQL store for these settings. The store has not connected yet.
 pub(crate) fn build_store(settings: &Settings) -> Result<ServiceStore, SettingsError> {
@@ -57,26 +57,40 @@ fn store_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
 
 /// Returns a PostgreSQL store for a one-off command, whose queries may take longer than the console's.
 pub(crate) fn build_store_for_command(settings: &Settings) -> Result<ServiceStore, SettingsError> {
-    build_command_store(settings, QueryCheck::OnUse)
+    Ok(ServiceStore::new(command_options(settings)?))
+}
+
+/// Returns the store with which a plan is made or carried out. It does not poll.
+pub(crate) fn build_store_for_plan(settings: &Settings) -> Result<ServiceStore, SettingsError> {
+    let mut options = command_options(settings)?;
+    options.query_check = QueryCheck::OnUse;
+    Ok(ServiceStore::new(options))
+}
+
+/// Returns the store of a command that usually only reads payments.
+pub(crate) fn build_store_for_reader(settings: &Settings) -> Result<ServiceStore, SettingsError> {
+    let mut options = command_options(settings)?;
+    options.query_check = QueryCheck::OnUse;
+    options.access_check = AccessCheck::OnUse;
+    Ok(ServiceStore::new(options))
 }
 
 /// Returns a command's store that also finds the faults of queries that the command does not run.
 pub(crate) fn build_store_for_doctor(settings: &Settings) -> Result<ServiceStore, SettingsError> {
-    build_command_store(settings, QueryCheck::OnConnecting)
+    let mut options = command_options(settings)?;
+    options.query_check = QueryCheck::OnConnecting;
+    Ok(ServiceStore::new(options))
 }
 
-fn build_command_store(
-    settings: &Settings,
-    query_check: QueryCheck,
-) -> Result<ServiceStore, SettingsError> {
+fn command_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
     let mut patient = settings.clone();
     patient.poll = patient.poll.max(Seconds(5));
     let mut options = store_options(&patient)?;
     // There is no later poll to fill in the five minutes that `check` reports on.
     options.rates_back = ResponseCountsPerMinute::RECENT_WINDOW;
     options.lifetime = StoreClientKind::Command;
-    options.query_check = query_check;
-    Ok(ServiceStore::new(options))
+    options.query_check = QueryCheck::RulesOnConnecting;
+    Ok(options)
 }
 
 /// Opens every configured provider, and returns each result with the provider's name.

@@ -74,7 +74,7 @@ pub async fn run(
     if args.which == BacklogListKind::Stuck && out.is_terminal() && !args.json {
         return Box::pin(stuck_tab::print(settings, variable, out)).await;
     }
-    let store = connect::build_store_for_command(settings)?;
+    let store = connect::build_store_for_reader(settings)?;
     let backlog = store
         .read_backlog()
         .await

@@ -60,7 +60,7 @@ fn collect_query_files(
 /// Warns about each SQL file of `--queries` that a database cannot use. A failed connection is left for the command
 /// itself to report.
 pub(crate) async fn warn_about_unusable_query_files(all: &[Settings], out: &mut Out<'_>) {
-    for store in all.iter().flat_map(connect::build_store_for_command) {
+    for store in all.iter().flat_map(connect::build_store_for_reader) {
         let replacements = store
             .replacement_query_file_statuses()
             .await

@@ -132,7 +132,7 @@ async fn open_session(
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> Result<OperatorSession, Failure> {
-    let store = Arc::new(connect::build_store_for_command(settings)?);
+    let store = Arc::new(connect::build_store_for_plan(settings)?);
     let (providers, unusable) = connect::open_provider_accounts(settings, &store, variable);
     let session = OperatorSession::connect(store, providers, settings.safety_check_context()).await;
     let session = session.map_err(Failure::for_undetermined_result)?;

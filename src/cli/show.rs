@@ -116,7 +116,7 @@ async fn read_record_and_verdict(
     settings: &Settings,
     variable: Option<EnvVarReader<'_>>,
 ) -> Result<Option<RecordWithVerdict>, Failure> {
-    let store = &Arc::new(connect::build_store_for_command(settings)?);
+    let store = &Arc::new(connect::build_store_for_reader(settings)?);
     let named = match &args.key {
         Some(key) => Some(RecordId::new(&args.scope, key)),
         None => order_number::find_payment(store, &args.scope, IfSeveral::ShowNewest).await?,

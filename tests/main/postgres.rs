@@ -3,6 +3,7 @@
 mod acting;
 mod approving;
 mod certificates;
+mod command_cost;
 mod connecting;
 mod dashboard;
 mod disputed_lookups;

@@ -26,6 +26,8 @@ pub(super) struct CatalogTable {
     pub has_triggers: bool,
     /// False if the table is known to be so small that it needs no index.
     pub may_be_large: bool,
+    /// Whether the table has so few rows that any plan reads them faster than a better one is made.
+    pub is_tiny: bool,
     /// The columns of the primary key, or of another unique index that finds every row.
     pub unique_key: Vec<String>,
     pub columns: Vec<CatalogColumn>,
@@ -121,6 +123,7 @@ pub(super) fn catalog_from_create_table_sql(script: &str) -> Catalog {
                 is_remote: false,
                 has_triggers: false,
                 may_be_large: true,
+                is_tiny: false,
                 unique_key: parse_primary_key(body).unwrap_or_default(),
                 columns: body.lines().filter_map(parse_column_definition).collect(),
             };

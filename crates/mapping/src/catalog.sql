@@ -11,6 +11,7 @@ SELECT coalesce(pg_catalog.jsonb_object_agg(asked.name, pg_catalog.jsonb_build_o
     SELECT 1 FROM pg_catalog.pg_trigger g
     WHERE NOT g.tgisinternal AND g.tgenabled <> 'D' AND (g.tgrelid = c.oid OR g.tgrelid IN (SELECT i.inhrelid FROM pg_catalog.pg_inherits i WHERE i.inhparent = c.oid))),
   'may_be_large', c.relkind = 'p' OR c.relpages > 50 OR pg_catalog.pg_stat_get_live_tuples(c.oid) > 5000,
+  'is_tiny', c.relkind = 'r' AND NOT c.relhassubclass AND c.relpages <= 10 AND pg_catalog.pg_stat_get_live_tuples(c.oid) <= 500,
   'unique_key', coalesce((
     SELECT pg_catalog.array_agg(a.attname ORDER BY a.attnum)
     FROM pg_catalog.pg_index i

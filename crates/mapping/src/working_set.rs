@@ -170,6 +170,14 @@ impl Schema {
         RELATIONS.iter().any(|table| self.may_be_large(*table))
     }
 
+    /// Whether every mapped table is known to have at most some hundred rows.
+    pub fn has_only_tiny_tables(&self) -> bool {
+        self.mapping.tables.keys().all(|relation| {
+            let table = self.catalog_entry_for_relation(*relation);
+            table.is_some_and(|table| table.is_tiny)
+        })
+    }
+
     pub fn has_unindexed_search(&self) -> bool {
         !self.unindexed.is_empty()
     }

@@ -22,6 +22,7 @@ impl<'s> Words<'s> {
 
 fn split_sql_words(sql: &str) -> impl Iterator<Item = &str> {
     sql.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_')
+        .filter(|word| !word.is_empty())
 }
 
 /// Returns the rest of the first line that begins with `prefix`.

@@ -35,7 +35,17 @@ pub enum StoreClientKind {
 pub enum QueryCheck {
     /// The server plans every query during the inspection, which lists those that fail.
     OnConnecting,
-    /// A query fails when it is run. Planning all of them takes longer than most commands need for their own work.
+    /// Only the rules are planned beforehand, so that one which does not fit disturbs no poll and no audit.
+    RulesOnConnecting,
+    /// A query or a rule fails when it is run. Planning all of them takes longer than most commands need for their own work.
+    OnUse,
+}
+
+/// When the store finds out whether this login may make changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AccessCheck {
+    OnConnecting,
+    /// The check waits for the first write. A command that only reads payments never pays for it.
     OnUse,
 }
 
@@ -54,6 +64,7 @@ pub struct StoreOptions {
     pub pooling: ConnectionPoolingMode,
     pub lifetime: StoreClientKind,
     pub query_check: QueryCheck,
+    pub access_check: AccessCheck,
     /// The team's policy values, which are passed to the queries for rules and health signals.
     pub policy: Policy,
     /// The configured environment. Changes are refused if the database records a different one.
@@ -131,6 +142,7 @@ impl StoreOptions {
             pooling: ConnectionPoolingMode::default(),
             lifetime: StoreClientKind::Console,
             query_check: QueryCheck::OnConnecting,
+            access_check: AccessCheck::OnConnecting,
             policy: Policy::default(),
             environment: None,
             mapping: None,

@@ -4,6 +4,7 @@
 //! calls. None waits for another while the server has free connections.
 
 use std::collections::VecDeque;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -13,8 +14,8 @@ use tokio::time::Instant;
 use crate::act::cut_off::InterruptedGuardedCall;
 use crate::act::write_session::IdleSession;
 use crate::inspect::connect;
-use crate::inspect::connect::{DatabaseInspection, InspectionStatus, QueryTransaction};
-use crate::options::{StoreClientKind, StoreOptions};
+use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
+use crate::options::{AccessCheck, StoreClientKind, StoreOptions};
 use crate::rows::Field;
 use crate::sql::reading::{
     LONG_READ_TIMEOUT, PrefetchRequests, QueryPlanCaching, ReadOnlyConnection,
@@ -40,6 +41,7 @@ pub struct PgStore {
     /// Signals each change or acknowledgement that was sent from here, and each change by others that was reported.
     pub(super) writes: watch::Sender<()>,
     pub(super) scan_results: watch::Sender<()>,
+    pub(super) has_read_record: AtomicBool,
     /// The lock that is held while the database is inspected, so that tasks which need an inspection at the same time
     /// share one.
     inspecting: Mutex<()>,
@@ -48,6 +50,21 @@ pub struct PgStore {
     bound: std::sync::Mutex<Option<CachedInspection>>,
     polling: Mutex<Option<(ReadOnlyConnection, PollState)>>,
     interactive_connection: Mutex<Option<ReadOnlyConnection>>,
+}
+
+#[derive(Clone, Copy)]
+enum InspectionPurpose {
+    Reading,
+    Everything,
+}
+
+impl InspectionPurpose {
+    fn is_served_by(self, bound: &DatabaseInspection, options: &StoreOptions) -> bool {
+        match self {
+            Self::Reading => bound.suffices_for_reading(options),
+            Self::Everything => bound.is_complete(),
+        }
+    }
 }
 
 /// The cached result of the last inspection of the database's tables and privileges.
@@ -79,6 +96,7 @@ impl PgStore {
             idle_write_session: std::sync::Mutex::default(),
             writes: watch::Sender::default(),
             scan_results: watch::Sender::default(),
+            has_read_record: AtomicBool::default(),
             inspecting: Mutex::default(),
             polls: watch::Sender::default(),
             bound: std::sync::Mutex::default(),
@@ -98,13 +116,13 @@ impl PgStore {
     /// Returns the server's version, role and environment from the last inspection, and inspects the database if there
     /// was none.
     pub async fn get_or_load_server_info(&self) -> Result<DatabaseServerInfo, StoreError> {
-        Ok(self.get_or_inspect_database().await?.info.clone())
+        Ok(self.complete_inspection().await?.info.clone())
     }
 
     /// Returns the server's version, role and environment from the last inspection, or `None` before the first one.
     pub fn cached_server_info(&self) -> Option<DatabaseServerInfo> {
         let (_, bound) = self.cached_database_inspection()?;
-        (bound.standing != InspectionStatus::Glanced).then(|| bound.info.clone())
+        bound.is_complete().then(|| bound.info.clone())
     }
 
     pub fn current_operator_attention(&self) -> OperatorAttentionLevel {
@@ -130,9 +148,33 @@ impl PgStore {
 
     /// Inspects the database again, and replaces the cached result on success.
     pub(super) async fn inspect_database(&self) -> Result<Arc<DatabaseInspection>, StoreError> {
+        Box::pin(self.inspect_for(InspectionPurpose::Everything, None)).await
+    }
+
+    /// Inspects as much as `purpose` needs. It goes on from `quick`, if that inspection has been made already.
+    async fn inspect_for(
+        &self,
+        purpose: InspectionPurpose,
+        quick: Option<Arc<DatabaseInspection>>,
+    ) -> Result<Arc<DatabaseInspection>, StoreError> {
         let (mut line, time) = (None, self.options.connect_within.saturating_mul(3));
+        let mut ahead = connect::initial_inspection_queries();
+        if quick.is_some() {
+            line = self.take_idle_interactive_connection().await;
+            ahead = PrefetchRequests::default();
+        }
         let look = async |reading: &mut ReadOnlyConnection| {
-            let bound = connect::inspect_database_fully(&self.options, reading).await;
+            let mut bound = match quick {
+                Some(quick) => DatabaseInspection::clone(&quick),
+                None => connect::inspect_database_quickly(&self.options, reading).await?,
+            };
+            if !purpose.is_served_by(&bound, &self.options) {
+                bound = connect::complete_inspection(bound, &self.options, reading).await?;
+            }
+            Ok(bound)
+        };
+        let look = async |reading: &mut ReadOnlyConnection| {
+            let bound = look(reading).await;
             // This inspection itself reports any statement that does not match the tables.
             reading.fit = SqlFitsCurrentTables::Fine;
             bound
@@ -143,7 +185,7 @@ impl PgStore {
                 QueryPlanCaching::AsNeeded,
                 time,
                 "inspecting the database",
-                connect::initial_inspection_queries(),
+                ahead,
                 look,
             )
             .await;
@@ -177,22 +219,42 @@ impl PgStore {
             .map(|known| (known.looked, Arc::clone(&known.bound)))
     }
 
-    /// Returns the cached inspection, or inspects the database if there is none.
+    /// Returns the inspection with which payments are read. With [`AccessCheck::OnUse`] it may be a quick one, which
+    /// refuses every change and knows neither the environment nor the login's privileges.
     pub(super) async fn get_or_inspect_database(
         &self,
     ) -> Result<Arc<DatabaseInspection>, StoreError> {
-        let inspected = || {
-            let (_, bound) = self.cached_database_inspection()?;
-            (bound.standing != InspectionStatus::Glanced).then_some(bound)
-        };
-        if let Some(bound) = inspected() {
+        self.inspection_for(InspectionPurpose::Reading).await
+    }
+
+    /// Returns the inspection that writes and statements about this login need.
+    pub(super) async fn complete_inspection(&self) -> Result<Arc<DatabaseInspection>, StoreError> {
+        self.inspection_for(InspectionPurpose::Everything).await
+    }
+
+    /// Returns the cached inspection, or inspects the database if that does not serve `purpose`.
+    async fn inspection_for(
+        &self,
+        purpose: InspectionPurpose,
+    ) -> Result<Arc<DatabaseInspection>, StoreError> {
+        let cached = || self.cached_database_inspection().map(|(_, bound)| bound);
+        if let Some(bound) = cached()
+            && purpose.is_served_by(&bound, &self.options)
+        {
             return Ok(bound);
         }
         let _inspecting = self.inspecting.lock().await;
-        match inspected() {
-            Some(bound) => Ok(bound),
-            None => Box::pin(self.inspect_database()).await,
-        }
+        let quick = match cached() {
+            Some(bound) if purpose.is_served_by(&bound, &self.options) => return Ok(bound),
+            Some(bound) if self.options.access_check == AccessCheck::OnUse => Some(bound),
+            Some(_) | None => None,
+        };
+        Box::pin(self.inspect_for(purpose, quick)).await
+    }
+
+    async fn take_idle_interactive_connection(&self) -> Option<ReadOnlyConnection> {
+        let mut line = self.interactive_connection.try_lock().ok()?.take()?;
+        line.is_alive().await.then_some(line)
     }
 
     /// Returns what is known about the database's tables and privileges, for a new polling connection. These, and even
@@ -249,7 +311,7 @@ impl PgStore {
 
     /// Inspects the database for a command that reads before its first poll. A failure counts as one of that poll.
     pub async fn inspect_before_poll(&self) -> Result<(), StoreError> {
-        let inspected = self.get_or_inspect_database().await.map(drop);
+        let inspected = self.complete_inspection().await.map(drop);
         if inspected.is_err() {
             self.polls.send_replace(Some(inspected.clone()));
         }

@@ -99,7 +99,7 @@ pub(super) async fn find_and_triage_case(
     settings: &Settings,
     variable: EnvVarReader<'_>,
 ) -> Result<TriagedSupportCase, TriageSearchError> {
-    let store = connect::build_store_for_command(settings)
+    let store = connect::build_store_for_reader(settings)
         .map_err(|error| TriageSearchError::NotKnown(error.to_string()))?;
     let store: Arc<ServiceStore> = Arc::new(store);
     let question = question(args, what);

@@ -114,7 +114,7 @@ async fn guarded_call_statement(
     function: &str,
 ) -> Result<Checked, GuardedCallError> {
     let bound = store
-        .get_or_inspect_database()
+        .complete_inspection()
         .await
         .map_err(|why| GuardedCallError::Nothing(format!("{why}.")))?;
     let checked = bound

@@ -59,7 +59,7 @@ impl PgStore {
 
 /// Returns a connection, provided that changes are allowed in this database.
 pub(crate) async fn open_write_session(store: &PgStore) -> Result<DatabaseSession, StoreError> {
-    let bound = store.get_or_inspect_database().await?;
+    let bound = store.complete_inspection().await?;
     if let Some(why) = &bound.info.read_only {
         return Err(StoreError::CannotAnswer {
             why: why.trim_end_matches('.').to_owned(),

@@ -119,7 +119,7 @@ impl<'s> ReportLoadSession<'s> {
     /// Opens a connection for loading reports. Fails unless schema `unstuck` is installed and records an environment,
     /// since nothing may be written otherwise.
     pub async fn open(store: &'s PgStore, operator: Operator) -> Result<Self, StoreError> {
-        let bound = store.get_or_inspect_database().await?;
+        let bound = store.complete_inspection().await?;
         let place = bound.info.environment.as_ref();
         let environment =
             place

@@ -1,15 +1,16 @@
 //! Inspects a database on connecting: its tables, the queries that can run, and the role's
 //! privileges.
 //!
-//! A quick inspection is enough for the first poll, and the full one follows in the background. The
-//! result is a [`DatabaseInspection`], which polls and actions share until the next connection.
+//! A quick inspection is enough for the first poll, and the full one follows in the background. It is
+//! also enough for a command that only reads payments. The result is a [`DatabaseInspection`], which
+//! polls and actions share until the next connection.
 
 mod rights;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::options::{QueryCheck, StoreOptions};
+use crate::options::{AccessCheck, QueryCheck, StoreOptions};
 use crate::rows;
 use crate::rows::Field;
 use crate::schema::version::SchemaVersion;
@@ -20,7 +21,6 @@ use crate::sql::reading::{
 use crate::sql::{citus, reading};
 use guard::action::RequestedAction;
 use guard::server::{DatabaseServerInfo, DisabledQuery, QueryDisabledReason};
-use mapping::install::GeneratedInstallSql;
 use mapping::named_query::NamedQuery;
 use mapping::profile::{
     NOT_INSTALLED_MESSAGE, QueryProfile, SchemaInstallLevel, UPGRADE_NEEDED_MESSAGE,
@@ -46,6 +46,7 @@ pub(crate) enum InspectionStatus {
 }
 
 /// The queries that can run on one database, and the reasons why the others cannot.
+#[derive(Clone)]
 pub(crate) struct DatabaseInspection {
     pub(crate) profile: QueryProfile,
     pub(crate) info: DatabaseServerInfo,
@@ -136,11 +137,14 @@ pub(crate) const INSTALLED_MAPPING_SQL: &str = "SELECT f.prosrc AS text FROM pg_
     JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
     WHERE n.nspname = 'unstuck' AND f.proname = 'service_target'";
 
-/// Lists the functions of schema `unstuck` that this login may not call.
-const DENIED_FUNCTIONS_SQL: &str = "SELECT f.proname::text FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
-    WHERE n.nspname = 'unstuck' AND NOT pg_catalog.has_function_privilege(f.oid, 'EXECUTE')";
+/// Lists the functions of schema `unstuck` that this login may not call. With a join, the server would first check the
+/// privileges of all its thousands of functions.
+const DENIED_FUNCTIONS_SQL: &str = "SELECT f.proname::text FROM pg_catalog.pg_proc f \
+    WHERE CASE WHEN f.pronamespace = (SELECT n.oid FROM pg_catalog.pg_namespace n WHERE n.nspname = 'unstuck') \
+        THEN NOT pg_catalog.has_function_privilege(f.oid, 'EXECUTE') END";
 
 /// The PostgreSQL server's version and settings, and the database and role of this session.
+#[derive(Clone)]
 struct PostgresServerInfo {
     version: String,
     database: String,
@@ -217,12 +221,12 @@ pub(crate) async fn inspect_database_quickly(
     })
 }
 
-/// Checks every query against the tables, and finds out whether changes are allowed.
-pub(crate) async fn inspect_database_fully(
+/// Completes a quick inspection: checks every query against the tables, and finds out whether changes are allowed.
+pub(crate) async fn complete_inspection(
+    mut bound: DatabaseInspection,
     options: &StoreOptions,
     reading: &mut ReadOnlyConnection,
 ) -> Result<DatabaseInspection, StoreError> {
-    let mut bound = inspect_database_quickly(options, reading).await?;
     bound.explain_queries_and_rules(options, reading).await;
     bound.record_disabled_features();
     let unsafe_to_write =
@@ -304,6 +308,23 @@ pub(crate) async fn has_functions(
 }
 
 impl DatabaseInspection {
+    pub(crate) fn is_complete(&self) -> bool {
+        self.standing != InspectionStatus::Glanced
+    }
+
+    /// Whether payments can be read with what has been inspected so far.
+    pub(crate) fn suffices_for_reading(&self, options: &StoreOptions) -> bool {
+        self.is_complete()
+            || (options.access_check == AccessCheck::OnUse && !self.plans_queries(options))
+    }
+
+    /// With Citus or an older schema, some failures turn a query off, and that must be known before it is used.
+    fn plans_queries(&self, options: &StoreOptions) -> bool {
+        options.query_check == QueryCheck::OnConnecting
+            || self.server.citus
+            || matches!(self.version, SchemaVersion::Older(_))
+    }
+
     /// Returns the request that runs a named query, or `None` if the query cannot run on this database.
     pub(crate) fn named_query_request(
         &self,
@@ -392,8 +413,8 @@ impl DatabaseInspection {
         );
     }
 
-    /// Lets the server plan every rule, and every query unless it is checked on use. An error in one file affects only
-    /// its own panel.
+    /// Lets the server plan the queries and rules that are not checked on use. An error in one file affects only its own
+    /// panel.
     async fn explain_queries_and_rules(
         &mut self,
         options: &StoreOptions,
@@ -407,9 +428,8 @@ impl DatabaseInspection {
             Vec::new()
         };
         let is_older = matches!(self.version, SchemaVersion::Older(_));
-        // With Citus or an older schema, some failures turn a query off, and that must be known before it is used.
-        let plans_queries =
-            options.query_check == QueryCheck::OnConnecting || self.server.citus || is_older;
+        let plans_queries = self.plans_queries(options);
+        let plans_rules = plans_queries || options.query_check == QueryCheck::RulesOnConnecting;
         let mut requests = Vec::new();
         if plans_queries {
             for checked in self.profile.queries.values().flatten() {
@@ -423,7 +443,9 @@ impl DatabaseInspection {
             .filter(|file| file.unfit.is_none());
         let rules =
             rules.map(|file| reading::StatementRequest::for_query_plan_only(&file.checked, &given));
-        requests.extend(rules);
+        if plans_rules {
+            requests.extend(rules);
+        }
         let ahead = PrefetchRequests::new(requests, TransactionAfterPrefetch::Continue);
         reading.prefetch(ahead).await;
         let sql = Arc::make_mut(&mut self.info.sql);
@@ -450,10 +472,12 @@ impl DatabaseInspection {
             }
             let name = format!("rules {}: {}", file.rule.id, file.rule.sentence);
             sql.insert(name, file.checked.shared_sql());
-            file.unfit = reading
-                .explain_with_parameters(&file.checked, &given)
-                .await
-                .err();
+            if plans_rules {
+                file.unfit = reading
+                    .explain_with_parameters(&file.checked, &given)
+                    .await
+                    .err();
+            }
         }
         if self.server.citus {
             citus::disable_unsupported_queries(&mut self.profile);
@@ -523,8 +547,8 @@ impl DatabaseInspection {
                 "The database's environment is {theirs}, but the configuration says {ours}."
             ));
         }
-        let generated = GeneratedInstallSql::new(&self.schema);
-        if !has_functions(generated.functions_hash(), reading)
+        let expected = self.profile.version.as_ref().ok_or(NOT_INSTALLED_MESSAGE)?;
+        if !has_functions(&expected.installed, reading)
             .await
             .map_err(|why| why.to_string())?
         {

@@ -58,7 +58,7 @@ impl InstalledWrites {
 impl PgStore {
     /// Finds nothing unless the current schema `unstuck` is installed and the mapping has `[finish]`.
     pub async fn read_readiness(&self) -> Result<CatalogueReadiness, StoreError> {
-        let bound = self.get_or_inspect_database().await?;
+        let bound = self.complete_inspection().await?;
         if bound.version != SchemaVersion::Current || bound.schema.mapping().finish.is_none() {
             return Ok(CatalogueReadiness::default());
         }

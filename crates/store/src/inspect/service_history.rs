@@ -97,7 +97,7 @@ impl PgStore {
     where
         F: Future<Output = Result<Vec<Option<RecordWithHistory>>, StoreError>>,
     {
-        let bound = self.get_or_inspect_database().await?;
+        let bound = self.complete_inspection().await?;
         let schema = &bound.schema;
         let decided = self.decided_operations().await;
         let given = [

@@ -3,10 +3,12 @@
 mod plan_facts;
 mod related;
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::known_ids::KnownIds;
 use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
+use crate::options::StoreClientKind;
 use crate::postgres::PgStore;
 use crate::rows::{Field, ResultRowReader};
 use crate::sql::reading::{
@@ -256,6 +258,9 @@ impl PgStore {
             .collect();
         let search = bound.profile.keys.related.as_ref();
         let after_search = search.map(|search| (search, std::mem::take(&mut ahead)));
+        if self.reuses_record_plans(bound, ids.len()) {
+            ahead = ahead.with_kept_plans();
+        }
         let work = async |reading: &mut ReadOnlyConnection| {
             if let Some((search, requests)) = after_search {
                 Box::pin(related::find(reading, search, ids, rowless, purpose)).await?;
@@ -295,6 +300,17 @@ impl PgStore {
             self.add_own_decisions(&mut detail.rows.purchases, detail.record.order.iter());
         }
         Ok(records)
+    }
+
+    /// Left to itself, the server plans a statement for each of its first five records, and then compares those plans with
+    /// a general one. Large tables need that comparison. On tiny ones it is most of what a command costs the server.
+    ///
+    /// A command's first record alone gains nothing from a general plan. A console is left out, because its tables may grow.
+    fn reuses_record_plans(&self, bound: &DatabaseInspection, records: usize) -> bool {
+        let is_repeated = self.has_read_record.swap(true, Ordering::Relaxed) || records > 1;
+        is_repeated
+            && self.options.lifetime == StoreClientKind::Command
+            && bound.schema.has_only_tiny_tables()
     }
 }
 

@@ -139,6 +139,8 @@ pub struct ReadOnlyConnection {
     /// The total time of the queries whose results have been returned so far. Where the server measured it, it excludes
     /// the network.
     pub(crate) spent: Duration,
+    usual_plans: QueryPlanCaching,
+    /// The setting of the running transaction.
     plans: QueryPlanCaching,
     lost: Option<StoreError>,
     transaction: ReadTransactionState,
@@ -179,6 +181,7 @@ impl ReadOnlyConnection {
             asked: 0,
             fit: SqlFitsCurrentTables::Fine,
             spent: Duration::ZERO,
+            usual_plans: plans,
             plans,
             lost: None,
             transaction: ReadTransactionState::None,
@@ -237,6 +240,7 @@ impl ReadOnlyConnection {
         self.deadline = monotonic_now() + time;
         self.allowed = time;
         self.working_set.clone_from(&ahead.working_set);
+        self.plans = ahead.plans.unwrap_or(self.usual_plans);
         self.watch.take_yield();
         self.asked = 0;
         self.fit = SqlFitsCurrentTables::Fine;

@@ -115,7 +115,7 @@ impl PgStore {
         let due = match bound.standing {
             InspectionStatus::Whole => false,
             InspectionStatus::Glanced => {
-                self.get_or_inspect_database().await?;
+                self.complete_inspection().await?;
                 return Ok(BackgroundWorkOutcome::Worked {
                     rest: SHORT_BACKGROUND_PAUSE,
                 });

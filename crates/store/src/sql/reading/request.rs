@@ -7,6 +7,7 @@ use payments::ids::RecordId;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
+use super::QueryPlanCaching;
 use crate::sql::working_set::WorkingSet;
 use mapping::statement::Checked;
 
@@ -142,6 +143,8 @@ pub(crate) struct PrefetchRequests {
     pub(super) requests: Vec<StatementRequest>,
     pub(super) then: TransactionAfterPrefetch,
     pub(super) working_set: Option<Arc<WorkingSet>>,
+    /// Replaces the connection's own setting in the transaction that begins with these requests.
+    pub(super) plans: Option<QueryPlanCaching>,
 }
 
 impl PrefetchRequests {
@@ -153,6 +156,15 @@ impl PrefetchRequests {
             requests: requests.into_iter().collect(),
             then,
             working_set: None,
+            plans: None,
+        }
+    }
+
+    /// Has the whole transaction that begins with these requests reuse one plan for each statement.
+    pub(crate) fn with_kept_plans(self) -> Self {
+        Self {
+            plans: Some(QueryPlanCaching::Kept),
+            ..self
         }
     }
 
