@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use demo::sql::quote_identifier;
 use engine::service_store::ServiceStore;
 use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use monitor::store_error::StoreError;
@@ -384,7 +385,11 @@ async fn a_query_that_is_checked_on_use_fails_with_the_same_reason() {
         .run("REVOKE SELECT ON outbox FROM unstuck_reader")
         .await;
     let mut reasons = Vec::new();
-    for query_check in [QueryCheck::OnConnecting, QueryCheck::OnUse] {
+    for query_check in [
+        QueryCheck::OnConnecting,
+        QueryCheck::RulesOnConnecting,
+        QueryCheck::OnUse,
+    ] {
         let mut options = ground.options();
         options.query_check = query_check;
         let store = ServiceStore::new(options);
@@ -396,6 +401,7 @@ async fn a_query_that_is_checked_on_use_fails_with_the_same_reason() {
         reasons.push(snapshot.signals.missing_value_reason().unwrap().to_owned());
     }
     assert_eq!(reasons[0], reasons[1]);
+    assert_eq!(reasons[0], reasons[2]);
 }
 
 #[tokio::test]
@@ -445,17 +451,30 @@ async fn more_stuck_records_than_are_counted_never_look_like_fewer() {
     let many = "INSERT INTO idempotency_keys (scope, key, fingerprint, status, locked_until, created_at) \
         SELECT 's', n, 'f', 'processing', now() - interval '1 hour', now() - interval '1 hour' FROM generate_series(1, 21000) n";
     ground.run(many).await;
+    // The server would otherwise learn the table's size at some moment of its own, and with it how the rows are found.
+    ground.run("ANALYZE").await;
     let mut options = ground.options();
     options.poll_within = Duration::from_mins(1);
-    let snapshot = ServiceStore::new(options).poll().await.unwrap();
-    assert_eq!(
-        snapshot
-            .signal_count(Signal::Stuck)
-            .unwrap()
-            .count
-            .to_string(),
-        "more than 20,000"
-    );
+    let stuck = async |store: &ServiceStore| {
+        let snapshot = store.poll().await.unwrap();
+        let pulse = snapshot.signal_count(Signal::Stuck);
+        pulse.map(|pulse| pulse.count.to_string())
+    };
+
+    let unindexed = ServiceStore::new(options.clone());
+    assert_eq!(stuck(&unindexed).await, None, "the scan is still to come");
+    unindexed.run_next_background_task().await.unwrap();
+    assert_eq!(stuck(&unindexed).await.unwrap(), "more than 20,000");
+
+    let indexes = include_str!("../../../queries/reference/indexes.sql");
+    ground.run(&indexes.replace("CONCURRENTLY", "")).await;
+    // Nearly all rows are open, so the planner would not use an index of its own accord.
+    let login = quote_identifier(&ground.login.name);
+    ground
+        .run(&format!("ALTER ROLE {login} SET enable_seqscan = off"))
+        .await;
+    let indexed = ServiceStore::new(options);
+    assert_eq!(stuck(&indexed).await.unwrap(), "more than 20,000");
 }
 
 #[tokio::test]
