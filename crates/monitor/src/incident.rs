@@ -228,7 +228,7 @@ impl Incident {
             } else {
                 steps.line_of_findings(purchase)
             };
-            list.add(key, &purchase.row, purchase.money());
+            list.add(key, &first.to_listed_record(), purchase.money());
         }
         if unlisted > 0 {
             list.lines

@@ -365,6 +365,21 @@ impl ProviderChargeCache {
         self.open.values().map(Deref::deref)
     }
 
+    /// The cache and the tracked charges are stored apart, so after loading them a charge is in memory twice.
+    pub(super) fn share_charges_with(
+        &mut self,
+        tracked: &BTreeMap<ProviderRef, Shared<TrackedCharge>>,
+    ) {
+        for (id, kept) in &mut self.open {
+            if let Some(other) = tracked.get(id)
+                && !kept.charge.is_shared_with(&other.charge)
+                && kept.charge == other.charge
+            {
+                kept.charge = other.charge.clone();
+            }
+        }
+    }
+
     /// Records that a charge could not be fetched again, so that other charges are fetched before it is retried.
     pub(super) fn postpone_refetch(&mut self, id: &ProviderRef, now: Instant) {
         if let Some(kept) = self.open.get_mut(id).filter(|kept| kept.is_unpaid()) {

@@ -78,11 +78,7 @@ pub async fn check_all_databases(
             fastest = fastest.or(ended.flatten().map(|()| waited()));
             continue;
         }
-        // Until live reconciliation has ended, a database's alarm may be about abandoned payments.
-        let reconciled = all.iter().filter(|one| one.has_finished_reconciliation());
-        let so_far: Vec<DatabaseCheckResult> = reconciled
-            .filter_map(DatabaseToCheck::latest_check_result)
-            .collect();
+        let so_far = early_results(&all);
         // CRITICAL is the worst level, so the slow database cannot change the exit code any more.
         let is_decided = so_far
             .iter()
@@ -100,7 +96,7 @@ pub async fn check_all_databases(
             break;
         }
         // Monitoring reads only the first line, so early results go to a terminal only.
-        if all.len() > 1 && io::stderr().is_terminal() {
+        if io::stderr().is_terminal() {
             print_new_alarms(&so_far, &mut printed, out);
         }
     }
@@ -113,6 +109,18 @@ pub async fn check_all_databases(
                 )
             })
         })
+        .collect()
+}
+
+/// Returns the results that may spare the wait for another database. Each is a copy of a whole snapshot.
+fn early_results(all: &[DatabaseToCheck<'_>]) -> Vec<DatabaseCheckResult> {
+    if all.len() == 1 {
+        return Vec::new();
+    }
+    // Until live reconciliation has ended, a database's alarm may be about abandoned payments.
+    all.iter()
+        .filter(|database| database.has_finished_reconciliation())
+        .filter_map(DatabaseToCheck::latest_check_result)
         .collect()
 }
 

@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::PathBuf;
 
+use reconcile::shared::Shared;
 use serde_json::{Value, json};
+use store::comparing::stored_items::StoredItems;
 
 use super::check::{check, run};
 use super::open_items::{charges, with_short_window};
@@ -119,4 +121,21 @@ async fn state_that_cannot_be_saved_has_a_metric_and_no_alarm() {
             "{metrics}"
         );
     }
+}
+
+#[test]
+fn items_that_are_read_again_share_the_memory_of_those_that_have_not_changed() {
+    let stored = |second: &str| -> StoredItems {
+        let at = "2026-03-03T12:00:00Z";
+        let entry = |content| json!({ "read_at": at, "judged_at": at, "content": content });
+        let items = json!({ "entries": { "a": entry("same"), "b": entry(second) } });
+        serde_json::from_str(&items.to_string()).unwrap()
+    };
+    let first = stored("old").read::<Shared<String>>(&[]).items;
+    let again = stored("new").read(&[&first]).items;
+
+    let first: Vec<_> = first.open().map(|(_, content)| content).collect();
+    let again: Vec<_> = again.open().map(|(_, content)| content).collect();
+    assert!(again[0].is_shared_with(first[0]));
+    assert_eq!(again[1].to_inner(), "new");
 }

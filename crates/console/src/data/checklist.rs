@@ -46,7 +46,11 @@ impl NextSteps for ConsoleData {
     }
 
     fn line_of_findings(&self, findings: &PurchaseFindings) -> LineKey {
-        let (first, subject, id) = (&findings.most_urgent, findings.subject(), &findings.row.id);
+        let (first, subject, id) = (
+            &findings.most_urgent,
+            findings.subject(),
+            &findings.row().id,
+        );
         if findings
             .all()
             .any(|finding| self.was_escalated(&finding.operation()))
@@ -95,7 +99,7 @@ impl ConsoleData {
 
     /// Whether a plan for all payments would look at this purchase now.
     fn would_plan_reach(&self, findings: &PurchaseFindings) -> bool {
-        if let Some(record) = self.latest_poll.find_listed_record(&findings.row.id) {
+        if let Some(record) = self.latest_poll.find_listed_record(&findings.row().id) {
             return self.is_in_backlog(record);
         }
         let is_rowless = findings.most_urgent.record.is_none();
@@ -119,7 +123,7 @@ impl ConsoleData {
     pub(crate) fn row_of(&self, id: &RecordId) -> Option<&Record> {
         self.latest_poll
             .find_listed_record(id)
-            .or_else(|| Some(&self.findings_of_unlisted(id)?.row))
+            .or_else(|| Some(self.findings_of_unlisted(id)?.row()))
     }
 
     /// Whether a worker or a colleague holds a payment's lease, so that every step would be refused.

@@ -119,9 +119,10 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
 
     /// Returns the user's own items merged with the shared ones of each database, the first of which is written to.
     pub fn merge_with_own(&self, shared: Vec<Option<StoredItems>>) -> OpenItems<T> {
+        let mut last = self.lock();
         let mut warnings = Vec::new();
-        let local = self.read_own(&self.name, &mut warnings);
-        let earlier = self.read_own(&self.earlier_name, &mut warnings);
+        let local = self.read_own(&self.name, &last.local, &mut warnings);
+        let earlier = self.read_own(&self.earlier_name, &last.local, &mut warnings);
         let mut all = local.clone().or(earlier).unwrap_or_default();
         let mut stored = Stored {
             shared: None,
@@ -131,9 +132,9 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
         };
         for (index, (items, environment)) in shared.into_iter().zip(&self.environments).enumerate()
         {
-            let Some(read) = items.map(StoredItems::read::<T>) else {
-                continue;
-            };
+            let Some(items) = items else { continue };
+            let known: Vec<&OpenItems<T>> = last.shared.iter().chain([&all]).collect();
+            let read = items.read(&known);
             let unreadable = read.unreadable_ids();
             let place = format!("table unstuck.live_item of {environment}");
             stored
@@ -145,15 +146,20 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
                 stored.unreadable_shared = unreadable;
             }
         }
-        *self.lock() = stored;
+        *last = stored;
         all
     }
 
-    fn read_own(&self, name: &str, warnings: &mut Vec<DataWarning>) -> Option<OpenItems<T>> {
+    fn read_own(
+        &self,
+        name: &str,
+        known: &OpenItems<T>,
+        warnings: &mut Vec<DataWarning>,
+    ) -> Option<OpenItems<T>> {
         let path = self.folder()?.join(name);
         match ItemFile::read(&path) {
             Ok(file) => {
-                let read = file?.items.read::<T>();
+                let read = file?.items.read(&[known]);
                 warnings.extend(unreadable_items_warning(
                     &read.unreadable_ids(),
                     &path.display().to_string(),
@@ -185,7 +191,7 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
                     .iter()
                     .any(|name| self.has_environment(name))
             {
-                let mut items = file.items.read::<T>().items;
+                let mut items = file.items.read::<T>(&[]).items;
                 items.entries.retain(|_, item| item.content.is_some());
                 all.merge(&items);
             }
@@ -252,7 +258,7 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> ItemStorage<T> {
         let lock = File::create(file.with_extension("lock"))?;
         lock.lock()?;
         let stored = ItemFile::read(&file)?.map(|file| file.items);
-        let mut read = stored.unwrap_or_default().read::<T>();
+        let mut read = stored.unwrap_or_default().read(&[items]);
         read.items.merge(items);
         read.items.forget_long_closed(clock::now().0);
         let merged = ItemFile {

@@ -1,6 +1,7 @@
 //! Groups the open findings of live reconciliation by purchase.
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::OnceLock;
 
 use super::{NextSteps, Subject};
 use crate::lookup_summary::PaymentLookupSummary;
@@ -17,13 +18,24 @@ use reconcile::ReconciliationFinding;
 pub struct PurchaseFindings {
     pub most_urgent: ReconciliationFinding,
     others: Vec<ReconciliationFinding>,
-    /// Stands for the purchase in a list, if no open payment does.
-    pub row: Record,
+    /// It is made on first use, because it is twice the size of a finding, and `check` never shows it.
+    row: OnceLock<Box<Record>>,
 }
 
 impl PurchaseFindings {
     pub fn all(&self) -> impl Iterator<Item = &ReconciliationFinding> {
         std::iter::once(&self.most_urgent).chain(&self.others)
+    }
+
+    /// Stands for the purchase in a list, if no open payment does.
+    pub fn row(&self) -> &Record {
+        self.row.get_or_init(|| {
+            let amounts = self.money().cloned();
+            Box::new(Record {
+                money: amounts.reduce(|sum, more| sum.checked_add(&more).unwrap_or(sum)),
+                ..self.most_urgent.to_listed_record()
+            })
+        })
     }
 
     pub fn subject(&self) -> Subject {
@@ -45,14 +57,12 @@ pub struct FindingsByPurchase {
 
 impl FindingsByPurchase {
     pub fn new<'f>(findings: impl IntoIterator<Item = &'f ReconciliationFinding>) -> Self {
-        let mut grouped: BTreeMap<_, Vec<ReconciliationFinding>> = BTreeMap::new();
+        let mut grouped: BTreeMap<_, Vec<&ReconciliationFinding>> = BTreeMap::new();
         for finding in findings {
-            grouped
-                .entry(finding.purchase())
-                .or_default()
-                .push(finding.clone());
+            grouped.entry(finding.purchase()).or_default().push(finding);
         }
         let mut all = Self::default();
+        all.purchases.reserve_exact(grouped.len());
         for mut others in grouped.into_values() {
             all.positions.extend(
                 others
@@ -60,17 +70,11 @@ impl FindingsByPurchase {
                     .map(|finding| (finding.operation(), all.purchases.len())),
             );
             others.sort_by_key(|finding| finding.kind.state().urgency());
-            let most_urgent = others.remove(0);
-            let mut purchase = PurchaseFindings {
-                row: most_urgent.to_listed_record(),
-                most_urgent,
-                others,
-            };
-            purchase.row.money = purchase
-                .money()
-                .cloned()
-                .reduce(|sum, more| sum.checked_add(&more).unwrap_or(sum));
-            all.purchases.push(purchase);
+            all.purchases.push(PurchaseFindings {
+                most_urgent: others.remove(0).clone(),
+                others: others.into_iter().cloned().collect(),
+                row: OnceLock::new(),
+            });
         }
         all
     }
@@ -113,7 +117,7 @@ impl NextSteps for FindingsByPurchase {
             in_group: None,
             repeat: None,
             too_much: if is_twice {
-                purchase.row.money.clone()
+                purchase.row().money.clone()
             } else {
                 None
             },

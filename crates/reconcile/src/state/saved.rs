@@ -69,6 +69,7 @@ impl ReconciliationState {
             }
         }
         self.adopt_items(items, scope);
+        self.evidence.share_charges_with(&self.tracked);
     }
 
     fn restore_progress(

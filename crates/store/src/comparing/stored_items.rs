@@ -64,7 +64,11 @@ impl StoredItems {
         })
     }
 
-    pub fn read<T: DeserializeOwned>(self) -> ReadItems<T> {
+    /// Reads the entries. One that is also in `known` is cloned from there, so that both share a charge's memory.
+    pub fn read<T>(self, known: &[&OpenItems<T>]) -> ReadItems<T>
+    where
+        T: DeserializeOwned + Clone + PartialEq,
+    {
         let mut items = OpenItems {
             compared_to: self.compared_to,
             entries: BTreeMap::new(),
@@ -72,7 +76,9 @@ impl StoredItems {
         let mut unreadable = BTreeMap::new();
         for (id, entry) in self.entries {
             if let Some(item) = read_entry(&entry) {
-                items.entries.insert(id, item);
+                let mut copies = known.iter().filter_map(|known| known.entries.get(&id));
+                let same = copies.find(|copy| **copy == item).cloned();
+                items.entries.insert(id, same.unwrap_or(item));
             } else {
                 unreadable.insert(id, entry);
             }
