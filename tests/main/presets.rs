@@ -8,6 +8,7 @@ use sqlx::{ConnectOptions as _, PgConnection};
 
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
+use crate::support::http::FULL_SPEED;
 use crate::support::shop_builder::unmapped_shop;
 use crate::support::stripe::{Fault, Stripe, intent, seconds_ago, with_fields};
 
@@ -64,7 +65,7 @@ impl Shop {
         let admin = database.admin_options().connect().await.unwrap();
         let stripe = start_stripe(application).await;
         let config = format!(
-            "[providers.cards]\nadapter = 'stripe'\nbase_url = '{}'\n",
+            "[providers.cards]\nadapter = 'stripe'\nbase_url = '{}'\n{FULL_SPEED}\n",
             stripe.url()
         );
         let place = place

@@ -12,6 +12,7 @@ use sqlx::ConnectOptions as _;
 
 use crate::support::command::{Place, Ran};
 use crate::support::generic_provider::Provider;
+use crate::support::http::FULL_SPEED;
 use crate::support::store::{Ground, Tables};
 
 /// Every row of the service that a resume may write, as one text.
@@ -85,7 +86,7 @@ impl Shop {
 fn machine(url: &str, provider: &Provider, policy: &str) -> Place {
     let config = format!(
         "[environments.demo]\nkind = 'demo'\n[policy]\n{policy}\n\
-         [providers.lab]\nadapter = 'generic'\nbase_url = '{}'\n\
+         [providers.lab]\nadapter = 'generic'\nbase_url = '{}'\n{FULL_SPEED}\n\
          lookup_by_key = 'strong'\nkey_retention = '24h'\nsettle = '5s'\n",
         provider.address()
     );

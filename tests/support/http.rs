@@ -8,6 +8,9 @@ use reqwest::Url;
 use serde_json::Value;
 use tokio::net::TcpListener;
 
+/// A line for the section of a mocked provider. At a real provider's rate, a test would spend most of its time waiting.
+pub const FULL_SPEED: &str = "requests_per_second = 1000";
+
 /// A status code and a body.
 pub type Response = (u16, Value);
 

@@ -31,7 +31,7 @@ const TABLES: &str = "
 
 const MAPPING: &str = r#"
 links = { order = "metadata.order_id", payment = "metadata.payment_id" }
-requests_per_second = 100
+requests_per_second = 1000
 [environments.staging]
 kind = "staging"
 schema = "shop"

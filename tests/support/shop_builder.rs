@@ -13,6 +13,7 @@ use store::schema::install::{CitusWrites, execute_install_script, generate_insta
 use super::acting::described;
 use super::cluster::{WatchedDatabase, fresh_database};
 use super::command::Place;
+use super::http::FULL_SPEED;
 use super::store::{Ground, Tables, demo};
 use super::stripe::Stripe;
 
@@ -59,7 +60,7 @@ impl ShopBuilder {
     /// Adds the section of a mock of Stripe, with these further lines.
     pub fn with_stripe(self, stripe: &Stripe, settings: &str) -> Self {
         let config = format!(
-            "{}\n[providers.stripe]\nbase_url = '{}'\nrequests_per_second = 100\n{settings}\n",
+            "{}\n[providers.stripe]\nbase_url = '{}'\n{FULL_SPEED}\n{settings}\n",
             self.config,
             stripe.url()
         );

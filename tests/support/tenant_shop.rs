@@ -6,6 +6,7 @@ use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection};
 
 use super::command::{Place, Ran};
+use super::http::FULL_SPEED;
 use super::stripe::{Stripe, intent, seconds_ago, with_fields};
 
 pub const TABLES: &str = include_str!("../fixtures/tenants.sql");
@@ -57,7 +58,7 @@ impl TenantShop {
     pub async fn open(owner: PgConnectOptions, operator: &PgConnectOptions) -> Self {
         let stripe = Stripe::start().await;
         let settings = format!(
-            "[environments.staging]\nkind = \"staging\"\n\n[providers.stripe]\nbase_url = \"{}\"\n",
+            "[environments.staging]\nkind = \"staging\"\n\n[providers.stripe]\nbase_url = \"{}\"\n{FULL_SPEED}\n",
             stripe.url()
         );
         let place = Place::new()

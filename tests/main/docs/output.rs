@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::pages::{names_in, page, rows, section};
 use crate::support::command::Place;
 use crate::support::generic_provider::Provider;
+use crate::support::http::FULL_SPEED;
 use crate::support::store::{Ground, Tables};
 
 /// A database with stuck records, a provider that has charged one of them, and an access log.
@@ -31,7 +32,7 @@ impl Service {
             "[environments.demo]\nkind = 'demo'\n\
              [environments.other]\nkind = 'demo'\ndatabase_url_env = 'OTHER_URL'\n\
              [policy]\nplan_life = '1h'\n[responses]\nfile = 'access.log'\n\
-             [providers.lab]\nadapter = 'generic'\nbase_url = '{}'\n\
+             [providers.lab]\nadapter = 'generic'\nbase_url = '{}'\n{FULL_SPEED}\n\
              lookup_by_key = 'strong'\nkey_retention = '24h'\nsettle = '5s'\n",
             provider.address()
         );

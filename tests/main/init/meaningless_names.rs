@@ -6,6 +6,7 @@ use fastrand::Rng;
 use serde_json::json;
 
 use super::recovery::init;
+use crate::support::http::FULL_SPEED;
 use crate::support::shop_builder::unmapped_shop;
 use crate::support::stripe::{Stripe, intent, seconds_ago};
 
@@ -210,7 +211,7 @@ async fn the_examples_are_found_under_any_names_beside_an_empty_table_called_pay
     let rounds: u64 = std::env::var("UNSTUCK_SEED_COUNT").map_or(1, |count| count.parse().unwrap());
     let stripe = stripe().await;
     let provider = format!(
-        "[providers.stripe]\nbase_url = '{}'\nrequests_per_second = 100\n",
+        "[providers.stripe]\nbase_url = '{}'\n{FULL_SPEED}\n",
         stripe.url()
     );
     let examples = examples();

@@ -7,6 +7,7 @@ use super::finds;
 use crate::support::closed_port::with_closed_port;
 use crate::support::command::{Place, Ran};
 use crate::support::generic_provider::Provider;
+use crate::support::http::FULL_SPEED;
 use crate::support::shop_builder::unmapped_shop;
 
 /// The payment row is written first and carries the key. Both rows and the response hold customers' data.
@@ -154,7 +155,7 @@ async fn a_person_is_asked_what_rows_cannot_tell() {
     let (_database, place) = unmapped_shop(TOP_UPS).await;
     let provider = Provider::start().await;
     let section = format!(
-        "[providers.acquirer]\nadapter = 'generic'\nbase_url = '{}'\n",
+        "[providers.acquirer]\nadapter = 'generic'\nbase_url = '{}'\n{FULL_SPEED}\n",
         provider.address()
     );
     let place = place

@@ -6,6 +6,7 @@ use sqlx::ConnectOptions as _;
 use super::recovery::{assert_has_lines, configuration, init, init_with_answers, set_up_resuming};
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
+use crate::support::http::FULL_SPEED;
 use crate::support::shop_builder::unmapped_shop;
 use crate::support::stripe::{Stripe, intent};
 
@@ -54,7 +55,10 @@ impl Shop {
     pub async fn without_charges(tables: &str) -> Self {
         let (database, place) = unmapped_shop(tables).await;
         let stripe = Stripe::start().await;
-        let provider = format!("[providers.stripe]\nbase_url = '{}'\n", stripe.url());
+        let provider = format!(
+            "[providers.stripe]\nbase_url = '{}'\n{FULL_SPEED}\n",
+            stripe.url()
+        );
         let place = place
             .with("UNSTUCK_STRIPE_KEY", "rk_test_1")
             .file("unstuck.toml", &provider);

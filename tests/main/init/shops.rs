@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::finds;
 use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
 use crate::support::command::Place;
+use crate::support::http::FULL_SPEED;
 use crate::support::shop_builder::unmapped_shop;
 use crate::support::stripe::{Stripe, intent};
 
@@ -94,7 +95,7 @@ async fn theatre_stripe(metadata: impl Fn(i64) -> Value) -> Stripe {
 
 fn provider_section(stripe: &Stripe) -> String {
     format!(
-        "[providers.cards] # ours\nadapter = \"stripe\"\nbase_url = \"{}\"\n",
+        "[providers.cards] # ours\nadapter = \"stripe\"\nbase_url = \"{}\"\n{FULL_SPEED}\n",
         stripe.url()
     )
 }
@@ -175,7 +176,10 @@ async fn a_provider_that_is_turned_on_later_gets_its_links() {
         |number| json!({ "t": format!("00000000-0000-4000-8000-00000000000{number}") }),
     )
     .await;
-    let section = format!("[providers.stripe]\nbase_url = \"{}\"", stripe.url());
+    let section = format!(
+        "[providers.stripe]\nbase_url = \"{}\"\n{FULL_SPEED}",
+        stripe.url()
+    );
     let turned_on = init(&place).replace("# [providers.stripe]", &section);
     let place = place
         .with("UNSTUCK_STRIPE_KEY", "rk_test_1")

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::recovery::{assert_has_lines, init};
 use crate::support::command::Place;
+use crate::support::http::FULL_SPEED;
 use crate::support::http::{MockServer, Request, Response};
 use crate::support::shop_builder::unmapped_shop;
 
@@ -56,7 +57,7 @@ fn razorpay(request: &Request) -> Response {
 fn with_section(place: Place, provider: &str, settings: &str, server: &MockServer) -> Place {
     let address = server.url();
     let section = format!(
-        "[providers.{provider}]\nbase_url = '{address}'\nsecret_env = 'SECRET'\n{settings}"
+        "[providers.{provider}]\nbase_url = '{address}'\nsecret_env = 'SECRET'\n{FULL_SPEED}\n{settings}"
     );
     place.file("unstuck.toml", &section)
 }

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::check::{check, run};
 use super::{HOUR, MAPPING, Shop};
 use crate::support::command::Place;
+use crate::support::http::FULL_SPEED;
 
 const REQUESTS: &str = "CREATE TABLE requests (key text PRIMARY KEY, state text, error text,
         made timestamptz DEFAULT now() - interval '3 h');
@@ -39,7 +40,7 @@ impl Shop {
     fn machine_with_errors(&self, more: &str) -> Place {
         let mapping = MAPPING.replace(r#"open = ["open"]"#, r#"open = ["open", "authorized"]"#);
         let configuration = format!(
-            "[environments.shop]\nkind = 'staging'\n[providers.stripe]\nbase_url = '{}'\n{mapping}failure_reason = 'error'\n{more}",
+            "[environments.shop]\nkind = 'staging'\n[providers.stripe]\nbase_url = '{}'\n{FULL_SPEED}\n{mapping}failure_reason = 'error'\n{more}",
             self.stripe.url()
         );
         self.machine("").file("unstuck.toml", &configuration)

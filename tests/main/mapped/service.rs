@@ -11,6 +11,7 @@ use super::opened;
 use crate::support::acting::described;
 use crate::support::command::{Place, Ran};
 use crate::support::generic_provider::Provider;
+use crate::support::http::FULL_SPEED;
 use crate::support::store::{Ground, demo};
 
 const TABLES: &str = "
@@ -96,7 +97,7 @@ impl Service {
         let provider = Provider::start().await;
         let config = format!(
             "[environments.demo]\nkind = 'demo'\nschema = 'till'\n[policy]\nplan_life = '1h'\n\
-             [providers.lab]\nadapter = 'generic'\nbase_url = '{}'\nlookup_by_key = 'strong'\n{text}",
+             [providers.lab]\nadapter = 'generic'\nbase_url = '{}'\n{FULL_SPEED}\nlookup_by_key = 'strong'\n{text}",
             provider.address()
         );
         let place = Place::new()

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::opened;
 use crate::support::command::Place;
+use crate::support::http::FULL_SPEED;
 use crate::support::store::Ground;
 use crate::support::stripe::{Fault, Stripe, intent};
 
@@ -58,7 +59,7 @@ async fn shop() -> (Ground, Stripe, Place) {
     ];
     stripe.set_objects(intents);
     let config = format!(
-        "[environments.staging]\nkind = \"staging\"\n{MAPPING}\n[providers.stripe]\nbase_url = \"{}\"\n",
+        "[environments.staging]\nkind = \"staging\"\n{MAPPING}\n[providers.stripe]\nbase_url = \"{}\"\n{FULL_SPEED}\n",
         stripe.url()
     );
     let place = Place::new()

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::{apply, assert_answer, open_shop, payment_rows, plan, triage};
 use crate::support::command::Place;
+use crate::support::http::FULL_SPEED;
 use crate::support::shop_builder::{ShopBuilder, unmapped_shop};
 use crate::support::stripe::{Fault, Stripe, intent, seconds_ago, with_fields};
 
@@ -50,7 +51,7 @@ impl Service {
     async fn open() -> Self {
         let stripe = Stripe::start().await;
         let provider = format!(
-            "[providers.stripe]\nbase_url = '{}'\nrequests_per_second = 100",
+            "[providers.stripe]\nbase_url = '{}'\n{FULL_SPEED}",
             stripe.url()
         );
         let tables = "ALTER TABLE shop.payments ADD sent_key text";

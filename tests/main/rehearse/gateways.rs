@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::{columns, rehearse};
 use crate::support::command::Place;
+use crate::support::http::FULL_SPEED;
 use crate::support::http::{MockServer, Request, Response};
 use crate::support::shop_builder::unmapped_shop;
 
@@ -32,7 +33,7 @@ created_at = "created_at"
 
 fn configure(place: &Place, provider: &str, server: &MockServer, rest: &str) {
     let text = format!(
-        "[providers.{provider}]\nbase_url = '{}'\n{rest}",
+        "[providers.{provider}]\nbase_url = '{}'\n{FULL_SPEED}\n{rest}",
         server.url()
     );
     std::fs::write(place.path().join("unstuck.toml"), text).unwrap();

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex};
 use serde_json::{Value, json};
 
 use super::shop::{Attempt, Order, Provider, Shop, StoredId, Trace, Weather};
+use crate::support::http::FULL_SPEED;
 use crate::support::http::MockServer;
 use crate::support::stripe::{Stripe, seconds_ago};
 
@@ -90,9 +91,7 @@ impl Gateway {
             Server::Stripe(account) => account.url(),
             Server::Other(server, _) => server.url(),
         };
-        format!(
-            "[providers.{name}]\nbase_url = '{url}'\nsecret_env = 'KEY'\nrequests_per_second = 100"
-        )
+        format!("[providers.{name}]\nbase_url = '{url}'\nsecret_env = 'KEY'\n{FULL_SPEED}")
     }
 }
 
