@@ -218,3 +218,26 @@ async fn known_charges_share_pages_although_the_newest_is_alone_on_its_own() {
     assert_eq!(read.iter().flat_map(Evidence::charges).count(), 12);
     assert_eq!(stripe.take_requests(), 2);
 }
+
+#[tokio::test]
+async fn a_shared_search_speaks_only_for_the_payments_between_those_that_it_found() {
+    let (mut shop, account) = after_a_crash().await;
+    for number in 50..66 {
+        shop.add_row(number, "new", "", 20).await;
+    }
+    for number in [52, 56, 60, 61] {
+        shop.pay(&number.to_string(), 20, &fields_for(number));
+    }
+    look_up_some(&shop, &account, 58..66, EvidenceFreshness::Fresh).await;
+    let mut searches = Vec::new();
+    for (payments, paid) in [(50..58, [2, 6]), (58..66, [2, 3])] {
+        shop.stripe.take_requests();
+        let lookups = look_up_some(&shop, &account, payments, EvidenceFreshness::Fresh).await;
+        for (place, lookup) in lookups.iter().enumerate() {
+            assert_eq!(lookup.charges().len(), usize::from(paid.contains(&place)));
+        }
+        searches.push(shop.stripe.take_requests_to("/v1/payment_intents/search"));
+    }
+    // Of the six payments without a charge, three lie between those that were found only in the first group.
+    assert_eq!(searches[0] + 3, searches[1]);
+}

@@ -276,9 +276,9 @@ impl<'a> LookupRunner<'a> {
         groups
     }
 
-    /// Sends one search for several payments, and returns the lists of those that it found.
+    /// Sends one search for several payments, and returns their lists, from the first payment that it found to the last.
     ///
-    /// Nothing is concluded for the others, because the provider may have ignored their part.
+    /// Nothing is concluded for those before and after, because the provider may have read only a part of the filter.
     async fn run_combined_search(
         &self,
         target: String,
@@ -304,18 +304,20 @@ impl<'a> LookupRunner<'a> {
         if all.completeness != Completeness::Complete || !are_asked_for {
             return ChargeListCache::new();
         }
-        let mut lists = ChargeListCache::new();
+        let mut lists = Vec::new();
         for search in group {
             let mut list = all.clone();
             let matching = charges
                 .iter()
                 .filter(|charge| charge.matches_query_id(search.query, id) == Some(true));
             list.charges.extend(matching.cloned());
-            if !list.charges.is_empty() {
-                lists.insert(search.key, list);
-            }
+            lists.push((search.key, list));
         }
-        lists
+        while lists.pop_if(|(_, list)| list.charges.is_empty()).is_some() {}
+        let read = lists
+            .into_iter()
+            .skip_while(|(_, list)| list.charges.is_empty());
+        read.collect()
     }
 }
 
