@@ -459,7 +459,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/store/src/postgres.rs",
-        "inspect_database_fully",
+        "look",
         "once per connection, before there can be an action; its reading is on the way",
     ),
     (
