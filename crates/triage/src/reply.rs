@@ -245,7 +245,7 @@ fn reply_while_waiting(triage: &SupportCaseVerdict) -> Option<CustomerReplyKind>
             Some(CustomerReplyKind::FoundRefunded)
         }
         (InDoubt, Awaited::FinalDecline) if is_waiting => Some(CustomerReplyKind::DeclinedSoFar),
-        // A person may have to cancel the checkout, which does not change what the customer is told.
+        // If a person has to cancel the checkout, the closing of the reply says so.
         (InDoubt, Awaited::Customer) if is_waiting || triage.next == NextStep::Escalate => {
             Some(CustomerReplyKind::NotCompleted)
         }
