@@ -350,20 +350,12 @@ impl Reconciler {
                 now,
             ))
             .await;
-            let open = self.state.findings().count();
             let choices = self.state.compare_tracked_charges(&self.scope, &rows, now);
             judging::save_choices(&self.databases, choices, now).await;
             self.account.share_state(&self.state);
-            // The report needs the findings that have ended, and only a console has a next round to save them.
-            if self.state.findings().count() < open
-                && self.cadence != ReconciliationRunMode::Continuous
-            {
-                Box::pin(self.account.save_state(&self.databases)).await;
-            } else {
-                self.account
-                    .save_items(&self.databases, self.state.items())
-                    .await;
-            }
+            self.account
+                .save_items(&self.databases, self.state.items())
+                .await;
             self.read_acknowledged_findings().await;
         }
     }

@@ -19,7 +19,7 @@ use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::balance::{Balance, OwedRefund, State};
-use payments::ids::{PaymentId, ProviderRef, RecordId};
+use payments::ids::{PaymentId, RecordId};
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::{Instant, Seconds};
@@ -99,15 +99,15 @@ pub async fn gather_incident_report(
     let wanted = alarming.iter().filter(|(_, at)| given.contains(*at));
     let wanted = wanted.map(|(id, _)| id.clone()).collect();
     Box::pin(add_looked_up_payments(session, wanted, &mut report)).await?;
-    let mut ended: BTreeMap<ProviderRef, EndedFinding> = session
+    let mut ended: Vec<EndedFinding> = session
         .providers
         .iter()
         .flat_map(|account| account.ended_findings(&session.store))
         .collect();
-    ended.retain(|_, finding| finding.ended_at >= report.range.from && finding.began_at <= to);
+    ended.retain(|finding| finding.ended_at >= report.range.from && finding.began_at <= to);
     let mut over = Box::pin(undelivered::add_events(session, snapshot, &mut report)).await;
     if report.ticket.is_none() {
-        over.extend(ended.values().map(|finding| finding.operation.clone()));
+        over.extend(ended.iter().map(|finding| finding.operation.clone()));
         over.extend(seen.records().cloned());
         Box::pin(add_finished_payments(session, over, &mut report)).await?;
     }
@@ -131,7 +131,7 @@ pub async fn gather_incident_report(
         report.range.from = first.record.created_at;
     }
     report.find_causes(snapshot);
-    let missed = ended.values().filter(|finding| finding.missed_webhook);
+    let missed = ended.iter().filter(|finding| finding.missed_webhook);
     report.add_missed_webhooks(&missed.map(|finding| &finding.operation).collect());
     report.add_seen_causes(seen);
     add_deploys_and_changes(session, snapshot, &mut report).await;

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
+use crate::ended::EndedFinding;
 use payments::time::{Instant, Seconds};
 
 /// How long the end of an item is remembered. An older copy that returns later is judged again.
@@ -23,6 +24,9 @@ pub struct OpenItem<T> {
     pub judged_at: Instant,
     /// What is open, or `None` once the item has ended.
     pub content: Option<T>,
+    /// The last finding of a charge, once that finding is over. The item itself may still be open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ended_finding: Option<Box<EndedFinding>>,
 }
 
 impl<T> OpenItem<T> {
@@ -79,6 +83,7 @@ impl<T: Clone + PartialEq> OpenItems<T> {
             read_at: known.map_or(read_at, |known| known.read_at.max(read_at)),
             judged_at: earliest.map_or(now, |earliest| earliest.max(now)),
             content,
+            ended_finding: known.and_then(|known| known.ended_finding.clone()),
         };
         self.entries.insert(id.to_owned(), item);
     }

@@ -24,7 +24,7 @@ use crate::charge_evidence::ProviderChargeCache;
 use crate::comparison::{ChargeComparer, ChargeComparisonOutcome};
 use crate::connected::{AccountMapping, ConnectedAccounts};
 use crate::coverage::CoveredTimeIntervals;
-use crate::ended::EndedFindings;
+use crate::ended;
 use crate::finding::ReconciliationFinding;
 use crate::foreign::ForeignCharges;
 use crate::grace::RecordingDelays;
@@ -276,8 +276,6 @@ pub struct ReconciliationState {
     /// The open payments whose call to the provider has failed, by database.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     failed_calls: BTreeMap<usize, BTreeSet<PaymentId>>,
-    #[serde(default, skip_serializing_if = "EndedFindings::is_empty")]
-    pub(super) ended: EndedFindings,
     #[serde(default, skip_serializing_if = "UndeliveredWebhooks::is_empty")]
     pub webhooks: UndeliveredWebhooks,
 }
@@ -547,7 +545,7 @@ impl ReconciliationState {
             }
             match outcome {
                 Some(ChargeComparisonOutcome::Agrees) => {
-                    self.ended.add(one, &self.webhooks, now);
+                    ended::note(&mut self.items, one, &self.webhooks, now);
                     items::close(&mut self.items, one, now);
                     return false;
                 }
@@ -559,7 +557,7 @@ impl ReconciliationState {
                     is_awaited,
                 }) => {
                     if finding.is_none() {
-                        self.ended.add(one, &self.webhooks, now);
+                        ended::note(&mut self.items, one, &self.webhooks, now);
                     }
                     let judged = TrackedCharge {
                         purchase,
@@ -574,7 +572,6 @@ impl ReconciliationState {
             true
         });
         self.record_items(now);
-        self.ended.forget_oldest(now);
         for (rule, database, payment) in judgement.judged {
             let progress = self.candidates.entry(database).or_default();
             progress.note_judged(rule, payment, now);

@@ -189,6 +189,22 @@ async fn a_laptop_with_its_own_key_sees_the_items_of_the_monitor() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_report_counts_a_finding_whose_end_another_machine_has_seen() {
+    let mut shop = Shop::open().await;
+    shop.row(11, "", "open", HOUR).await;
+    shop.pay("11", Some(11), HOUR);
+    let monitor = shop.operators_machine().await;
+    assert_eq!(charges(&check(&monitor, 2)), ["pi_11"]);
+    shop.set(11, "state = 'paid', intent = 'pi_11'").await;
+    check(&monitor, 0);
+
+    // Another key has a progress of its own, so the laptop shares only the items.
+    let laptop = monitor.with("UNSTUCK_STRIPE_KEY", "rk_test_2");
+    let report = run(&laptop, &["report"], 0).output;
+    assert!(report.contains("1 purchase needed attention"), "{report}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_outage_of_the_provider_is_not_known_and_puts_no_declined_payment_at_risk() {
     let mut shop = Shop::open().await;
     shop.row(11, "", "open", HOUR).await;

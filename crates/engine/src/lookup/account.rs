@@ -194,10 +194,7 @@ impl ProviderAccountContext {
         own.cloned().collect()
     }
 
-    pub(crate) fn ended_findings(
-        &self,
-        store: &ServiceStore,
-    ) -> BTreeMap<ProviderRef, EndedFinding> {
+    pub(crate) fn ended_findings(&self, store: &ServiceStore) -> Vec<EndedFinding> {
         self.lock()
             .state
             .ended_findings(self.index_of_database(store))

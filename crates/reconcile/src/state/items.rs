@@ -31,7 +31,7 @@ impl TrackedCharge {
     }
 
     /// Returns the charge as an item holds it, which is the same in every process.
-    fn as_item(&self) -> Shared<Self> {
+    pub(crate) fn as_item(&self) -> Shared<Self> {
         Shared::from(Self {
             custody: Custody::default(),
             ..self.clone()
@@ -60,14 +60,6 @@ impl ReconciliationState {
         for (id, item) in &newer.entries {
             let id = ProviderRef::new(id.as_str());
             let own = self.tracked.remove(&id);
-            if let Some(own) = &own
-                && item
-                    .content
-                    .as_ref()
-                    .is_none_or(|stored| stored.finding.is_none())
-            {
-                self.ended.add(own, &self.webhooks, item.judged_at);
-            }
             let own = own.filter(|own| own.read_at > item.read_at);
             let kept = match (own, &item.content) {
                 (Some(own), None) => own,
