@@ -148,7 +148,7 @@ pub enum ListedAs {
     /// Its double charge had been refunded before any check saw it.
     RefundedDouble,
     /// It was declined and raised no alarm, and a plan has marked it as failed along with the others.
-    TidiedCheckout,
+    DeclinedAndMarkedFailed,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

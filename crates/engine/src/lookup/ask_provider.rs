@@ -49,7 +49,7 @@ mod open_charges;
 mod order_search;
 mod other_accounts;
 
-pub(crate) use ahead::{PlannedCharge, ReadAhead, WantedAhead};
+pub(crate) use ahead::{PlannedCharge, ReadAhead, ReadAheadRequest};
 pub(crate) use from_lists::MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
 
 /// Selects whether a provider lookup may rely on saved charge evidence, which any operator can overwrite.

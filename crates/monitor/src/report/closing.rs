@@ -61,7 +61,7 @@ impl IncidentReport {
         self.open_purchases = Incident::of_findings(snapshot);
         self.list_acknowledged_apart(snapshot);
         self.add_findings(snapshot, unresolved);
-        self.mark_tidied_checkouts(snapshot);
+        self.mark_declined_checkouts(snapshot);
         let assessment = compute_alarms_for_snapshot(snapshot, thresholds);
         for alarm in assessment.alarms.clone() {
             if !alarm.keeps_incident_open() {
@@ -103,7 +103,7 @@ impl IncidentReport {
 
     /// A declined payment without a record blocks nobody, and raises no alarm once charges are compared. So it did not
     /// count while it was open, and must not count after it has been marked as failed.
-    fn mark_tidied_checkouts(&mut self, snapshot: &Snapshot) {
+    fn mark_declined_checkouts(&mut self, snapshot: &Snapshot) {
         if snapshot
             .live
             .iter()
@@ -117,7 +117,7 @@ impl IncidentReport {
                 && payment.resumed_with == Some(ResumeKind::Fail)
                 && payment.outcome == AffectedPaymentOutcome::NotPaid
             {
-                payment.listed_as = ListedAs::TidiedCheckout;
+                payment.listed_as = ListedAs::DeclinedAndMarkedFailed;
             }
         }
     }

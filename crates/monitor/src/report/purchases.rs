@@ -54,7 +54,7 @@ pub(super) enum Attention {
     /// The checkout was merely declined or abandoned during the incident.
     UnpaidCheckout,
     /// It was merely declined, and has been marked as failed.
-    TidiedCheckout,
+    DeclinedAndMarkedFailed,
     /// Its double charge had been refunded before any check saw it.
     OverWhenFound,
     Needed,
@@ -178,8 +178,8 @@ impl AffectedPayment {
     fn attention(&self) -> Attention {
         if self.is_set_aside && self.outcome.is_open_and_uncharged() {
             Attention::UnpaidCheckout
-        } else if self.listed_as == ListedAs::TidiedCheckout {
-            Attention::TidiedCheckout
+        } else if self.listed_as == ListedAs::DeclinedAndMarkedFailed {
+            Attention::DeclinedAndMarkedFailed
         } else if self.listed_as == ListedAs::RefundedDouble && !self.keeps_incident_open() {
             Attention::OverWhenFound
         } else {

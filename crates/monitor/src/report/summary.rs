@@ -126,19 +126,19 @@ fn what_happened(report: &IncidentReport) -> String {
             count(refunded, &format!("{other}purchase"))
         ));
     }
-    let tidied = purchases_with(report, Attention::TidiedCheckout).len();
-    if tidied > 0 {
+    let marked_failed = purchases_with(report, Attention::DeclinedAndMarkedFailed).len();
+    if marked_failed > 0 {
         sentences.push(format!(
             "{} had been declined, and {} since marked as failed.",
             count(
-                tidied,
+                marked_failed,
                 if purchases.is_empty() {
                     "checkout"
                 } else {
                     "other checkout"
                 }
             ),
-            if tidied == 1 { "was" } else { "were" }
+            if marked_failed == 1 { "was" } else { "were" }
         ));
     }
     for alarm in &report.warnings {
@@ -260,7 +260,7 @@ fn customers_and_money(report: &IncidentReport) -> String {
             return "NOT KNOWN.".to_owned();
         }
         purchases = purchases_with(report, Attention::OverWhenFound);
-        purchases.extend(purchases_with(report, Attention::TidiedCheckout));
+        purchases.extend(purchases_with(report, Attention::DeclinedAndMarkedFailed));
         if purchases.is_empty() && alarms(report).next().is_some() {
             return describe_reach_of_alarms(report);
         }

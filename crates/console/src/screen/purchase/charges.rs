@@ -10,9 +10,20 @@ const MAX_CHARGE_ROWS: usize = 20;
 
 const HEADINGS: [&str; 5] = ["CHARGE", "AMOUNT", "WHEN", "STATUS", "OUR STATUS"];
 
+// The places of the columns in `HEADINGS`.
+const CHARGE: usize = 0;
+const AMOUNT: usize = 1;
+const WHEN: usize = 2;
+const STATUS: usize = 3;
+const OUR_STATUS: usize = 4;
+
 /// The columns to show, from the widest window to the narrowest. A status says more than a time.
-const COLUMN_CHOICES: [&[usize]; 3] = [&[0, 1, 2, 3, 4], &[0, 1, 2, 3], &[0, 1, 3]];
-const NARROWEST_COLUMNS: &[usize] = &[0, 1];
+const COLUMN_CHOICES: [&[usize]; 3] = [
+    &[CHARGE, AMOUNT, WHEN, STATUS, OUR_STATUS],
+    &[CHARGE, AMOUNT, WHEN, STATUS],
+    &[CHARGE, AMOUNT, STATUS],
+];
+const NARROWEST_COLUMNS: &[usize] = &[CHARGE, AMOUNT];
 
 /// Returns the table of the charges. A narrow window leaves out columns, and never shortens an id, because a refund
 /// needs all of it.

@@ -10,7 +10,7 @@ use guard::saved_plan::SavedPlanStep;
 use payments::ids::ProviderRef;
 
 use crate::act::session::{OperatorSession, RecordProcessingError};
-use crate::lookup::ask_provider::{PlannedCharge, ReadAhead, WantedAhead};
+use crate::lookup::ask_provider::{PlannedCharge, ReadAhead, ReadAheadRequest};
 use crate::lookup::provider_query_for_record;
 
 /// With two batches, the provider has further work as soon as it has answered about one.
@@ -108,7 +108,7 @@ async fn choose_readings(
     session: &OperatorSession,
     batch: &LaterBatch<'_>,
     rows: &Rows,
-) -> Vec<WantedAhead> {
+) -> Vec<ReadAheadRequest> {
     let (store, operator) = (&session.store, &session.context.operator);
     let mut wanted = Vec::new();
     for account in &session.providers {
@@ -121,7 +121,7 @@ async fn choose_readings(
                 planned.push(PlannedCharge { query, charge });
             }
         }
-        wanted.push(WantedAhead::choose(store, account, planned).await);
+        wanted.push(ReadAheadRequest::choose(store, account, planned).await);
     }
     wanted
 }

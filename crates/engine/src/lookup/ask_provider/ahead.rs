@@ -20,7 +20,7 @@ pub(crate) struct PlannedCharge<'p> {
 
 /// What is to be read for one batch at one provider account.
 #[derive(Default)]
-pub(crate) struct WantedAhead {
+pub(crate) struct ReadAheadRequest {
     saved: Vec<ObservedCharge>,
     searches: Vec<ProviderLookUpQuery>,
 }
@@ -31,7 +31,7 @@ pub(crate) struct ReadAhead {
     pub(super) searched: PaymentSearches,
 }
 
-impl WantedAhead {
+impl ReadAheadRequest {
     /// Chooses for each payment the reading that the run's earlier batches have chosen for its time.
     pub async fn choose(
         store: &ServiceStore,
