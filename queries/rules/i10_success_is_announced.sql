@@ -18,6 +18,10 @@ near_outbox AS MATERIALIZED (
   SELECT b.* FROM outbox b WHERE b.payment_id_raw IN (SELECT {p.id as outbox.payment_id} FROM near_payments_by_time p)
 ),
 -- end
+-- This is joined, because with a scalar subquery in its place Citus 13.2.0 only warns, and finds no silent payment.
+oldest_event AS MATERIALIZED (
+  SELECT b.created_at FROM outbox b WHERE $3::jsonb -> 'just_finished' IS NULL ORDER BY b.place LIMIT 1
+),
 silent AS (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at AS at
 -- if distributed
@@ -25,9 +29,9 @@ silent AS (
 -- else
   FROM {payments: changed} p
 -- end
+  LEFT JOIN oldest_event e ON true
   WHERE p.is_succeeded AND {$1 touched payments.changed_at}
-    AND p.changed_at >= coalesce(
-      (SELECT b.created_at FROM outbox b WHERE $3::jsonb -> 'just_finished' IS NULL ORDER BY b.place LIMIT 1), '-infinity'::timestamptz)
+    AND p.changed_at >= coalesce(e.created_at, '-infinity'::timestamptz)
     AND NOT EXISTS (SELECT 1 FROM near_outbox b WHERE b.payment_id_raw = {p.id as outbox.payment_id} AND b.is_succeeded)
 ),
 late AS (
