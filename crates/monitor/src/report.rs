@@ -252,6 +252,8 @@ pub struct IncidentReport {
     pub statements: Vec<String>,
     /// The purchases that have an open finding, whatever their time.
     pub open_purchases: Incident,
+    /// The alarms of the rules whose violations are among the problems.
+    pub rule_alarms: Vec<Alarm>,
     /// The alarms that keep no incident open, such as those about the service's responses.
     pub warnings: Vec<Alarm>,
     /// The rates among the warnings that are only falling back after the incident.
@@ -282,6 +284,7 @@ impl IncidentReport {
             limits: Vec::new(),
             statements: Vec::new(),
             open_purchases: Incident::default(),
+            rule_alarms: Vec::new(),
             warnings: Vec::new(),
             recovering: Vec::new(),
             ended_alarms: Vec::new(),

@@ -191,6 +191,21 @@ async fn the_console_shows_the_summary_with_its_own_cause_before_it_writes_the_r
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_summary_says_what_a_critical_rule_has_found_and_since_when() {
+    let mut shop = Shop::open().await;
+    let place = shop.operators_machine_with(RULES).await;
+    let critical = NO_FAILURES.replace("severity: caution", "severity: critical");
+    let place = place.file("no_failures.sql", &critical);
+    shop.row(11, "", "failed", 60).await;
+    let report = run(&place, &["report"], 1).output;
+    assert!(
+        report.contains("What happened: This alarm is still on: ")
+            && report.contains("When: The oldest case of the alarm is from "),
+        "{report}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_violation_is_in_the_summary_while_it_lasts_and_after_it_has_ended() {
     const NOTHING: &str = "No affected payment was found";
     let mut shop = Shop::open().await;
@@ -201,7 +216,8 @@ async fn a_violation_is_in_the_summary_while_it_lasts_and_after_it_has_ended() {
     shop.row(11, "", "failed", 60).await;
     let report = run(&place, &["report"], 0).output;
     assert!(
-        report.contains("What happened: This alarm is still on: "),
+        report.contains("What happened: This alarm is still on: ")
+            && report.contains("Status: Closed. Not counted as open: 1 warning still on."),
         "{report}"
     );
     let mut console = open_console(&place);

@@ -79,7 +79,11 @@ impl IncidentReport {
                 Some(Signal::Stuck | Signal::Unknown | Signal::Pending)
             );
             if let Some(rule) = rule {
+                let known = self.problems.len();
                 self.add_violations(rule, snapshot);
+                if self.problems.len() > known {
+                    self.rule_alarms.push(alarm);
+                }
             } else if alarm.is_about_settlement_breaks() {
                 self.add_settlement_breaks(snapshot);
             } else if !counts_payments || unresolved.is_empty() {

@@ -109,6 +109,7 @@ fn what_happened(report: &IncidentReport) -> String {
     let purchases = needing_attention(report);
     let mut sentences = Vec::new();
     if purchases.is_empty() {
+        sentences.extend(report.rule_alarms.iter().map(describe_open_alarm));
         let others = other_trouble(report);
         if !others.is_empty() {
             sentences.push(format!("The report lists {others}."));
@@ -146,7 +147,7 @@ fn what_happened(report: &IncidentReport) -> String {
         sentences.push(
             match rates.find(|rate| Some(rate.status) == alarm.error_status()) {
                 Some(rate) => rate.sentence.clone(),
-                None => format!("This alarm is still on: {}.", alarm.what),
+                None => describe_open_alarm(alarm),
             },
         );
     }
@@ -154,6 +155,10 @@ fn what_happened(report: &IncidentReport) -> String {
         return "No affected payment was found.".to_owned();
     }
     sentences.join(" ")
+}
+
+fn describe_open_alarm(alarm: &Alarm) -> String {
+    format!("This alarm is still on: {}.", alarm.what)
 }
 
 fn describe_fates(purchases: &[AffectedPurchase<'_>]) -> String {
@@ -238,7 +243,8 @@ fn when(report: &IncidentReport) -> String {
 }
 
 fn alarms(report: &IncidentReport) -> impl Iterator<Item = &Alarm> {
-    report.warnings.iter().chain(&report.ended_alarms)
+    let open = report.rule_alarms.iter().chain(&report.warnings);
+    open.chain(&report.ended_alarms)
 }
 
 /// Several alarms may count the same money, so their sums are not added.
@@ -395,7 +401,12 @@ fn still_open(report: &IncidentReport) -> String {
         .acknowledged
         .iter()
         .map(|finding| finding.money.as_ref());
+    let warnings = report.warnings.iter().filter(|alarm| {
+        let mut rates = report.recovering.iter();
+        !rates.any(|rate| Some(rate.status) == alarm.error_status())
+    });
     let apart = join_present([
+        tally(warnings.map(|_| None), "warning", "still on"),
         tally(acknowledged, "acknowledged finding", ""),
         tally(
             not_final.map(|payment| payment.record.money.as_ref()),
