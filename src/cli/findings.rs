@@ -84,7 +84,7 @@ impl ReconciledDatabase {
 
     /// Returns every open reconciliation finding, with the id that names it on the command line.
     fn open_findings_with_ids(&self) -> impl Iterator<Item = (String, FindingToAcknowledge)> {
-        let live = self.snapshot.live.iter().flat_map(|live| &live.findings);
+        let live = self.snapshot.open_findings();
         let live = live.map(|finding| {
             (
                 finding.charge.to_string(),
@@ -120,11 +120,7 @@ impl ReconciledDatabase {
         if let Some((_, subject)) = self.open_findings_with_ids().find(|(name, _)| name == id) {
             return vec![subject];
         }
-        let findings = self
-            .snapshot
-            .live
-            .iter()
-            .flat_map(|summary| &summary.findings);
+        let findings = self.snapshot.open_findings();
         let mut named: Vec<FindingToAcknowledge> = findings
             .filter(|finding| {
                 finding

@@ -320,7 +320,11 @@ pub(crate) fn webhook_causes(snapshot: &Snapshot) -> Vec<WebhookCause<'_>> {
     snapshot
         .live
         .iter()
-        .filter_map(|summary| summary.webhooks.cause(&summary.findings, snapshot.db_now))
+        .filter_map(|summary| {
+            summary
+                .webhooks
+                .cause(summary.open_findings(), snapshot.db_now)
+        })
         .collect()
 }
 

@@ -258,7 +258,7 @@ impl Incident {
 
     /// Returns the purchases that have a finding, for a reader that looks nothing up.
     pub fn of_findings(snapshot: &Snapshot) -> Self {
-        let findings = FindingsByPurchase::new(snapshot.open_findings());
+        let findings = FindingsByPurchase::open_in(snapshot);
         let mut seen = HashSet::new();
         let stuck = snapshot
             .listed_records()

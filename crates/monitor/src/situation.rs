@@ -91,7 +91,7 @@ impl SnapshotWithAlarms {
 
     pub fn findings(&self) -> &FindingsByPurchase {
         self.findings
-            .get_or_init(|| FindingsByPurchase::new(self.snapshot.open_findings()))
+            .get_or_init(|| FindingsByPurchase::open_in(self.snapshot()))
     }
 
     pub fn incident(&self, stuck_after: Seconds, steps: &impl NextSteps) -> Incident {

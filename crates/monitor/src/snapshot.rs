@@ -350,7 +350,9 @@ impl Snapshot {
 
     /// Returns the findings of live reconciliation that nobody has acknowledged.
     pub fn open_findings(&self) -> impl Iterator<Item = &ReconciliationFinding> {
-        self.live.iter().flat_map(|summary| &summary.findings)
+        self.live
+            .iter()
+            .flat_map(LiveReconciliationSummary::open_findings)
     }
 
     /// Returns the count of one health signal, such as stuck records, or `None` if the signal is disabled or could not

@@ -114,7 +114,11 @@ pub fn report_decided_by_balance(
     let Some(rule) = MoneyRule::with_id(&report.rule.id) else {
         return report;
     };
-    let findings = || summaries.iter().flat_map(|one| &one.findings);
+    let findings = || {
+        summaries
+            .iter()
+            .flat_map(LiveReconciliationSummary::open_findings)
+    };
     let is_judged = |violation: &RuleViolation| {
         let known = |one: &&CandidateProgress| one.get(rule, violation.payment.as_ref()?);
         (progress.iter().filter_map(known)).any(|one| matches!(one, Progress::Judged(_)))

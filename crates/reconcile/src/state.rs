@@ -624,8 +624,12 @@ impl ReconciliationState {
 
     /// Returns all mismatches that reconciliation has found, acknowledged or not.
     pub fn findings(&self) -> impl Iterator<Item = &ReconciliationFinding> {
+        self.shared_findings().map(Deref::deref)
+    }
+
+    fn shared_findings(&self) -> impl Iterator<Item = &Shared<ReconciliationFinding>> {
         let own = (self.tracked.values()).filter(|one| one.custody != Custody::Inherited);
-        own.filter_map(|one| one.finding.as_deref())
+        own.filter_map(|one| one.finding.as_ref())
     }
 
     /// Builds the reconciliation summary for one database. `problem` is an error that occurred since the last
@@ -668,11 +672,11 @@ impl ReconciliationState {
             }
             (None, _) => LiveReconciliationStatus::NotStarted,
         };
-        let (known, open): (Vec<&ReconciliationFinding>, Vec<&ReconciliationFinding>) = self
-            .findings()
+        let (known, open): (Vec<_>, Vec<_>) = self
+            .shared_findings()
             .filter(|finding| finding.database.is_none_or(|home| home == database))
             .partition(|finding| acknowledged.contains(&finding.acknowledgement_key()));
-        let mut findings: Vec<ReconciliationFinding> = open.into_iter().cloned().collect();
+        let mut findings: Vec<Shared<ReconciliationFinding>> = open.into_iter().cloned().collect();
         findings.sort_by_key(|finding| finding.at);
         LiveReconciliationSummary {
             provider: scope.provider.clone(),
@@ -692,7 +696,7 @@ impl ReconciliationState {
             findings,
             acknowledged: known.len(),
             webhooks: self.webhooks.clone(),
-            acknowledged_findings: known.into_iter().cloned().collect(),
+            acknowledged_findings: known.into_iter().map(Shared::to_inner).collect(),
             refunded_doubles: self
                 .tracked
                 .values()

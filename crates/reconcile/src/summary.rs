@@ -1,11 +1,14 @@
 //! The summary of a comparison for the console and `check`, and the rules P1 to P8 that report its
 //! findings.
 
+use std::ops::Deref;
+
 use serde::{Deserialize, Serialize};
 
 use crate::capabilities::ReconciliationBlindSpot;
 use crate::finding::ReconciliationFinding;
 use crate::rule::{RuleCheckCoverage, RuleMetadata, RuleReport, RuleState, Severity};
+use crate::shared::Shared;
 use crate::webhooks::UndeliveredWebhooks;
 use payments::evidence::LookUpCalibrationResult;
 use payments::finding::FindingKind;
@@ -47,7 +50,7 @@ pub struct LiveReconciliationSummary {
     /// The number of charge lists and single charges that the last reconciliation round read from the provider.
     pub requests: usize,
     /// The findings that nobody has acknowledged, oldest first.
-    pub findings: Vec<ReconciliationFinding>,
+    pub findings: Vec<Shared<ReconciliationFinding>>,
     pub acknowledged: usize,
     /// The findings that `acknowledged` counts. Recordings of earlier releases have only their number.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -62,6 +65,10 @@ pub struct LiveReconciliationSummary {
 }
 
 impl LiveReconciliationSummary {
+    pub fn open_findings(&self) -> impl Iterator<Item = &ReconciliationFinding> {
+        self.findings.iter().map(Deref::deref)
+    }
+
     /// Returns the summary of a live reconciliation that has not taken place.
     pub fn without_reconciliation(
         provider: ProviderName,
@@ -311,7 +318,9 @@ fn reconciliation_rule_state(
         .filter_map(LiveReconciliationSummary::provider_queried_at)
         .min()
         .unwrap_or(now);
-    let findings = summaries.iter().flat_map(|summary| &summary.findings);
+    let findings = summaries
+        .iter()
+        .flat_map(LiveReconciliationSummary::open_findings);
     let breaches: Vec<_> = findings
         .filter(|finding| finding.kind.rule_id() == rule)
         .map(ReconciliationFinding::to_rule_violation)

@@ -83,12 +83,12 @@ impl UndeliveredWebhooks {
 
     pub fn cause<'f>(
         &self,
-        findings: &'f [ReconciliationFinding],
+        findings: impl IntoIterator<Item = &'f ReconciliationFinding>,
         now: Instant,
     ) -> Option<WebhookCause<'f>> {
         self.read_at?;
         let mut findings: Vec<_> = findings
-            .iter()
+            .into_iter()
             .filter(|finding| finding.kind == FindingKind::NotRecorded)
             .collect();
         if findings.is_empty() {

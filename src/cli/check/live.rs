@@ -117,7 +117,7 @@ pub(in crate::cli) fn summary_json(
         | LiveReconciliationStatus::CatchingUp
         | LiveReconciliationStatus::Compared => None,
     };
-    let findings = summary.findings.iter().take(most);
+    let findings = summary.open_findings().take(most);
     json!({
         "provider": summary.provider,
         "status": <&str>::from(&summary.status),

@@ -35,7 +35,7 @@ pub(super) async fn print(
         }
     };
     let rows = read_rows(&store, settings, &backlog, list).await?;
-    let findings = FindingsByPurchase::new(snapshot.open_findings());
+    let findings = FindingsByPurchase::open_in(&snapshot);
     let mut heads = HEADS.to_vec();
     if !has_records {
         heads.splice(..2, ["ORDER"]);

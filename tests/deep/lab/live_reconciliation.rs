@@ -97,7 +97,7 @@ async fn compared(
             !matches!(summary.status, LiveReconciliationStatus::NotKnown { .. }),
             "{summary:?}"
         );
-        let found = summary.findings;
+        let found: Vec<_> = summary.open_findings().cloned().collect();
         if done(&found) || began.elapsed() > limit {
             break found;
         }

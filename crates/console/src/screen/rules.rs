@@ -621,6 +621,6 @@ fn finding_for_violation<'w>(
     report: &RuleReport,
     breach: &RuleViolation,
 ) -> Option<&'w ReconciliationFinding> {
-    let mut findings = data.snapshot()?.live.iter().flat_map(|one| &one.findings);
+    let mut findings = data.snapshot()?.open_findings();
     findings.find(|one| one.kind.rule_id() == report.rule.id && one.to_rule_violation() == *breach)
 }

@@ -89,7 +89,7 @@ fn a_finding_is_acknowledged_only_with_act_a_reason_and_a_ticket() {
         dashboard: Some("https://dashboard.acme.example/ch_7".to_owned()),
     };
     let summary = LiveReconciliationSummary {
-        findings: vec![finding],
+        findings: vec![finding.into()],
         ..compared()
     };
     let open = |acting| {

@@ -106,7 +106,7 @@ fn bad_night() -> Snapshot {
             to: ago(20),
         }),
         expires_at: Some(noon()),
-        findings: charged.chain(twice).collect(),
+        findings: charged.chain(twice).map(Into::into).collect(),
         ..LiveReconciliationSummary::without_reconciliation(
             ProviderName::new("acme-psp"),
             LiveReconciliationStatus::Compared,
@@ -227,7 +227,7 @@ fn after_the_resume(left: &[(u64, FindingKind)]) -> Snapshot {
     let findings = left
         .iter()
         .map(|(number, kind)| finding(*kind, &payment(*number)));
-    snapshot.live[0].findings = findings.collect();
+    snapshot.live[0].findings = findings.map(Into::into).collect();
     snapshot.rules = reconciliation_rule_reports(
         &snapshot.live,
         PartialReconciliationPolicy::HoldsSoFar,
@@ -250,7 +250,7 @@ fn after_the_resume(left: &[(u64, FindingKind)]) -> Snapshot {
 fn a_charged_payment_that_is_not_stuck_yet_is_not_promised_to_the_plan() {
     let mut snapshot = bad_night();
     let young = finding(FindingKind::NotRecorded, &payment(7));
-    snapshot.live[0].findings.push(young);
+    snapshot.live[0].findings.push(young.into());
     let adopt = NextStep::Resume(ResumeKind::Adopt);
     let lookups = vec![looked_up(7, PaymentState::Charged, adopt)];
     snapshot.survey = Some(Arc::new(BackgroundProviderLookups::new(lookups)));

@@ -55,15 +55,19 @@ impl Comparison {
         });
         let mut findings = Vec::new();
         for summary in &snapshot.live {
-            for (listed, is_acknowledged) in [
-                (&summary.findings, false),
-                (&summary.acknowledged_findings, true),
-            ] {
-                findings.extend(listed.iter().map(|finding| KnownFinding {
-                    finding: finding.clone(),
-                    is_acknowledged,
-                }));
-            }
+            findings.extend(summary.open_findings().map(|finding| KnownFinding {
+                finding: finding.clone(),
+                is_acknowledged: false,
+            }));
+            findings.extend(
+                summary
+                    .acknowledged_findings
+                    .iter()
+                    .map(|finding| KnownFinding {
+                        finding: finding.clone(),
+                        is_acknowledged: true,
+                    }),
+            );
         }
         Self {
             findings,

@@ -59,7 +59,7 @@ impl OpenPaymentsWithFindings {
     /// Remembers the payments of this snapshot that have a finding.
     pub fn remember_from_snapshot(&self, snapshot: &Snapshot) {
         let listed = stuck_and_unknown_ids(snapshot);
-        let findings = snapshot.live.iter().flat_map(|one| &one.findings);
+        let findings = snapshot.open_findings();
         let ids = findings.filter_map(|finding| finding.record.clone());
         let (listed, unlisted) = ids.partition(|id| listed.contains(id));
         *self.locked_ids() = Remembered {

@@ -1,10 +1,12 @@
 //! Groups the open findings of live reconciliation by purchase.
 
 use std::collections::{BTreeMap, HashMap};
+use std::ops::Deref;
 use std::sync::OnceLock;
 
 use super::{NextSteps, Subject};
 use crate::lookup_summary::PaymentLookupSummary;
+use crate::snapshot::Snapshot;
 use guard::payment_state::PaymentState;
 use payments::finding::FindingKind;
 use payments::ids::RecordId;
@@ -13,18 +15,21 @@ use payments::next_step::NextStep;
 use payments::record::Record;
 use payments::resume::ResumeKind;
 use reconcile::ReconciliationFinding;
+use reconcile::shared::Shared;
 
 #[derive(Debug, Clone)]
 pub struct PurchaseFindings {
-    pub most_urgent: ReconciliationFinding,
-    others: Vec<ReconciliationFinding>,
+    pub most_urgent: Shared<ReconciliationFinding>,
+    others: Vec<Shared<ReconciliationFinding>>,
     /// It is made on first use, because it is twice the size of a finding, and `check` never shows it.
     row: OnceLock<Box<Record>>,
 }
 
 impl PurchaseFindings {
     pub fn all(&self) -> impl Iterator<Item = &ReconciliationFinding> {
-        std::iter::once(&self.most_urgent).chain(&self.others)
+        std::iter::once(&self.most_urgent)
+            .chain(&self.others)
+            .map(Deref::deref)
     }
 
     /// Stands for the purchase in a list, if no open payment does.
@@ -56,8 +61,14 @@ pub struct FindingsByPurchase {
 }
 
 impl FindingsByPurchase {
-    pub fn new<'f>(findings: impl IntoIterator<Item = &'f ReconciliationFinding>) -> Self {
-        let mut grouped: BTreeMap<_, Vec<&ReconciliationFinding>> = BTreeMap::new();
+    pub fn open_in(snapshot: &Snapshot) -> Self {
+        Self::new(snapshot.live.iter().flat_map(|summary| &summary.findings))
+    }
+
+    pub(super) fn new<'f>(
+        findings: impl IntoIterator<Item = &'f Shared<ReconciliationFinding>>,
+    ) -> Self {
+        let mut grouped: BTreeMap<_, Vec<&Shared<ReconciliationFinding>>> = BTreeMap::new();
         for finding in findings {
             grouped.entry(finding.purchase()).or_default().push(finding);
         }

@@ -9,6 +9,7 @@ use payments::ids::RecordId;
 use payments::record::{Record, RecordStatus};
 use payments::time::Instant;
 use reconcile::ReconciliationFinding;
+use reconcile::shared::Shared;
 
 struct PlanLookups(HashMap<RecordId, PaymentLookupSummary>);
 
@@ -45,7 +46,13 @@ pub fn left_out_of_plan(
             lookups.insert(record.id.clone(), lookup);
         }
     }
-    let findings = FindingsByPurchase::new(findings.iter().copied());
+    let findings: Vec<_> = findings
+        .iter()
+        .copied()
+        .cloned()
+        .map(Shared::from)
+        .collect();
+    let findings = FindingsByPurchase::new(&findings);
     Incident::new(&open, &findings, &PlanLookups(lookups))
         .totals()
         .into_iter()

@@ -158,15 +158,23 @@ fn parts_to_save<'a, T: Serialize + Clone + PartialEq>(
     })
 }
 
-fn last_document<T: DeserializeOwned>(mut found: Vec<Box<RawValue>>) -> Option<T> {
-    serde_json::from_str(found.pop()?.get()).ok()
+/// Joins the parts in which the items were read, and frees each part when it is done.
+pub(crate) fn items_in(parts: Vec<Box<RawValue>>) -> Result<StoredItems, StoreError> {
+    let mut items = StoredItems::default();
+    for part in parts {
+        let part: StoredItems =
+            serde_json::from_str(part.get()).map_err(|_| StoreError::CannotAnswer {
+                why: "the time in unstuck.live_position cannot be read. Have the schema's owner correct it"
+                    .to_owned(),
+            })?;
+        items.compared_to = items.compared_to.or(part.compared_to);
+        items.entries.extend(part.entries);
+    }
+    Ok(items)
 }
 
-pub(crate) fn items_in(found: Vec<Box<RawValue>>) -> Result<StoredItems, StoreError> {
-    last_document(found).ok_or_else(|| StoreError::CannotAnswer {
-        why: "the time in unstuck.live_position cannot be read. Have the schema's owner correct it"
-            .to_owned(),
-    })
+fn last_document<T: DeserializeOwned>(mut found: Vec<Box<RawValue>>) -> Option<T> {
+    serde_json::from_str(found.pop()?.get()).ok()
 }
 
 fn expect_done(

@@ -437,8 +437,9 @@ impl ReadOnlyConnection {
             None => self.send_request(request).await?,
         };
         let what = request.checked.source_file_name();
-        rows.iter()
-            .map(|row| ResultRowReader::new(what, row).get_by_position(0))
+        // Each row is freed once it is read, so that a large result is not held twice.
+        rows.into_iter()
+            .map(|row| ResultRowReader::new(what, &row).get_by_position(0))
             .collect()
     }
 
