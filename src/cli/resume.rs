@@ -43,7 +43,7 @@ pub(super) use page::MARK_AS_PAID_EXPLANATION;
         unstuck resume --approve PLAN [--act] [--json]",
     after_help = "Planning looks up payments at the provider and changes none of them. With --act it also \
      stores the lookups. Two stored lookups are needed to prove that nothing was \
-     charged, and --step makes both.\n\nExit codes:\n  0  every step is planned, or was done and verified\n  1  a \
+     charged, and --step makes both.\n\nExit codes:\n  0  every step is planned, was done and verified, or is left to your recoverer\n  1  a \
      step was refused, was skipped or is waiting\n  3  the result is not known",
     group = ArgGroup::new("what").required(true).args(["scope", "all", "stated", "apply", "approve"])
 )]
