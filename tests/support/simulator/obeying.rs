@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::gateway::Gateway;
 use super::shop::{ChargeState, Provider, Shop, Story};
-use super::staff::{ENVIRONMENT, Staff};
+use super::staff::{COMPARE_EVERY, ENVIRONMENT, Staff};
 use super::{attempt_named, findings_in, machine, printed, tables, truth};
 use crate::support::acting::described;
 use crate::support::obedient::{ObedientOperator, Outside, service_rows};
@@ -72,6 +72,8 @@ impl Incident {
         if self.progress().await == before {
             return Outside::NothingToDo;
         }
+        // Until a new comparison is due, a command shows the last one, which does not know of this work.
+        tokio::time::sleep(COMPARE_EVERY).await;
         Outside::Worked
     }
 
