@@ -345,7 +345,7 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
         "{} orders; KiB and descriptors {sixths:?}; {done:#?}",
         orders.len()
     );
-    // What is resident follows the largest incident so far, by some hundred KiB (docs/about/measured.md).
+    // What is resident follows the largest incident so far, by some hundred KiB.
     assert!(sixths[5].0 < sixths[3].0 + 1_024, "{sixths:?}");
     assert!(
         sixths[..3].iter().any(|early| sixths[5].1 <= early.1 + 2),
