@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounts::{account_name, named_account};
 use crate::capabilities::ReconciliationBlindSpot;
-use crate::coverage::CoveredTimeIntervals;
 use crate::state::{LiveReconciliationSettings, ReconciliationState};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
@@ -249,14 +248,6 @@ impl ReconciliationState {
         accounts.flatten().collect()
     }
 
-    /// Whether the key may not list the accounts, although the rows name some.
-    pub fn is_account_list_refused(&self) -> bool {
-        matches!(
-            self.connected.list_failure,
-            Some(AccountListFailure::Refused(_))
-        )
-    }
-
     /// Says why [`Self::connected_accounts`] may lack one.
     pub fn account_list_gap(
         &self,
@@ -293,19 +284,6 @@ impl ReconciliationState {
         })
     }
 
-    /// Whether the rounds have listed all charges of this period on an account, and none has been forgotten.
-    pub fn has_compared(&self, account: &ProviderAccount, period: TimeWindow) -> bool {
-        let progress = self.progress_of(Some(account));
-        let mut covered: CoveredTimeIntervals = progress
-            .map(|progress| progress.covered.clone())
-            .unwrap_or_default();
-        if let Some(quiet) = self.connected.accounts.get(account.as_str()) {
-            covered.add(quiet.compared);
-        }
-        self.evidence.charges_evicted_until() < Some(period.from)
-            && covered.newest_gap(period).is_none()
-    }
-
     pub(crate) fn quiet_accounts(
         &self,
         scope: &LiveReconciliationSettings,
@@ -316,7 +294,7 @@ impl ReconciliationState {
     }
 
     /// Returns the period for which a quiet account has to be compared for an OK.
-    pub fn period_of_quiet_accounts(
+    pub(crate) fn period_of_quiet_accounts(
         &self,
         scope: &LiveReconciliationSettings,
         now: Instant,

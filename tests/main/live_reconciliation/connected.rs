@@ -225,25 +225,27 @@ async fn a_platform_of_forty_quiet_accounts_is_compared_whole_in_every_run() {
 }
 
 #[tokio::test]
-async fn a_lookup_before_a_change_reads_every_account_itself_and_up_to_now() {
-    let mut shop = Shop::platform(45).await;
-    shop.row(77, "", "open", 5 * HOUR).await;
-    let store = shop.unmapped_store();
-    let databases = vec![("shop".to_owned(), Arc::clone(&store))];
-    let context = ProviderAccountContext::new(setup(&shop.stripe, databases));
-    let mut reconciler = Reconciler::new(Arc::clone(&context), ReconciliationRunMode::Once);
-    assert_eq!(found(&mut reconciler, 0).await, NONE);
-    // The customer paid hours after the attempt, and no earlier listing has the charge.
-    shop.pay_on("acct_7", "late", Some(77), 600);
+async fn a_lookup_of_a_row_without_an_account_reads_every_account_up_to_now() {
+    for freshness in [EvidenceFreshness::Fresh, EvidenceFreshness::Saved] {
+        let mut shop = Shop::platform(45).await;
+        shop.row(77, "", "open", 5 * HOUR).await;
+        let store = shop.store();
+        let databases = vec![("shop".to_owned(), Arc::clone(&store))];
+        let context = ProviderAccountContext::new(setup(&shop.stripe, databases));
+        let mut reconciler = Reconciler::new(Arc::clone(&context), ReconciliationRunMode::Once);
+        assert_eq!(found(&mut reconciler, 0).await, NONE);
+        // The customer paid hours after the attempt, and no earlier listing has the charge.
+        shop.pay_on("acct_7", "late", Some(77), 300);
 
-    let id = RecordId::new("payment", "6");
-    let record = store.load_record_with_history(&id).await.unwrap().unwrap();
-    let query = ProviderLookUpQuery::for_idempotency_record(&record.detail, Operator::new("kim"));
-    let lookups =
-        ask_provider_about_payments(&store, &context, &[query], EvidenceFreshness::Fresh).await;
-    let charges = lookups[0].charges().iter();
-    let ids: Vec<&str> = charges.map(|charge| charge.provider_ref.as_str()).collect();
-    assert_eq!(ids, ["pi_late"], "{lookups:?}");
+        let id = RecordId::new("payment", "6");
+        let record = store.load_record_with_history(&id).await.unwrap().unwrap();
+        let query =
+            ProviderLookUpQuery::for_idempotency_record(&record.detail, Operator::new("kim"));
+        let lookups = ask_provider_about_payments(&store, &context, &[query], freshness).await;
+        let charges = lookups[0].charges().iter();
+        let ids: Vec<&str> = charges.map(|charge| charge.provider_ref.as_str()).collect();
+        assert_eq!(ids, ["pi_late"], "{lookups:?}");
+    }
 }
 
 #[tokio::test]

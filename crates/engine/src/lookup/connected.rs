@@ -24,7 +24,6 @@ pub struct KnownAccounts {
     pub accounts: Vec<ProviderAccount>,
     /// The reason why there may be more.
     pub gap: Option<String>,
-    pub is_refused: bool,
 }
 
 impl ProviderAccountContext {
@@ -41,7 +40,6 @@ impl ProviderAccountContext {
         self.read_state(|state| KnownAccounts {
             accounts: state.connected_accounts(),
             gap: state.account_list_gap(&self.scope, now),
-            is_refused: state.is_account_list_refused(),
         })
     }
 

@@ -1,7 +1,7 @@
 //! Follows a payment to a connected account, where no row names one and the key's own account has nothing.
 //!
 //! A stored id is asked for on each account. For a payment without one, every account has to be listed for the life of its
-//! order. Where a change may rest on those lists, they have to be this process's own, and reach up to the present.
+//! order, up to the present. Where a change may rest on those lists, they have to be this process's own.
 
 use std::collections::BTreeSet;
 
@@ -11,22 +11,21 @@ use crate::live::list_accounts_for_lookup;
 use crate::lookup::connected::{ID_SEARCH_TIME_LIMIT, KnownAccounts};
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
-use payments::time::Seconds;
-use reconcile::{
-    AccountMapping, AccountTurn, CandidateMatchStrength, ChargeListingOrigin, TURNS_PER_STEP,
-};
-
-/// The time around a payment's attempts in which its charge is expected, since clocks differ.
-const ATTEMPT_MARGIN: Seconds = Seconds(300);
+use reconcile::{AccountTurn, CandidateMatchStrength, ChargeListingOrigin};
 
 impl<'q> PartialLookup<'q> {
+    /// A row without an account does not say where its charge is. Only a charge of the payment itself shows that.
     fn may_be_on_other_account(&self) -> bool {
+        let sent = &self.subject.sent;
+        if sent.account.is_some() || !self.provider_responded() {
+            return false;
+        }
         let mut charges = self.evidence.charges().iter();
-        let is_here = match &self.subject.sent.provider_ref {
-            Some(stored) => charges.any(|charge| charge.is_known_by_id(stored)),
-            None => charges.any(|charge| !charge.is_matched_only_by_amount_and_time()),
-        };
-        self.subject.sent.account.is_none() && self.provider_responded() && !is_here
+        if let Some(stored) = &sent.provider_ref {
+            return !charges.any(|charge| charge.is_known_by_id(stored));
+        }
+        let is_paid_here = !sent.has_paid_sibling && self.evidence.has_charge_that_moved_money();
+        !is_paid_here && !charges.any(|charge| charge.has_any_id_from_query(sent))
     }
 
     fn moved_to(&self, account: ProviderAccount) -> PaymentBeingLookedUp<'q> {
@@ -77,60 +76,20 @@ impl BatchLookup<'_> {
         }
     }
 
-    /// Returns the least trusted listings that may show that no connected account has a payment's charge.
-    fn accepted_listings(&self, subject: &PaymentBeingLookedUp<'_>) -> ChargeListingOrigin {
-        // A row whose mapped account is NULL says that its charge is on the key's own account, where the proof is made.
-        let is_declared_own =
-            self.account.scope.accounts == AccountMapping::Mapped && subject.own.payment.is_some();
-        if self.freshness.accepts_saved() || is_declared_own {
-            return ChargeListingOrigin::Saved;
-        }
-        ChargeListingOrigin::ThisProcess
-    }
-
-    /// Returns the period that every connected account has to show.
-    fn period_on_other_accounts(
-        &self,
-        subject: &PaymentBeingLookedUp<'_>,
-        known: &KnownAccounts,
-    ) -> TimeWindow {
-        let whole = TimeWindow {
-            from: subject.life.earliest_possible_charge_time(),
-            to: self.asked_at,
-        };
-        let Some(attempts) = subject.own.window else {
-            return whole;
-        };
-        if known.accounts.len() <= TURNS_PER_STEP
-            || self.accepted_listings(subject) == ChargeListingOrigin::ThisProcess
-        {
-            return whole;
-        }
-        // A period up to now would have to begin again with each ticket. So after the attempts, a large platform has to
-        // be only as current as `check` keeps it.
-        let compared = (self.state).period_of_quiet_accounts(&self.account.scope, self.asked_at);
-        let to = ATTEMPT_MARGIN.after(attempts.to).max(compared.to);
-        TimeWindow {
-            to: to.min(whole.to),
-            ..whole
-        }
-    }
-
-    /// Returns the parts of that period which one account lacks.
+    /// Returns the parts of the life of a payment's order that have not been listed on one account.
     fn unlisted_on(
         &self,
         account: &ProviderAccount,
         subject: &PaymentBeingLookedUp<'_>,
-        known: &KnownAccounts,
     ) -> Vec<TimeWindow> {
-        let period = self.period_on_other_accounts(subject, known);
-        let accepted = self.accepted_listings(subject);
-        if accepted == ChargeListingOrigin::Saved && self.state.has_compared(account, period) {
-            return Vec::new();
-        }
+        let accepted = if self.freshness.accepts_saved() {
+            ChargeListingOrigin::Saved
+        } else {
+            ChargeListingOrigin::ThisProcess
+        };
         let mut request = self.inputs_for_no_charge_proof(subject, None, accepted);
         request.account = Some(account);
-        self.known.periods_still_to_list(period, &request)
+        self.known.periods_to_list(&request)
     }
 
     async fn list_other_accounts(
@@ -143,7 +102,7 @@ impl BatchLookup<'_> {
             let subjects = strays.iter().map(|found| &found.subject);
             let first_gap = subjects
                 .filter(|subject| subject.sent.provider_ref.is_none())
-                .flat_map(|subject| self.unlisted_on(account, subject, known))
+                .flat_map(|subject| self.unlisted_on(account, subject))
                 .map(|gap| gap.from)
                 .min();
             // The listing reaches up to now, so that it also serves the next ticket.
@@ -206,16 +165,12 @@ impl BatchLookup<'_> {
         subject: &PaymentBeingLookedUp<'_>,
         known: &KnownAccounts,
     ) -> Option<String> {
-        // A row whose mapped account is NULL says that its charge is on the key's own account.
-        let needs_list = !known.is_refused || subject.own.payment.is_none();
-        if let Some(gap) = &known.gap
-            && needs_list
-        {
+        if let Some(gap) = &known.gap {
             return Some(format!("the provider was not fully searched: {gap}"));
         }
         let accounts = known.accounts.iter();
         let unlisted = accounts
-            .filter(|account| !self.unlisted_on(account, subject, known).is_empty())
+            .filter(|account| !self.unlisted_on(account, subject).is_empty())
             .count();
         let all = known.accounts.len();
         match &self.account_failure {
@@ -223,15 +178,9 @@ impl BatchLookup<'_> {
             Some(why) => Some(format!(
                 "{unlisted} of {all} connected accounts could not be searched: {why}"
             )),
-            None if self.accepted_listings(subject) == ChargeListingOrigin::ThisProcess => {
-                Some(format!(
-                    "there was no time to search {unlisted} of {all} connected accounts. Map \
-                     `provider_account`, so that a row says which account to search"
-                ))
-            }
             None => Some(format!(
-                "there was no time to search {unlisted} of {all} connected accounts. Run `unstuck \
-                 triage ORDER --lookup`, which goes on where this lookup ended"
+                "there was no time to search {unlisted} of {all} connected accounts. Store the \
+                 account in the payment's row, and map that column as `provider_account`"
             )),
         }
     }
