@@ -235,6 +235,62 @@ async fn a_customer_who_is_billed_through_two_orders_goes_to_a_person() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_sheet_refunds_only_what_facts_show_to_be_charged_twice() {
+    let mut shop = Shop::open().await;
+    for (name, order, ago) in [
+        ("once", "twice", 3 * HOUR),
+        ("again", "twice", 2 * HOUR),
+        ("monday", "plan", 50 * HOUR),
+        ("wednesday", "plan", 2 * HOUR),
+    ] {
+        shop.sell(Sale {
+            order,
+            customer: order,
+            ..sale(name, ago)
+        })
+        .await;
+    }
+    for (name, ago) in [("seat", 5 * HOUR), ("storage", 4 * HOUR)] {
+        let billed = Sale {
+            order: "account",
+            customer: "cleo",
+            ..sale(name, ago)
+        };
+        shop.book(billed, &format!("pi_{name}")).await;
+        let fields = json!({
+            "created": seconds_ago(ago - 2), "invoice": format!("in_{name}"), "metadata": {"order_id": "account"},
+        });
+        shop.stripe
+            .add(with_fields(intent(name, PRICE, "succeeded"), &fields));
+    }
+    assert_eq!(shop.sheet(&["findings"]), ["pi_again"]);
+    assert_answer(
+        &shop.ticket("plan"),
+        "charged_twice",
+        "hand_over",
+        "more than a day apart",
+    );
+    assert_answer(
+        &shop.ticket("account"),
+        "charged_twice",
+        "hand_over",
+        "different invoices",
+    );
+
+    let path = shop.place.path().join("unstuck.toml");
+    let declared = std::fs::read_to_string(&path).unwrap();
+    let guess = "[schemas.shop]\nnot_confirmed = ['payments.order_paid']\n";
+    std::fs::write(path, format!("{guess}{declared}")).unwrap();
+    assert_eq!(shop.sheet(&["triage", "twice"]), [""; 0]);
+    assert_answer(
+        &shop.ticket("twice"),
+        "charged_twice",
+        "hand_over",
+        "not_confirmed",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_report_keeps_renewals_of_one_order_apart() {
     let mut shop = Shop::open().await;
     let path = shop.place.path().join("unstuck.toml");

@@ -23,6 +23,7 @@ mod refund_obstacle;
 mod refunded_doubles;
 mod refunds;
 mod relation;
+mod repeat;
 mod rows;
 mod state;
 mod stored;

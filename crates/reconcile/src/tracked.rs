@@ -146,6 +146,7 @@ impl TrackedCharge {
             is_payout: details.is_payout,
             dashboard: details.dashboard,
             subtotal: details.subtotal,
+            invoice: details.invoice,
             further_ids: details.further_ids,
             ..ChargeDetails::default()
         };

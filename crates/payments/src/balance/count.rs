@@ -10,6 +10,7 @@ use super::relation::{
     Relation, WHAT_EACH_WAS_FOR, has_own_row_each, have_different_amounts, relate_charges,
     relate_to_order, time_span,
 };
+use super::repeat::may_be_renewal;
 use super::{Entry, PaymentsPerOrder, Purchase, Role, RowReading};
 use crate::ids::RecordId;
 use crate::money::Money;
@@ -226,6 +227,16 @@ impl Count {
         if relation.charged.is_twice() && purchase.is_unknown_to_database() {
             relation.charged = Charged::Unclear(
                 "whose each charge is. Our database does not have the order that they name",
+            );
+        }
+        if relation.charged.is_twice()
+            && let [first, others @ ..] = kept
+            && others
+                .iter()
+                .all(|other| may_be_renewal(purchase, [first, other]))
+        {
+            relation.charged = Charged::Unclear(
+                "their invoices. If they are renewals, set order_paid = \"several\" in the mapping",
             );
         }
         let indexes = kept.iter().map(|entry| entry.index);

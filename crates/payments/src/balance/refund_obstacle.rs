@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::count::Count;
 use super::keep::is_choice_shared;
+use super::repeat::missing_fact;
 use super::{Doubt, DoubtKind, Entry, Ledger, Owner, Role, Row};
 use crate::evidence::ChargeStatusClass;
 use crate::finding::FindingKind;
@@ -12,6 +13,10 @@ use crate::finding::FindingKind;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RefundObstacle {
     Payout,
+    Invoices,
+    DaysApart,
+    Guessed,
+    Stated,
     Dispute,
     RefundPending,
     RefundBooked,
@@ -32,6 +37,12 @@ impl RefundObstacle {
     pub fn description(self) -> &'static str {
         match self {
             Self::Payout => "these are payouts, and a payout cannot be refunded",
+            Self::Invoices => "the charges are for different invoices",
+            Self::DaysApart => "the charges are more than a day apart, as renewals would be",
+            Self::Guessed => {
+                "only a line of the mapping that is listed under not_confirmed ties the charges together"
+            }
+            Self::Stated => "only a person's statement ties one of the charges to the purchase",
             Self::Dispute => "a charge is disputed, and a refund on top would pay twice",
             Self::RefundPending => "a refund is already on its way",
             Self::RefundBooked => {
@@ -120,6 +131,9 @@ impl Ledger<'_> {
         {
             return Some(RefundObstacle::ChoicesDiffer);
         }
+        if let Some(obstacle) = self.missing_fact_about_extra_charge() {
+            return Some(obstacle);
+        }
         if !self.purchase.terms.has_payment_rows
             || holding.iter().any(|entry| entry.charge.kept().is_none())
         {
@@ -140,6 +154,16 @@ impl Ledger<'_> {
             return Some(RefundObstacle::ChoiceNotShared);
         }
         None
+    }
+
+    /// Each extra charge has to repeat one of the charges that are kept.
+    fn missing_fact_about_extra_charge(&self) -> Option<RefundObstacle> {
+        let mut extras = self.counted().filter(|entry| entry.role == Role::Extra);
+        extras.find_map(|extra| {
+            let missing = |kept| missing_fact(self.purchase, [kept, extra]);
+            let of_each: Option<Vec<_>> = self.paying().map(missing).collect();
+            of_each?.first().copied()
+        })
     }
 
     /// Whether a charge may be somebody else's, or be refunded already, without the evidence showing it.

@@ -86,6 +86,9 @@ pub struct ChargeDetails {
     /// The subscription that the charge pays, which a refund does not end.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subscription: Option<ProviderRef>,
+    /// The provider's invoice that the charge pays.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub invoice: Option<ProviderRef>,
     /// Whether the money went to the customer, so that there is nothing to refund.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_payout: bool,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::evidence::ObservedCharge;
 use crate::finding::{FindingAcknowledgementKey, FindingKind, MoneyRule};
 use crate::ids::ProviderRef;
-use crate::undecided::UndecidedPart;
+use crate::undecided::{GuessedLink, UndecidedPart};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -21,6 +21,8 @@ pub struct Decisions {
     /// The parts of the mapping about which a person has yet to decide.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub undecided: BTreeSet<UndecidedPart>,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub guessed: BTreeSet<GuessedLink>,
 }
 
 /// A charge to keep, as it is stored.
@@ -81,6 +83,7 @@ impl Decisions {
         self.keep.dedup();
         self.are_incomplete |= other.are_incomplete;
         self.undecided.extend(other.undecided);
+        self.guessed.extend(other.guessed);
     }
 
     /// Returns the decisions that name one of some payments or charges.
@@ -104,6 +107,7 @@ impl Decisions {
             keep: keep.cloned().collect(),
             are_incomplete: self.are_incomplete,
             undecided: self.undecided.clone(),
+            guessed: self.guessed.clone(),
         }
     }
 

@@ -4,7 +4,7 @@ use payments::balance::{
     Balance, Basis, Charged, Coverage, Doubt, DoubtKind, PaymentsPerOrder, Purchase, RecordState,
     RefundObstacle, Row, RowReading, RowSource, State, Terms,
 };
-use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::evidence::{ChargeMatchBasis, ChargeStatusClass, ObservedCharge};
 use payments::finding::FindingKind;
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::money::Money;
@@ -12,6 +12,7 @@ use payments::record::{
     Books, Decisions, OrderState, PaymentRowState, RefundBooking, UncapturedOrderState,
 };
 use payments::samples::{sample_now, seconds_before_sample_now};
+use payments::undecided::GuessedLink;
 
 use ChargeStatusClass::{Authorised, Disputed, Failed, Open, Pending, Refunding, Succeeded};
 use PaymentRowState::{Paid, Refunded, Unfinished};
@@ -495,4 +496,83 @@ fn a_refunded_part_no_longer_completes_the_total() {
         fit(booking(RefundBooking::Any, 2_000, gift_card(2, 2_000))),
         TotalFit::Differs { .. }
     ));
+}
+
+/// Judges a paid row's charge and a second one. If that is `ch_2`, it has a paid row of its own.
+fn judge_repeat(second: ObservedCharge, guessed: &[GuessedLink]) -> Balance {
+    let mut rows = vec![row(1, Paid, 900)];
+    if second.provider_ref == id(2) {
+        rows.push(row(2, Paid, 900));
+    }
+    let mut purchase = purchase(&rows, &[charge(1, Succeeded, 900), second]);
+    purchase.decisions.guessed.extend(guessed);
+    purchase.judge(Some(sample_now()))
+}
+
+fn of_first_row() -> ObservedCharge {
+    ObservedCharge {
+        provider_ref: id(9),
+        ..charge(1, Succeeded, 900)
+    }
+}
+
+fn days_earlier(mut charge: ObservedCharge) -> ObservedCharge {
+    charge.created_at = Some(seconds_before_sample_now(2 * DAY + 60));
+    charge
+}
+
+fn invoiced(mut charge: ObservedCharge) -> ObservedCharge {
+    charge.details.invoice = Some(ProviderRef::new("in_2"));
+    charge
+}
+
+#[test]
+fn only_facts_name_a_refund() {
+    use GuessedLink::{Key, Order};
+    use RefundObstacle::{DaysApart, Guessed, Invoices, Stated};
+    let of_second_row = || charge(2, Succeeded, 900);
+    let mut stated = extra(3, Succeeded, 900);
+    stated.details.found_by = ChargeMatchBasis::Statement;
+    for (second, guessed, expected) in [
+        (of_second_row(), &[][..], None),
+        (of_second_row(), &[Key], None),
+        (of_second_row(), &[Order], Some(Guessed)),
+        (days_earlier(of_second_row()), &[], Some(DaysApart)),
+        (invoiced(of_second_row()), &[], Some(Invoices)),
+        (days_earlier(extra(3, Succeeded, 900)), &[], Some(DaysApart)),
+        (stated, &[], Some(Stated)),
+        (of_first_row(), &[Order, Key], None),
+        (days_earlier(of_first_row()), &[], None),
+        (invoiced(of_first_row()), &[], None),
+    ] {
+        let balance = judge_repeat(second.clone(), guessed);
+        assert_eq!(balance.refund_obstacle, expected, "{guessed:?} {second:?}");
+        assert_eq!(refunds(&balance).len(), usize::from(expected.is_none()));
+    }
+}
+
+#[test]
+fn a_renewal_is_no_double_charge_even_with_the_first_payments_id() {
+    for second in [charge(2, Succeeded, 900), of_first_row()] {
+        let balance = judge_repeat(invoiced(days_earlier(second)), &[]);
+        assert_eq!(balance.state, State::NotKnown);
+        assert_eq!(refunds(&balance), []);
+    }
+}
+
+#[test]
+fn two_rows_of_one_key_are_a_fact_unless_their_link_is_a_guess() {
+    let mut rows = [row(1, Paid, 900), row(2, Paid, 900)];
+    rows[1].operation = rows[0].operation.clone();
+    let charges = [
+        charge(1, Succeeded, 900),
+        days_earlier(charge(2, Succeeded, 900)),
+    ];
+    let obstacle = |guessed| {
+        let mut purchase = purchase(&rows, &charges);
+        purchase.decisions.guessed.insert(guessed);
+        purchase.judge(Some(sample_now())).refund_obstacle
+    };
+    assert_eq!(obstacle(GuessedLink::Order), None);
+    assert_eq!(obstacle(GuessedLink::Key), Some(RefundObstacle::Guessed));
 }

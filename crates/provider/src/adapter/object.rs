@@ -190,6 +190,7 @@ pub struct ObjectFieldPointers {
     /// The field that holds the id which has to be passed to the provider's refund API.
     pub refund_by: Option<JsonPointer>,
     pub subscription: Option<JsonPointer>,
+    pub invoice: Option<JsonPointer>,
     /// The price of a checkout or an invoice before tax and discounts.
     pub subtotal: Option<JsonPointer>,
     /// The merchant's location at which the charge was taken.

@@ -288,6 +288,7 @@ fn parse_details(
         dispute: (class == ChargeStatusClass::Disputed).then_some(DisputeState::Open),
         refund_by: text_at(json, fields.refund_by.as_ref()).map(ProviderRef::new),
         subscription: text_at(json, fields.subscription.as_ref()).map(ProviderRef::new),
+        invoice: text_at(json, fields.invoice.as_ref()).map(ProviderRef::new),
         lacks_amount: object.shows_no_amount(),
         is_payout: object.name == PAYOUT_OBJECT_NAME,
         checkouts: ids_at(&fields.checkout, json).collect(),

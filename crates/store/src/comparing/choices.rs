@@ -18,6 +18,7 @@ use guard::plan::hash_plan_parts;
 use payments::ids::{OrderId, PaymentId, ProviderRef};
 use payments::record::{Choice, ChoiceReach, Decisions, StoredPurchases};
 use payments::time::Instant;
+use payments::undecided::GuessedLink;
 use reconcile::OpenItems;
 
 const SUBJECT: &str = "keep";
@@ -85,6 +86,10 @@ impl PgStore {
         let mut decisions = Decisions::default();
         if let Some(mapping) = &self.options.mapping {
             decisions.undecided.clone_from(&mapping.undecided);
+            let roles = mapping.not_confirmed.iter();
+            decisions.guessed = roles
+                .filter_map(|role| GuessedLink::of_role(role))
+                .collect();
         }
         let Some(directory) = self
             .options

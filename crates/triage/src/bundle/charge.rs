@@ -80,6 +80,8 @@ pub struct ChargeRow {
     pub refund_by: Option<ProviderRef>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subscription: Option<ProviderRef>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub invoice: Option<ProviderRef>,
     /// The price before tax and discounts, where it differs from the amount.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subtotal: Option<i64>,
@@ -155,6 +157,7 @@ impl From<ChargeRow> for Charge {
                 refund_visibility: row.refund_visibility,
                 refund_by: row.refund_by,
                 subscription: row.subscription,
+                invoice: row.invoice,
                 is_payout: row.payout,
                 dashboard: row.dashboard,
                 ..ChargeDetails::default()
@@ -206,6 +209,7 @@ impl From<Charge> for ChargeRow {
             refund_visibility: details.refund_visibility,
             refund_by: details.refund_by,
             subscription: details.subscription,
+            invoice: details.invoice,
             subtotal: details.subtotal,
             payout: details.is_payout,
             dashboard: details.dashboard,

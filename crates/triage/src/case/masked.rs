@@ -254,7 +254,7 @@ fn mask_charge(charge: &mut ObservedCharge, masks: &mut SensitiveDataMasker) {
         *id = ProviderRef::new(masks.mask_personal_data_in_id(id.as_str()));
     }
     hide_ids!(masks: PaymentId charge.reference, OrderId charge.order, ProviderKey charge.provider_key,
-        ProviderRef details.refund_by, ProviderRef details.subscription);
+        ProviderRef details.refund_by, ProviderRef details.subscription, ProviderRef details.invoice);
     for row in &mut details.stored_by {
         row.payment = PaymentId::new(masks.mask_personal_data_in_id(row.payment.as_str()));
         hide_ids!(masks: OrderId row.order);

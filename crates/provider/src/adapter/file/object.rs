@@ -259,6 +259,7 @@ fn parse_object_fields(
         checkout: section.parse_string_list("checkout", JsonPointer::parse),
         refund_by: optional_json_pointer(&mut section, "refund_by"),
         subscription: optional_json_pointer(&mut section, "subscription"),
+        invoice: optional_json_pointer(&mut section, "invoice"),
         location: optional_json_pointer(&mut section, "location"),
         status: optional_json_pointer(&mut section, "status"),
         amount: optional_json_pointer(&mut section, "amount"),

@@ -45,6 +45,7 @@ impl ParsedCharge {
         let (own, other) = (&mut whole.details, &other.details);
         own.refund_by = other.refund_by.clone().or(own.refund_by.take());
         own.subscription = own.subscription.take().or(other.subscription.clone());
+        own.invoice = own.invoice.take().or(other.invoice.clone());
         own.dashboard = own.dashboard.take().or(other.dashboard.clone());
         self
     }

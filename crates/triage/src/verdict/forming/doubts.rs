@@ -181,8 +181,13 @@ pub(crate) fn step_without_proof<'c>(
 
 /// Whether one of the purchase's charges may have been refunded, or be somebody else's, without the case showing it.
 fn is_unsafe_to_refund(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
+    let statements = evidence.case.statements.iter();
+    let stated = statements.filter_map(|stated| stated.statement.charge());
     let is_unconfirmed = purchase.unrefunded_charges().any(|charge| {
         charge.seen.source != ChargeStateSource::Provider
+            || stated
+                .clone()
+                .any(|id| charge.seen.charge.is_known_by_id(id))
             || charge.seen.row.is_some_and(|row| row.warning.is_some())
             || !charge.seen.charge.details.refund_visibility.is_shown()
     });

@@ -124,22 +124,27 @@ fn obstructed_refund(ticket: Ticket<'_, '_>, obstacle: RefundObstacle) -> Remark
     if is_stale || ticket.has_unconfirmed_charge() {
         return Remark::silent().needs(NextStep::LookUp);
     }
+    let why = obstacle.description();
+    let decide = Remark::lead(format!(
+        "A person has to decide what to refund, because {why}."
+    ));
     match obstacle {
         RefundObstacle::NotRead => Remark::silent().needs(NextStep::Refund),
         RefundObstacle::RefundPending | RefundObstacle::Dispute | RefundObstacle::Doubt => {
             Remark::silent().needs(NextStep::Escalate)
         }
+        // It is not even certain that the charges are for one purchase.
+        RefundObstacle::Invoices
+        | RefundObstacle::DaysApart
+        | RefundObstacle::Guessed
+        | RefundObstacle::Stated => decide.needs(NextStep::Escalate).unsure(),
         RefundObstacle::Payout
         | RefundObstacle::RefundBooked
         | RefundObstacle::Acknowledged
         | RefundObstacle::ChoicesDiffer
         | RefundObstacle::ChoiceNotShared
         | RefundObstacle::Currencies
-        | RefundObstacle::OtherAmount => {
-            let why = obstacle.description();
-            let text = format!("A person has to decide what to refund, because {why}.");
-            Remark::lead(text).needs(NextStep::Escalate)
-        }
+        | RefundObstacle::OtherAmount => decide.needs(NextStep::Escalate),
     }
 }
 

@@ -36,7 +36,7 @@ pub(super) const FAULTS: [(Fault, u64); 7] = [
     (Fault::RefundOverlooked, 120),
     (Fault::StaleIsFresh, 737),
     (Fault::NoResponseIsNo, 1_319),
-    (Fault::AlwaysPaidOnce, 50),
+    (Fault::AlwaysPaidOnce, 53),
 ];
 
 impl Fault {
