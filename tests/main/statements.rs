@@ -225,3 +225,31 @@ async fn the_file_is_read_as_a_spreadsheet_saves_it_and_a_wrong_one_is_explained
         "different statements",
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn none_is_refused_beside_a_charge_that_was_read_for_any_statement() {
+    let service = service_after_a_crash().await;
+    // The column of charges was pasted one row too low.
+    let file = service.place.path().join("shifted.csv");
+    std::fs::write(file, "payment,charge\n4,none\n5,tx_4\n").unwrap();
+    let unstored = service.place.run(&["resume", "--stated", "shifted.csv", "--json"]);
+    assert_step(&steps(&unstored)[&4], "refuse", "The charge tx_4");
+
+    assert_eq!(plan_of(&service.state("5,tx_4")), None);
+    assert_step(&steps(&service.state("4,none"))[&4], "refuse", "tx_4");
+
+    service.strand(6, 4000).await;
+    service.carry_out(&service.state("4,tx_4\n5,none\n6,none"));
+    assert_eq!(service.rows().await, ["4 paid tx_4", "5 failed", "6 failed"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_approved_none_is_not_written_once_its_charge_has_been_read() {
+    let service = service_after_a_crash().await;
+    let plan = plan_of(&service.state("4,none")).unwrap();
+    service.apply(&plan);
+    assert_eq!(service.approve(&plan).code, 0);
+    service.state("4,tx_4");
+    assert_eq!(service.apply(&plan).code, 1);
+    assert_eq!(service.rows().await, ["4 processing", "5 processing"]);
+}

@@ -113,6 +113,8 @@ pub enum NamedQuery {
     Applied,
     /// Lists the statements on which payments were finished.
     Statements,
+    /// Lists the charges that were read for statements, and that no decision has used.
+    StatedCharges,
     /// Selects the logged changes whose result contradicted their plan.
     Contradictions,
     /// Lists the operator actions of a period or a ticket, for an incident report.
@@ -175,6 +177,7 @@ impl NamedQuery {
                 | Self::Owners
                 | Self::KeySenders
                 | Self::OtherPurchases
+                | Self::StatedCharges
         )
     }
 
@@ -189,6 +192,7 @@ impl NamedQuery {
                 | Self::AcceptedRights
                 | Self::OpenItems
                 | Self::Statements
+                | Self::StatedCharges
                 | Self::Contradictions
         ) {
             SchemaInstallLevel::Decisions

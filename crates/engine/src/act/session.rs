@@ -20,8 +20,8 @@ use guard::saved_plan::{PlanOrigin, PlanStepResult, PlanStepStatus};
 use guard::server::DatabaseServerInfo;
 use monitor::store_error::StoreError;
 use payments::balance::is_offline_payment_method;
-use payments::evidence::{Evidence, Statement};
-use payments::ids::RecordId;
+use payments::evidence::{Evidence, ObservedCharge, Statement};
+use payments::ids::{ProviderName, RecordId};
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use store::RecordUse;
@@ -41,6 +41,8 @@ pub struct OperatorSession {
     pub providers: Vec<Arc<ProviderAccountContext>>,
     /// The statements of the plan that is being made, approved or carried out.
     pub(super) statements: Mutex<BTreeMap<RecordId, Statement>>,
+    /// The charges that were read for those statements. A plan without `--act` stores no lookup that would have them.
+    pub(super) stated_charges: Mutex<Vec<(ProviderName, ObservedCharge)>>,
 }
 
 /// An error that stopped the work on one idempotency record before anything was changed.
@@ -99,6 +101,7 @@ impl OperatorSession {
             interrupted: watch::Sender::new(false),
             providers,
             statements: Mutex::default(),
+            stated_charges: Mutex::default(),
         })
     }
 

@@ -4,7 +4,7 @@
 
 mod surroundings;
 
-use std::sync::PoisonError;
+use std::sync::{MutexGuard, PoisonError};
 
 use super::session::OperatorSession;
 use crate::clock;
@@ -16,6 +16,7 @@ use payments::evidence::{
     CheckedStatement, Evidence, LookupOutcome, LookupTraceEntry, ObservedCharge, Statement,
 };
 use payments::ids::{ProviderName, ProviderRef, RecordId};
+use payments::links::ChargeFieldLinks;
 use payments::query::ProviderLookUpQuery;
 use surroundings::Surroundings;
 
@@ -65,14 +66,28 @@ impl OperatorSession {
             Box::pin(self.read_stated_charges(account, &mut lookups)).await;
         }
         let surroundings = Box::pin(Surroundings::read(self)).await;
-        for mut lookup in lookups {
+        let (mut denials, mut pairs): (Vec<_>, Vec<_>) = lookups
+            .into_iter()
+            .partition(|lookup| lookup.checked.statement == Statement::NoCharge);
+        for lookup in &mut pairs {
             let examined = match &surroundings {
-                Ok(surroundings) => Box::pin(self.examine(&mut lookup, surroundings)).await,
+                Ok(surroundings) => Box::pin(self.examine_pair(lookup, surroundings)).await,
                 Err(error) => Err(error.clone()),
             };
             if let Err(error) = examined {
                 lookup.checked.failure.get_or_insert(error.to_string());
             }
+        }
+        let examined = match &surroundings {
+            Ok(surroundings) => Box::pin(self.examine_denials(&mut denials, surroundings)).await,
+            Err(error) => Err(error.clone()),
+        };
+        if let Err(error) = examined {
+            for lookup in &mut denials {
+                lookup.checked.failure = Some(error.to_string());
+            }
+        }
+        for lookup in pairs.into_iter().chain(denials) {
             lookup.evidence.add_statement(lookup.checked);
         }
     }
@@ -160,15 +175,50 @@ impl OperatorSession {
         }
     }
 
+    /// Objects to each `none` beside which a charge that no row records has been seen.
+    async fn examine_denials(
+        &self,
+        denials: &mut [StatedLookup<'_>],
+        surroundings: &Surroundings,
+    ) -> Result<(), StoreError> {
+        let periods = denials.iter().filter_map(|lookup| lookup.checked.period);
+        let Some(since) = periods.map(|period| period.from).min() else {
+            return Ok(());
+        };
+        let mut stated = self.store.stated_charges(since).await?;
+        stated.extend(self.lock_stated_charges().iter().cloned());
+        let mut charges: Vec<_> = stated.iter().map(|(_, charge)| charge.clone()).collect();
+        self.store
+            .attribute_charges_to_rows(&mut charges, &ChargeFieldLinks::default())
+            .await?;
+        let mut is_recorded = charges
+            .iter()
+            .map(|charge| !charge.details.stored_by.is_empty());
+        stated.retain(|_| is_recorded.next() == Some(false));
+        for lookup in denials {
+            let (detail, provider) = (&lookup.record.detail, &lookup.evidence.provider);
+            let mut own_provider = stated.iter().filter(|(name, _)| name == provider);
+            lookup.checked.objection = own_provider
+                .find_map(|(_, charge)| surroundings.unpaired_charge(detail, charge, &self.context))
+                .or_else(|| surroundings.unclaimed_line(detail, &self.context));
+        }
+        Ok(())
+    }
+
+    fn lock_stated_charges(&self) -> MutexGuard<'_, Vec<(ProviderName, ObservedCharge)>> {
+        self.stated_charges
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Completes the stated charge, and finds what speaks against the statement outside the payment's own purchase.
-    async fn examine(
+    async fn examine_pair(
         &self,
         lookup: &mut StatedLookup<'_>,
         surroundings: &Surroundings,
     ) -> Result<(), StoreError> {
         let (record, context) = (lookup.record, &self.context);
         let Some(id) = lookup.checked.statement.charge().cloned() else {
-            lookup.checked.objection = surroundings.unclaimed_line(&record.detail, context);
             return Ok(());
         };
         let mut accounts = self.providers.iter();
@@ -189,6 +239,8 @@ impl OperatorSession {
         self.store
             .attribute_charges_to_rows(std::slice::from_mut(charge), &links.unwrap_or_default())
             .await?;
+        self.lock_stated_charges()
+            .push((lookup.evidence.provider.clone(), charge.clone()));
         let own = &record.detail.record;
         let names = self.store.customer_details_of_records(&[own]).await?;
         lookup.checked.objection = surroundings

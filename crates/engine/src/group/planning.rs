@@ -106,7 +106,9 @@ impl<'a> PlanningJob<'a> {
         for (id, statement) in statements {
             session.set_statement(id, statement);
         }
-        let ids: Vec<RecordId> = statements.keys().cloned().collect();
+        let mut ids: Vec<RecordId> = statements.keys().cloned().collect();
+        // A `none` is checked against every stated charge, so those are read first.
+        ids.sort_by_key(|id| statements.get(id) == Some(&Statement::NoCharge));
         Self::new(session, &ids, storage)
     }
 

@@ -1,7 +1,8 @@
 //! A person's statement about a payment, for what no lookup can prove.
 //!
 //! A statement is kept beside the provider's answer and never inside it. Only the recovery table puts the two together, so
-//! a wrong statement cannot pass for a finding in a ticket, a report or a later lookup.
+//! a wrong statement cannot pass for a finding in a ticket, a report or a later lookup. The charge that was read for it is a
+//! fact all the same, and speaks against any later `none` that it fits.
 
 use std::fmt;
 

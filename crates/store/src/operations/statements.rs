@@ -8,7 +8,7 @@ use crate::sql::reading::SqlParameter;
 use guard::saved_plan::PlanId;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
-use payments::evidence::{AppliedStatement, Statement};
+use payments::evidence::{AppliedStatement, ObservedCharge, Statement};
 use payments::ids::{Operator, ProviderName, ProviderRef, RecordId};
 use payments::query::TimeWindow;
 use payments::time::Instant;
@@ -64,7 +64,39 @@ impl From<StatementRow> for AppliedStatement {
     }
 }
 
+struct StatedChargeRow {
+    provider: ProviderName,
+    charge: Value,
+}
+
+rows! { StatedChargeRow { provider, charge } }
+
 impl PgStore {
+    /// Returns the charges that were read for statements since this time, and with which no payment was finished.
+    pub async fn stated_charges(
+        &self,
+        since: Instant,
+    ) -> Result<Vec<(ProviderName, ObservedCharge)>, StoreError> {
+        let given = [SqlParameter::At(since), SqlParameter::int(MAX_STATEMENTS)];
+        let query = self.run_interactive_query(NamedQuery::StatedCharges, &given);
+        let rows: Vec<StatedChargeRow> = match query.await {
+            // Without the schema, no lookup can have been stored.
+            Err(StoreError::CannotAnswer { .. }) => return Ok(Vec::new()),
+            read => read?.0,
+        };
+        if rows.len() >= MAX_STATEMENTS {
+            let why = format!("more than {MAX_STATEMENTS} stated charges are not recorded");
+            return Err(StoreError::CannotAnswer { why });
+        }
+        let parse = |row: StatedChargeRow| match serde_json::from_value(row.charge) {
+            Ok(charge) => Ok((row.provider, charge)),
+            Err(error) => Err(StoreError::CannotAnswer {
+                why: format!("a stated charge cannot be read: {error}"),
+            }),
+        };
+        rows.into_iter().map(parse).collect()
+    }
+
     /// Returns the statements on which payments were finished, newest first.
     pub async fn applied_statements(&self) -> Result<Vec<AppliedStatement>, StoreError> {
         self.read_statements(&Value::Null).await

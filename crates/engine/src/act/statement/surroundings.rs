@@ -6,10 +6,12 @@ use std::sync::PoisonError;
 use crate::act::session::OperatorSession;
 use guard::approval::ApprovalState;
 use monitor::store_error::StoreError;
+use payments::balance::ChargeOwner;
 use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderRef, RecordId};
 use payments::names::PaymentDisplayInfo;
 use payments::policy::OperatorContext;
+use payments::query::TimeWindow;
 use payments::record::{Record, RecordDetail};
 use reconcile::settlement::SettlementBreak;
 
@@ -35,11 +37,14 @@ impl Surroundings {
         })
     }
 
+    fn claimants<'a>(&'a self, charge: &'a ObservedCharge) -> impl Iterator<Item = &'a RecordId> {
+        let ids = charge.aliases.iter().chain([&charge.provider_ref]);
+        ids.filter_map(|id| self.claims.get(id)).flatten()
+    }
+
     /// Says for which other payment the same charge is stated.
     pub fn other_claim(&self, own: &Record, charge: &ObservedCharge) -> Option<String> {
-        let ids = charge.aliases.iter().chain([&charge.provider_ref]);
-        let mut claimants = ids.filter_map(|id| self.claims.get(id)).flatten();
-        let other = claimants.find(|id| **id != own.id)?;
+        let other = self.claimants(charge).find(|id| **id != own.id)?;
         Some(format!(
             "{} is also stated for {other}.",
             charge.provider_ref
@@ -79,9 +84,6 @@ impl Surroundings {
         charge: &ObservedCharge,
         context: &OperatorContext,
     ) -> Vec<String> {
-        let Some(made_at) = charge.created_at.or(charge.details.paid_at) else {
-            return Vec::new();
-        };
         let guarantees = context.provider_guarantees_for_record(own);
         self.open
             .iter()
@@ -90,18 +92,52 @@ impl Surroundings {
                 other.id != own.id && other.provider == own.provider && other.provider_ref.is_none()
             })
             .filter(|other| {
-                other
-                    .money
-                    .as_ref()
-                    .is_some_and(|price| charge.is_for_price(price))
-            })
-            .filter(|other| {
-                other
-                    .charge_period(&context.policy, &guarantees)
-                    .includes(made_at)
+                fits(
+                    charge,
+                    other,
+                    other.charge_period(&context.policy, &guarantees),
+                )
             })
             .map(|other| other.id.to_string())
             .collect()
+    }
+
+    /// Says that a charge which no row records may be this payment's. It may not if it is stated for another one that it fits.
+    pub fn unpaired_charge(
+        &self,
+        detail: &RecordDetail,
+        charge: &ObservedCharge,
+        context: &OperatorContext,
+    ) -> Option<String> {
+        let (own, name) = (&detail.record, &charge.provider_ref);
+        if charge.is_unpaid() {
+            return None;
+        }
+        match charge.determine_charge_owner(detail) {
+            ChargeOwner::Another { .. } => return None,
+            ChargeOwner::ThisPayment | ChargeOwner::Contested { .. } => {
+                return Some(format!("The charge {name} names this payment."));
+            }
+            ChargeOwner::ThisOrder | ChargeOwner::Unnamed => {}
+        }
+        let guarantees = context.provider_guarantees_for_record(own);
+        if !fits(
+            charge,
+            own,
+            detail.charge_period(&context.policy, &guarantees),
+        ) {
+            return None;
+        }
+        let others = self.payments_that_fit(own, charge, context);
+        let is_other = |id: &RecordId| others.contains(&id.to_string());
+        let claimants: Vec<&RecordId> = self.claimants(charge).collect();
+        if matches!(claimants.as_slice(), [first, rest @ ..] if is_other(first) && rest.iter().all(|id| id == first))
+        {
+            return None;
+        }
+        Some(format!(
+            "The charge {name}, which somebody has stated and no row records, fits this payment's amount and time."
+        ))
     }
 
     /// Names a charge in a loaded report that no row records, and that fits the payment's amount and time.
@@ -125,6 +161,14 @@ impl Surroundings {
             line.provider_ref.as_ref()?
         ))
     }
+}
+
+/// Whether a charge has a payment's amount, and was made in its period. An amount or a time that is missing fits.
+fn fits(charge: &ObservedCharge, payment: &Record, period: TimeWindow) -> bool {
+    let price = payment.money.as_ref();
+    let made_at = charge.created_at.or(charge.details.paid_at);
+    (charge.details.lacks_amount || price.is_none_or(|price| charge.is_for_price(price)))
+        && made_at.is_none_or(|at| period.includes(at))
 }
 
 async fn read_open_payments(session: &OperatorSession) -> Result<Vec<OpenPayment>, StoreError> {
