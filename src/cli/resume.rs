@@ -5,6 +5,7 @@ mod approve;
 mod comparison;
 mod json;
 mod page;
+mod payment_id;
 mod plan;
 mod plan_files;
 mod progress;

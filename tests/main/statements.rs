@@ -2,6 +2,7 @@
 
 mod properties;
 mod status_only;
+mod tenants;
 
 use std::collections::BTreeMap;
 
@@ -232,7 +233,9 @@ async fn none_is_refused_beside_a_charge_that_was_read_for_any_statement() {
     // The column of charges was pasted one row too low.
     let file = service.place.path().join("shifted.csv");
     std::fs::write(file, "payment,charge\n4,none\n5,tx_4\n").unwrap();
-    let unstored = service.place.run(&["resume", "--stated", "shifted.csv", "--json"]);
+    let unstored = service
+        .place
+        .run(&["resume", "--stated", "shifted.csv", "--json"]);
     assert_step(&steps(&unstored)[&4], "refuse", "The charge tx_4");
 
     assert_eq!(plan_of(&service.state("5,tx_4")), None);
@@ -240,7 +243,10 @@ async fn none_is_refused_beside_a_charge_that_was_read_for_any_statement() {
 
     service.strand(6, 4000).await;
     service.carry_out(&service.state("4,tx_4\n5,none\n6,none"));
-    assert_eq!(service.rows().await, ["4 paid tx_4", "5 failed", "6 failed"]);
+    assert_eq!(
+        service.rows().await,
+        ["4 paid tx_4", "5 failed", "6 failed"]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use payments::evidence::Statement;
-use payments::ids::{PaymentId, RecordId};
+use payments::ids::{PaymentId, RecordId, Scope};
 
 use crate::error::BadReport;
 use crate::format::{HeaderColumns, RequiredColumns};
@@ -33,7 +33,8 @@ pub struct StatedPayment {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PaymentName {
     Record(RecordId),
-    Payment(PaymentId),
+    /// A payment's id, with the scope or tenant that the line gives for it.
+    Payment(PaymentId, Option<Scope>),
 }
 
 /// Fails only if the file as a whole cannot be read.
@@ -94,9 +95,10 @@ fn read_line(
                     .to_owned(),
             );
         }
-        ("", _, payment) | (_, "", payment) => {
+        (scope @ "", _, payment) | (scope, "", payment) => {
             check_id_notation_and_length(payment)?;
-            PaymentName::Payment(PaymentId::new(payment))
+            let scope = (!scope.is_empty()).then(|| Scope::new(scope));
+            PaymentName::Payment(PaymentId::new(payment), scope)
         }
         (scope, key, _) => PaymentName::Record(RecordId::new(scope, key)),
     };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::page::PlanPage;
 use super::plan_files::PlanFiles;
 use super::stated::{self, UnusableLine};
-use super::{ResumeArgs, comparison, json, progress, proof, results, rowless, watch};
+use super::{ResumeArgs, comparison, json, payment_id, progress, proof, results, rowless, watch};
 use crate::cli::order_number::{self, IfSeveral};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::rehearse::last_result::LastRehearsalResult;
@@ -30,10 +30,6 @@ use payments::terms::Corrections;
 use payments::time::{Instant, Seconds, format_duration};
 use pgconnect::EnvVarReader;
 use settlement::statements::StatedLine;
-use triage::search_term::SearchTerm;
-
-/// The word that takes the place of the idempotency scope when the user names a payment by its id.
-const KEYWORD_BEFORE_PAYMENT_ID: &str = "payment";
 
 const NO_ENDPOINT: &str = "--step resend needs the endpoint's id. Set resend = \"we_…\" in [finish], and run unstuck install --apply.";
 
@@ -488,25 +484,19 @@ async fn named_payment(
 
 /// Converts the command-line arguments `payment ID` to the id of that payment's idempotency record, if the payment
 /// has one. Any other record id is returned unchanged.
-pub async fn resolve_record_id(
+async fn resolve_record_id(
     session: &OperatorSession,
     typed: RecordId,
 ) -> Result<RecordId, Failure> {
-    if typed.scope.as_str() != KEYWORD_BEFORE_PAYMENT_ID {
+    if !typed.is_keyless_payment() {
         return Ok(typed);
     }
-    let store = &session.store;
-    let payment = Some(PaymentId::new(typed.key.as_str()));
-    let literal = store.load_record_with_history(&typed).await?;
-    if literal.is_some_and(|history| history.detail.record.payment != payment) {
+    let payment = PaymentId::new(typed.key.as_str());
+    let literal = session.store.load_record_with_history(&typed).await?;
+    if literal.is_some_and(|history| history.detail.record.payment.as_ref() != Some(&payment)) {
         // A tenant really is called "payment".
         return Ok(typed);
     }
-    let candidates = store
-        .search_payments(&SearchTerm::Id(typed.key.to_string()))
-        .await?;
-    let record = candidates
-        .into_iter()
-        .find(|candidate| candidate.payment == payment && candidate.id != typed);
-    Ok(record.map_or(typed, |candidate| candidate.id))
+    let found = payment_id::resolve(session, &payment, None).await?;
+    found.map_err(|why| Failure::problem_or_refusal(format!("No plan, because {why}.")))
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::plan::resolve_record_id;
+use super::payment_id;
 use crate::cli::out::Failure;
 use engine::act::session::{OperatorSession, RecordProcessingError};
 use payments::evidence::Statement;
@@ -69,12 +69,21 @@ pub async fn resolve(
                 continue;
             }
         };
-        let id = match stated.name {
-            PaymentName::Record(id) => id,
-            PaymentName::Payment(payment) => RecordId::new("payment", payment.as_str()),
+        let found = match stated.name {
+            PaymentName::Record(id) => Ok(id),
+            PaymentName::Payment(payment, scope) => {
+                payment_id::resolve(session, &payment, scope.as_ref()).await?
+            }
+        };
+        let id = match found {
+            Ok(id) => id,
+            Err(why) => {
+                let why = why.to_string();
+                file.unusable.push(UnusableLine { number, why });
+                continue;
+            }
         };
         let statement = stated.statement;
-        let id = resolve_record_id(session, id).await?;
         by_record
             .entry(id)
             .or_default()
