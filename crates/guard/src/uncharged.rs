@@ -170,11 +170,17 @@ impl RecordWithHistory {
             let advice = format!("If both purchases are wanted, plan it alone with {alone}");
             return Err(StepRefusal::new(why, advice));
         }
-        // A search that has not been made yet is no obstacle here. A plan cannot be drawn without it.
-        if let OtherPurchases::SearchFailed(why) = &self.detail.rows.other_purchases {
-            return Err(refuse_without_search(why));
+        match &self.detail.rows.other_purchases {
+            OtherPurchases::SearchFailed(why) => Err(refuse_without_search(why)),
+            OtherPurchases::PayerNotKnown => Err(StepRefusal::new(
+                "No row names the payer, so it is NOT KNOWN whether the customer has bought the same again.",
+                format!(
+                    "Map customer_id or email of the payments, records or orders, or plan it alone with {alone}"
+                ),
+            )),
+            // A search that has not been made yet is no obstacle here. A plan cannot be drawn without it.
+            OtherPurchases::NotSearched | OtherPurchases::None | OtherPurchases::Found(_) => Ok(()),
         }
-        Ok(())
     }
 
     /// Names the purchase that keeps this record out of a group, and says when it can be marked as not charged instead.

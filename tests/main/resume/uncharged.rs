@@ -285,24 +285,17 @@ async fn a_customer_who_buys_again_after_the_approval_is_not_charged() {
     assert_left_out(&plan, "cheaper", "The order's total is EUR 12.00");
     let obstacle = "SELECT unstuck.total_obstacle(unstuck.target_of('shop', 'cheaper', NULL))";
     assert!(service.texts(obstacle).await[0].contains("a total of 1200"));
-    service.apply(&plan);
-    let id = plan["plan"].as_str().unwrap();
-    let review = service
-        .approver()
-        .run(&["resume", "--approve", id, "--act"]);
-    assert!(
-        review
-            .output
-            .starts_with("The payer of 1 record is NOT KNOWN"),
-        "{review:?}"
-    );
+    assert_left_out(&plan, "guest", "No row names the payer");
+    let guest = service.json(&["resume", "shop", "guest", "--step", "hand_back", "--act"]);
+    assert_eq!(planned(&guest), ["guest"]);
+    service.approve(&plan);
 
     service.pay("again", "again").await;
     service
         .sql("UPDATE orders SET email = 'b@example.com' WHERE id = 'ord_again'")
         .await;
     let ran = service.apply(&plan);
-    assert_eq!(service.take_retried(), ["a", "guest"], "{ran:?}");
+    assert_eq!(service.take_retried(), ["a"], "{ran:?}");
     assert!(
         ran.output
             .contains("bought the same again with payment pay_again"),
