@@ -73,8 +73,8 @@ async fn the_real_cli_resends_with_its_own_login_and_its_refusal_is_noticed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn resend_at_once_lets_no_delivery_begin_before_the_last_one_is_read_back() {
-    let shop = WebhookShop::open(&format!("{IDEMPOTENT}\nresend_at_once = 1")).await;
+async fn by_default_no_delivery_begins_before_the_last_one_is_read_back() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
     shop.sell_many("a", 12).await;
     let plan = shop.plan();
     shop.deliveries.lock().unwrap().down_after = Some(2);
@@ -88,7 +88,7 @@ async fn resend_at_once_lets_no_delivery_begin_before_the_last_one_is_read_back(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_stops_when_the_endpoint_fails_and_every_payment_can_still_be_finished() {
-    let shop = WebhookShop::open(IDEMPOTENT).await;
+    let shop = WebhookShop::open(&format!("{IDEMPOTENT}\nresend_at_once = 8")).await;
     shop.sell_many("a", 24).await;
     let plan = shop.plan();
     shop.deliveries.lock().unwrap().down_after = Some(1);

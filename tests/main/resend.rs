@@ -513,3 +513,23 @@ async fn a_healthy_shop_is_warned_of_a_disabled_endpoint() {
         "{ran:?}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_row_write_needs_an_approver_while_its_event_may_still_reach_an_unguarded_handler() {
+    let writes = "adopt = { payments = { status = 'paid' }, orders = { status = 'paid' } }";
+    for (late_worker, waiting) in [
+        ("worker_life = '5m'", vec!["pay_lost"]),
+        ("late_worker = 'guarded'", vec![]),
+    ] {
+        let shop = WebhookShop::open(&format!("{late_worker}\n{writes}")).await;
+        shop.sell("lost", 2 * HOUR, Row::Pending).await;
+        shop.sell("delivered", 3 * HOUR, Row::Pending).await;
+        shop.stripe
+            .change("evt_delivered", &json!({"pending_webhooks": 0}));
+        let plan = shop.json(&["resume", "--all"]);
+        let steps = plan["steps"].as_array().unwrap();
+        let approved = steps.iter().filter(|step| step["needs_approval"] == true);
+        let keys: Vec<_> = approved.map(|step| step["key"].as_str().unwrap()).collect();
+        assert_eq!((steps.len(), keys), (2, waiting), "{plan:#}");
+    }
+}

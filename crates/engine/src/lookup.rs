@@ -247,7 +247,7 @@ async fn look_up_at_provider(
     if freshness != EvidenceFreshness::Rehearsed {
         Box::pin(repeats::note_repeats(store, account, &mut lookups)).await;
     }
-    Box::pin(add_events(store, provider, lookups, freshness)).await;
+    Box::pin(add_events(store, provider, lookups)).await;
     results
 }
 

@@ -106,7 +106,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     seconds(payments::application::RESEND_TIMEOUT.0),
                 ),
                 (
-                    "Payments whose webhooks are resent at the same time. `resend_at_once` lowers it.",
+                    "Payments whose webhooks are resent at the same time, if `resend_at_once` allows it",
                     count(payments::application::CONCURRENT_RESENDS),
                 ),
                 (

@@ -15,8 +15,6 @@ use payments::time::Instant;
 use provider::{EventQuery, EventsWanted, HttpProvider};
 use reconcile::{AccountCharge, EndpointReading, ReconciliationState, UndeliveredWebhooks};
 
-use crate::lookup::ask_provider::EvidenceFreshness;
-
 pub struct FinishedLookup<'a> {
     pub detail: &'a RecordDetail,
     pub evidence: &'a mut Evidence,
@@ -27,14 +25,13 @@ pub async fn add_events(
     store: &ServiceStore,
     provider: &HttpProvider,
     mut lookups: Vec<FinishedLookup<'_>>,
-    freshness: EvidenceFreshness,
 ) {
     lookups.retain(|lookup| {
         may_be_finished(lookup.detail) && lookup.evidence.has_charge_that_moved_money()
     });
     let Some(query) = lookups
         .first()
-        .and_then(|first| event_query(&first.detail.mapping, freshness))
+        .and_then(|first| event_query(&first.detail.mapping))
     else {
         return;
     };
@@ -88,17 +85,14 @@ pub(super) fn may_be_finished(detail: &RecordDetail) -> bool {
     detail.record.status == RecordStatus::Processing || may_be_corrected
 }
 
-/// Chooses what to ask: the events that the step names, or only those that a plan has to warn of.
-fn event_query(terms: &MappingTerms, freshness: EvidenceFreshness) -> Option<EventQuery<'_>> {
+/// Chooses what to ask: the events that the step names, or only those that could repeat a row write.
+fn event_query(terms: &MappingTerms) -> Option<EventQuery<'_>> {
     let application = terms.application.as_deref();
     let names_events = match application {
         Some(application) => application.needs_webhook_event(),
         None => terms.adopt == ResumeExecutor::Service,
     };
-    // The run of a large plan shows no warnings, because its operator has read them.
-    let warns = terms.second_delivery() == SecondDelivery::MayRepeatWork
-        && freshness != EvidenceFreshness::FreshInBulk;
-    if !names_events && !warns {
+    if !names_events && terms.second_delivery() == SecondDelivery::ChangesNothing {
         return None;
     }
     Some(EventQuery {

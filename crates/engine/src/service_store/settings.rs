@@ -2,7 +2,6 @@
 
 use super::ServiceStore;
 use mapping::Relation;
-use payments::application::CONCURRENT_RESENDS;
 use payments::environment::Environment;
 use payments::policy::Policy;
 use payments::terms::FinishViaApplicationConfig;
@@ -21,11 +20,12 @@ impl ServiceStore {
         self.mapping.as_ref()?.resend_endpoint()
     }
 
+    /// Deliveries that overlap can make a handler lose an update, so only the team can allow that.
     pub fn resend_at_once(&self) -> usize {
         let configured = self
             .application()
             .and_then(|application| application.resend_at_once);
-        configured.unwrap_or(CONCURRENT_RESENDS)
+        configured.unwrap_or(1)
     }
 
     /// Returns `event` of `[finish]`.

@@ -17,7 +17,7 @@ pub const STRIPE_CLI_MISSING: &str = "Stripe's CLI was not found as `stripe` on 
 /// Replaces the default of `compare_back`. That ends with Stripe's retries, which is when a resend is needed most.
 pub const RESEND_COMPARES_BACK: Seconds = Seconds(7 * 86_400);
 
-/// The default and the maximum of `resend_at_once`.
+/// The maximum of `resend_at_once`.
 pub const CONCURRENT_RESENDS: usize = 8;
 
 /// The time limit for sending one event.

@@ -18,7 +18,7 @@ pub struct FinishViaApplicationConfig {
     /// The id of the webhook endpoint to which Stripe's CLI sends a payment's events again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resend: Option<String>,
-    /// The largest number of payments whose events are on their way together, if the team has lowered it.
+    /// The largest number of payments whose events are on their way together, if the team has set it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resend_at_once: Option<usize>,
     #[serde(default)]

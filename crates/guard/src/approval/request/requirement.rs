@@ -6,11 +6,13 @@ use crate::action::{ApprovalRule, GuardedChange};
 use crate::record_history::RecordWithHistory;
 use payments::balance::ChargeOwner;
 use payments::environment::{Environment, EnvironmentKind};
-use payments::evidence::{Evidence, LookUpCalibrationResult, ObservedCharge, RepeatedPurchase};
+use payments::evidence::{
+    ChargeEvents, Evidence, LookUpCalibrationResult, ObservedCharge, RepeatedPurchase,
+};
 use payments::money::Money;
 use payments::policy::Policy;
 use payments::record::OrderStatusCategory;
-use payments::terms::SecondDelivery;
+use payments::terms::{ResumeExecutor, SecondDelivery};
 
 /// Whether a change needs approval.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,6 +90,13 @@ fn risk_of_case(change: &GuardedChange, record: &RecordWithHistory) -> Option<St
     }
     if let Some(why) = doubt_about_application_step(change, record) {
         return Some(why);
+    }
+    if adopted_charges(change, record).any(|charge| awaits_first_delivery(charge, record)) {
+        return Some(
+            "A success event of this charge has not reached your handler yet, so the approver has to confirm that the handler \
+             ignores a payment which is already paid. Skipping known event ids is not enough."
+                .to_owned(),
+        );
     }
     if may_serve_again(change, record) {
         return Some(always(
@@ -186,6 +195,20 @@ fn doubt_about_application_step(
         doubts.push("The order has expired and the handler may revive it, so the approver has to check that it can still be served.");
     }
     (!doubts.is_empty()).then(|| doubts.join(" "))
+}
+
+/// Whether the handler may still get this charge's event after a row write, and nobody has declared that harmless.
+fn awaits_first_delivery(charge: &ObservedCharge, record: &RecordWithHistory) -> bool {
+    let terms = &record.detail.mapping;
+    if terms.adopt == ResumeExecutor::Service
+        || terms.second_delivery() == SecondDelivery::ChangesNothing
+    {
+        return false;
+    }
+    let events = charge.details.event.as_ref();
+    let facts = record.detail.rows.plan_facts.as_ref();
+    events.is_some_and(ChargeEvents::is_undelivered)
+        || facts.is_some_and(|facts| facts.webhook_warning(charge).is_some())
 }
 
 /// A worker that dies between two writes leaves a paid order too, so row writes need an approver only for a later status.
