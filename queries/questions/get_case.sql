@@ -292,7 +292,7 @@ seen AS (
    ORDER BY k.created_at DESC, k.key LIMIT $3::bigint)
   UNION ALL
   (SELECT 'transition', 1, t.at, t.id, jsonb_build_object('payment', t.payment_id, 'from', t.from_status, 'to', t.to_status, 'at', t.at,
-      'by', t.actor || coalesce(': ' || t.reason, ''))
+      'by', t.actor, 'reason', left(t.reason, 200))
    FROM pays p JOIN transitions t ON t.payment_id_raw = {p.id as transitions.payment_id} AND {transitions t in p.tenant}
    ORDER BY t.at DESC, t.id_raw DESC LIMIT $3::bigint)
   UNION ALL

@@ -31,7 +31,7 @@ SELECT
   p.amount,
   p.currency,
   p.changed_at AS at,
-  concat('failed', ' (' || p.failure_reason || ')', ', though the charge request got no response', ' in ' || silent.timeout_ms::text || ' ms') AS detail
+  concat('failed, though the charge request got no response', ' in ' || silent.timeout_ms::text || ' ms') AS detail
 -- if distributed
 FROM near_payments p
 -- else

@@ -196,7 +196,7 @@ fn listed_record_json(row: &ListedRecord<'_>) -> Value {
         "amount_minor": money.map(|money| money.minor),
         "currency": money.map(|money| money.currency.code()),
         "created_at": record.created_at,
-        "service_error": record.service_error,
+        "service_error": error_text(record),
     })
 }
 
@@ -242,6 +242,10 @@ fn build_backlog_table_page(
     page
 }
 
+fn error_text(record: &Record) -> Option<&str> {
+    Some(record.service_error.as_ref()?.text_for_operator())
+}
+
 /// Adds the service's errors, if it has stored any. The first row of `table` has the headers.
 fn add_error_column(headers: &mut Vec<&str>, table: &mut [Vec<String>], rows: &[ListedRecord<'_>]) {
     const ERROR_HEADER: &str = "ERROR";
@@ -249,7 +253,7 @@ fn add_error_column(headers: &mut Vec<&str>, table: &mut [Vec<String>], rows: &[
         headers.push(ERROR_HEADER);
         let errors = rows
             .iter()
-            .map(|row| text_or_dash(row.record.service_error.as_ref()));
+            .map(|row| text_or_dash(error_text(row.record).as_ref()));
         for (line, error) in table
             .iter_mut()
             .zip(once(ERROR_HEADER.to_owned()).chain(errors))

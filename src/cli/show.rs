@@ -201,6 +201,12 @@ fn record_json(
 ) -> Value {
     // `next_step` was released as the recovery table's result alone. `next` adds the balance and what is underway.
     let step_of_table = NextStep::choose(&record_facts.detail, decision, Underway::Nothing, None);
+    let mut record = json!(record_facts.detail.record);
+    if let Some(error) = &record_facts.detail.record.service_error
+        && let Some(field) = record.get_mut("service_error")
+    {
+        *field = error.text_for_operator().into();
+    }
     json!({
         "verdict": triage.map(|is| is.verdict),
         "next": triage.map(|is| SupportNextStep::from(is.next)),
@@ -209,7 +215,7 @@ fn record_json(
         "order_code": triage.and_then(|is| is.orders.first()?.order_code.as_ref()),
         "as_of": record_facts.at,
         "environment": record_facts.environment,
-        "record": record_facts.detail.record,
+        "record": record,
         "provider_key": record_facts.detail.provider_key,
         "fingerprint": record_facts.detail.fingerprint,
         "response_code": record_facts.detail.response_code,

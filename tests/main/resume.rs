@@ -2,6 +2,7 @@
 
 mod apply;
 mod approval;
+mod free_text;
 mod list;
 mod load;
 mod plan;

@@ -174,10 +174,6 @@ impl MaskedConsole {
                 .iter_mut()
                 .for_each(|item| self.mask_json_strings(item)),
             Value::Object(fields) => {
-                // It is free text, and records are part of almost every message.
-                if let Some(Value::String(error)) = fields.get_mut("service_error") {
-                    *error = typed::masked_text(error);
-                }
                 for field in fields.values_mut() {
                     self.mask_json_strings(field);
                 }

@@ -21,7 +21,7 @@ use payments::ids::{Key, ProviderName, RecordId, Scope};
 use payments::money::ExactOrCappedCount;
 use payments::money::Totals;
 use payments::payment::PaymentStatus;
-use payments::record::{Record, RecoveryPoint};
+use payments::record::{ErrorCodes, Record, RecoveryPoint};
 use payments::time::{Instant, Seconds};
 use reconcile::WebhookCause;
 use reconcile::rule::{RuleReport, RuleViolation};
@@ -68,8 +68,8 @@ pub enum Cause {
     LockedRow(Session),
     /// The provider's deliveries show that its webhook did not arrive, for this reason.
     UndeliveredWebhook(String),
-    /// The service has stored an error with this pattern.
-    ServiceError(String),
+    /// The service has stored an error with these codes.
+    ServiceError(Option<ErrorCodes>),
     /// The lease holder has exited, as the change `event` says.
     WorkerExit {
         event: String,
@@ -137,7 +137,9 @@ impl Cause {
         match self {
             Self::LockedTable(lock) => format!("{self}{}", lock.details(now)),
             Self::LockedRow(holder) => format!("{self}{}", holder.age_clause(now)),
-            Self::ServiceError(pattern) => service_errors::describe(pattern, records),
+            Self::ServiceError(_) => {
+                format!("{self}{}", service_errors::describe_shared_text(records))
+            }
             Self::ServerErrors => format!("{self}; {}", facts::describe_stops(records, now)),
             Self::Stopped => facts::describe_stops(records, now),
             Self::AwaitingService
@@ -156,7 +158,8 @@ impl fmt::Display for Cause {
         match self {
             Self::AwaitingService => f.write_str("decided, and waiting for your service"),
             Self::UndeliveredWebhook(why) => f.write_str(why),
-            Self::ServiceError(pattern) => f.write_str(&service_errors::quote(pattern)),
+            Self::ServiceError(Some(codes)) => write!(f, "the service stored an error ({codes})"),
+            Self::ServiceError(None) => f.write_str("the service stored an error"),
             Self::WorkerExit {
                 event,
                 after_calling: Some(provider),
@@ -261,9 +264,10 @@ fn worker_exit_events(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent>
     changes.filter(|change| is_worker_exit(change))
 }
 
+/// A job's account of its run is never quoted as a cause, because it can contain a payment's error.
 pub(crate) fn is_worker_exit(change: &ChangeEvent) -> bool {
     let what = change.what.to_lowercase();
-    WORKER_EXIT_KEYWORDS.iter().any(|word| what.contains(word))
+    !is_routine_job_run(change) && WORKER_EXIT_KEYWORDS.iter().any(|word| what.contains(word))
 }
 
 /// Returns the time, the worker's name and the reason for each exit of a worker process.
@@ -366,7 +370,7 @@ pub fn group_records_by_cause(
         } else if let Some(why) = undelivered.get(&record.id) {
             Cause::UndeliveredWebhook((*why).to_owned())
         } else if let Some(error) = &record.service_error {
-            Cause::ServiceError(service_errors::pattern(error))
+            Cause::ServiceError(error.codes())
         } else {
             let ended = exit_events
                 .iter()

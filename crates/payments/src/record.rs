@@ -32,7 +32,7 @@ pub use rows::{
     OrderStatusCategory, OtherPurchases, PaymentWithSameIdempotencyKey,
     ProviderIdempotencyKeyOwner, RowFacts,
 };
-pub use service_error::ServiceError;
+pub use service_error::{ErrorCodes, ServiceError};
 pub use stored::{
     Books, OrderState, PaymentRowState, RefundBooking, StoredPurchases, StoredRow,
     UncapturedOrderState,
@@ -200,6 +200,12 @@ pub struct RecordDetail {
 }
 
 impl RecordDetail {
+    /// Returns the error of an unfinished operation, or the reason with which its payment has failed.
+    pub fn stored_error(&self) -> Option<&ServiceError> {
+        let failure = || self.rows.final_payment.as_ref()?.failure_reason.as_ref();
+        self.record.service_error.as_ref().or_else(failure)
+    }
+
     /// Returns the last time at which a charge request may have been sent, or `None` if that is not
     /// known.
     ///

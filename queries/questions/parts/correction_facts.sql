@@ -52,9 +52,9 @@ correction_facts AS MATERIALIZED (
       WHEN c.status <> 'failed' THEN NULL
       WHEN c.changed_at < now() - interval '72 hours' THEN format('Payment %s failed more than 72 hours ago.', c.id)
       WHEN said.words ~ 'fraud|stolen|lost.?card|pick.?up.?card|blocked|(black|block|deny).?list|sanction|suspici|abuse|complian|\m(risk|radar|aml\M)'
-        THEN format('The failure of payment %s points to fraud (%s).', c.id, left(said.words, 200))
+        THEN format('The failure of payment %s points to fraud.', c.id)
       WHEN said.words ~ 'manual|staff|back.?office|\m(admin|support|review)\M|\mby (the |an? )?(admin|merchant|seller|shop|agent|operator)'
-        THEN format('The failure of payment %s points to a decision of your staff (%s).', c.id, left(said.words, 200))
+        THEN format('The failure of payment %s points to a decision of your staff.', c.id)
 -- if payments.corrected
       ELSE coalesce(
         (SELECT format('Payment %s has the same key, so the record may belong to that retry.', p.id)

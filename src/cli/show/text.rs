@@ -111,8 +111,8 @@ fn add_payment(
         text_or_placeholder(detail.provider_key.as_ref()),
     );
     page.add_labelled_value("provider", provider);
-    if let Some(error) = &record.service_error {
-        page.add_labelled_value("error", error.as_str());
+    if let Some(error) = detail.stored_error() {
+        page.add_labelled_value("error", error.text_for_operator());
     }
     page.details(|page| {
         for (name, at) in [

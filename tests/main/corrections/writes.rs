@@ -6,6 +6,8 @@ use super::{PRICE, Shop, assert_refused, id_of, of_steps};
 async fn a_failed_payment_is_marked_as_paid_and_its_record_replays_the_success() {
     let mut shop = Shop::open().await;
     shop.wrongly_failed("a").await;
+    let named = "UPDATE shop.payments SET reason = 'Erika''s call timed out' WHERE id = 'pay_a'";
+    shop.ground.run(named).await;
     let planned = shop.plan_one("a");
     assert_eq!(of_steps(&planned, "step"), ["adopt"], "{planned}");
     assert_eq!(of_steps(&planned, "correction"), ["failed_row"]);
@@ -18,10 +20,19 @@ async fn a_failed_payment_is_marked_as_paid_and_its_record_replays_the_success()
     assert_eq!(shop.rows("a").await, "failed | unpaid | done 402 |");
     let shown = shop.approver.run(&["resume", "--approve", &plan, "--json"]);
     let shown = of_steps(&shown.json(), "detail").concat();
-    assert!(shown.contains("It failed with \"timeout\""), "{shown}");
+    assert!(
+        shown.contains("It failed with an error (timeout)"),
+        "{shown}"
+    );
     assert!(shown.contains("Stock and other means of payment were NOT checked"));
+    let row = shop.approver.run(&["show", "ord_a"]);
+    assert!(row.output.contains("Erika's call timed out"), "{row:?}");
 
     shop.correct(&planned);
+    let kept = "SELECT (SELECT string_agg(l::text, '') FROM unstuck.action_log l) \
+        || (SELECT string_agg(r::text, '') FROM unstuck.approval_request r)";
+    let kept = shop.ground.text(kept).await;
+    assert!(!format!("{planned} {kept}").contains("Erika"), "{kept}");
     let corrected = "paid pi_a | paid | done 201 | payment.succeeded";
     assert_eq!(shop.rows("a").await, corrected);
     let body = "SELECT body::text FROM shop.requests WHERE key = 'a'";

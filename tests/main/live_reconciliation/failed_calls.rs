@@ -95,7 +95,7 @@ async fn an_error_makes_check_warn_unless_the_provider_shows_the_attempt() {
     assert_eq!(warned["at_risk"]["money"][0]["minor"], 500);
     assert_eq!(
         warned["causes"][0]["why"],
-        r#"the service stored the error "502 bad gateway""#
+        "the service stored an error (HTTP 502)"
     );
     let report = json_of(&place, &["report"], 1);
     assert_eq!(report["open"].as_array().unwrap().len(), 1, "{report}");
@@ -135,10 +135,10 @@ async fn a_burst_keeps_the_report_open_until_its_last_payment_is_finished() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_cause_groups_errors_without_their_ids_and_names_no_customer() {
+async fn the_cause_groups_errors_by_their_codes_and_quotes_none() {
     let mut shop = Shop::with_errors().await;
     for order in 10..13 {
-        let error = format!("503 for request req_{order} of buyer{order}@example.com");
+        let error = format!("503 for buyer{}@example.com", order % 2);
         shop.fail_call(order, &error).await;
     }
     shop.fail_call(13, r"no mailbox\n\x1b[2J ann@example.com")
@@ -148,13 +148,13 @@ async fn the_cause_groups_errors_without_their_ids_and_names_no_customer() {
     assert_eq!(
         (&causes[0]["why"], &causes[0]["listed"]),
         (
-            &json!(r#"the service stored the error "503 for request * of *""#),
+            &json!("the service stored an error (HTTP 503), with the same text for 2 payments"),
             &json!(3)
         )
     );
     assert!(!causes.to_string().contains("example.com"), "{causes}");
     let report = run(&place, &["report"], 1).output;
-    assert!(report.contains("no mailbox"), "{report}");
+    assert!(!report.contains("no mailbox"), "{report}");
     assert!(!report.contains("example.com"), "{report}");
 
     for words in [&["list", "unknown"][..], &["show", "payment", "34"]] {

@@ -175,7 +175,7 @@ async fn the_command_runs_once_after_the_guard_and_is_logged() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_command_ends_its_decision_and_runs_again_only_with_a_new_plan() {
-    let script = "echo run >> runs; echo 'no such order' >&2; exit 3";
+    let script = "echo run >> runs; echo 'Erika timed out' >&2; exit 3";
     let mut service = Box::pin(stuck_with_script(script, "")).await;
     let first = plan(&service);
     let failed = service.place.run(&apply_arguments(&first));
@@ -185,9 +185,12 @@ async fn a_failed_command_ends_its_decision_and_runs_again_only_with_a_new_plan(
         "{failed:?}"
     );
     assert!(
-        failed.output.contains("exit status 3: no such order"),
+        failed.output.contains("exit status 3 (timeout)"),
         "{failed:?}"
     );
+    let audit = service.place.run(&["audit", "export"]).output;
+    assert!(audit.contains("exit status 3"), "{audit}");
+    assert!(!audit.contains("Erika"), "{audit}");
     assert_eq!(failed.code, 1);
     assert_eq!(service.json(&["check"])["waiting_for_service"], 0);
 

@@ -11,6 +11,7 @@ use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{PlanId, PlanStepStatus};
+use monitor::cause::is_routine_job_run;
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::timeline::{LoggedEvent, TimelineEvent};
@@ -20,6 +21,14 @@ pub(super) fn mask_snapshot(snapshot: &mut Snapshot) {
     query_rows_or_empty_mut(&mut snapshot.log)
         .iter_mut()
         .for_each(mask_log_entry);
+    for change in query_rows_or_empty_mut(&mut snapshot.changes) {
+        if is_routine_job_run(change) {
+            mask_in_place(&mut change.what);
+        }
+    }
+    if let DatabaseQueryOutcome::Known { value, .. } = &mut snapshot.recoverer {
+        mask_optional_text(&mut value.last_what);
+    }
     for retry_text in query_rows_or_empty_mut(&mut snapshot.escalated) {
         mask_in_place(&mut retry_text.note);
     }
@@ -34,6 +43,10 @@ pub(super) fn mask_snapshot(snapshot: &mut Snapshot) {
 /// Masks the free text in a record.
 pub(super) fn mask_record_free_text(record: &mut RecordWithHistory) {
     for line in query_rows_or_empty_mut(&mut record.timeline) {
+        // These details have the reason of a transition and the outcome of an attempt.
+        if let Some(TimelineEvent::Change { .. } | TimelineEvent::LeaseTaken { .. }) = line.event {
+            mask_optional_text(&mut line.detail);
+        }
         let Some(TimelineEvent::Logged(LoggedEvent {
             operator,
             note: Some(note),

@@ -12,6 +12,7 @@ use tokio::process::Command;
 
 use crate::clock;
 use payments::application::{ExternalResumeCommand, FinishCommandOutcome};
+use payments::record::ServiceError;
 use safetext::mask::SensitiveDataMasker;
 
 /// The prefix of the environment variables that hold unstuck's own credentials. They are not passed
@@ -43,9 +44,11 @@ impl From<Exit> for FinishCommandOutcome {
         if exit.status.success() {
             return Self::Succeeded;
         }
+        let last_line = last_line_for_log(&exit.output).unwrap_or_default();
+        tracing::warn!("the command in [finish] failed: {last_line}");
         Self::Failed {
             status: describe_exit_status(exit.status),
-            last_line: last_line_for_log(&exit.output),
+            last_line: ServiceError::parse(&last_line),
         }
     }
 }

@@ -11,7 +11,8 @@ use payments::resume::Correction;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CorrectionNotice {
     pub correction: Correction,
-    /// The reason with which the payment had failed, if one is stored.
+    /// The codes of the reason with which the payment had failed, if one is stored. A plan is kept for good, so it
+    /// never has the text.
     pub failure_reason: Option<String>,
     /// The rows that a reversal inserts, and that the service may react to.
     pub events: Vec<String>,
@@ -20,6 +21,7 @@ pub struct CorrectionNotice {
 impl CorrectionNotice {
     pub fn new(correction: Correction, detail: &RecordDetail) -> Self {
         let final_payment = detail.rows.final_payment.as_ref();
+        let reason = final_payment.and_then(|payment| payment.failure_reason.as_ref());
         let reversal = detail
             .mapping
             .corrections
@@ -27,8 +29,10 @@ impl CorrectionNotice {
             .filter(|_| !correction.marks_paid());
         Self {
             correction,
-            failure_reason: final_payment
-                .and_then(|final_payment| final_payment.failure_reason.clone()),
+            failure_reason: reason.map(|reason| match reason.codes() {
+                Some(codes) => codes.to_string(),
+                None => "no known code".to_owned(),
+            }),
             events: reversal.map_or_else(Vec::new, |terms| terms.failure_events.clone()),
         }
     }
@@ -36,7 +40,7 @@ impl CorrectionNotice {
     /// Returns what is corrected, and what was not checked.
     pub fn description(&self) -> String {
         let failure = match (self.correction, &self.failure_reason) {
-            (Correction::FailedRow, Some(reason)) => format!(". It failed with \"{reason}\""),
+            (Correction::FailedRow, Some(codes)) => format!(". It failed with an error ({codes}). Read its text with unstuck show"),
             (Correction::FailedRow, None) => ". No failure reason is mapped or stored, so fraud and decisions of staff were not checked".to_owned(),
             _ => String::new(),
         };

@@ -8,6 +8,7 @@ use super::quoting::{CommandWords, Position, is_plain, literal_texts};
 use super::resend::{RESEND_TIMEOUT, ResendCommand};
 use super::values::PlaceholderValues;
 use crate::command_line;
+use crate::record::ServiceError;
 use crate::terms::{FinishCommandTemplate, Placeholder, Template, TemplatePart};
 use crate::time::{self, Seconds};
 
@@ -86,8 +87,8 @@ pub enum FinishCommandOutcome {
     Failed {
         /// The exit status or the signal, such as `exit status 3`.
         status: String,
-        /// The last line that the command printed, with credentials masked.
-        last_line: Option<String>,
+        /// The last line that the command printed.
+        last_line: Option<ServiceError>,
     },
     NotStarted(String),
     /// Stripe has accepted every event for delivery. The handler's response is never seen.
@@ -210,7 +211,10 @@ impl fmt::Display for FinishCommandOutcome {
             Self::Succeeded => f.write_str("the command ended with exit status 0"),
             Self::Failed { status, last_line } => {
                 write!(f, "the command ended with {status}")?;
-                last_line.iter().try_for_each(|line| write!(f, ": {line}"))
+                if let Some(codes) = last_line.as_ref().and_then(ServiceError::codes) {
+                    write!(f, " ({codes})")?;
+                }
+                f.write_str("; to see its error, run with --log FILE")
             }
             Self::Resent => f.write_str("Stripe has accepted the resend"),
             Self::NotResent(why) => write!(f, "no event was sent: {why}"),

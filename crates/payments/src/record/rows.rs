@@ -9,7 +9,7 @@ use crate::ids::{
     OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, ResumeId, Tenant, Version,
 };
 use crate::payment::PaymentStatus;
-use crate::record::StoredPurchases;
+use crate::record::{ServiceError, StoredPurchases};
 use crate::time::Instant;
 
 /// The facts about an operation's rows that are checked before a resume. Most come from the column `row_facts` of the
@@ -149,7 +149,7 @@ pub struct PaymentWithSameIdempotencyKey {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct FinalPaymentFacts {
-    pub failure_reason: Option<String>,
+    pub failure_reason: Option<ServiceError>,
     /// A sentence that says what shows that the payment's state is meant, or that its customer has moved on.
     pub obstacle: Option<String>,
     /// Whether the payment has an idempotency record, in any state.

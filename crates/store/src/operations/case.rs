@@ -16,6 +16,7 @@ use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
+use payments::record::ServiceError;
 use payments::time::Instant;
 use reconcile::RowMatchStrength;
 use triage::case::{NearbyCustomerOrder, Payment, SupportCase};
@@ -222,6 +223,9 @@ fn support_case_from_rows(rows: Vec<EvidenceSourceRow>) -> SupportCase {
         let all = sources.entry(source).or_default();
         all.extend(data);
     }
+    for transition in sources.get_mut("transition").into_iter().flatten() {
+        add_codes_of_reason_to_actor(transition);
+    }
     let mut case = SupportCase::default();
     let mut cut = Vec::new();
     let mut take = |source: &str| sources.remove(source).map(|rows| (source.to_owned(), rows));
@@ -270,6 +274,15 @@ fn parse_evidence_source_rows<T: DeserializeOwned>(
         }
     }
     Some(read)
+}
+
+/// A case is exported and passed on, so it keeps only the codes of a transition's reason.
+fn add_codes_of_reason_to_actor(transition: &mut Value) {
+    let reason = transition.get("reason").and_then(Value::as_str);
+    let codes = reason.and_then(|reason| ServiceError::parse(reason)?.codes());
+    if let (Some(codes), Some(Value::String(actor))) = (codes, transition.get_mut("by")) {
+        *actor = format!("{actor}: {codes}");
+    }
 }
 
 /// Replaces timestamps that the database allows but no calendar has, such as infinity, with null, so that they count as

@@ -139,11 +139,9 @@ fn summary_lines(
         let error = data
             .newest_known_record(id)
             .and_then(|record| record.service_error.as_ref());
-        lines.extend(
-            error.map(|error| {
-                Line::new(StyleRole::Heading, "   Error ").append_plain(error.as_str())
-            }),
-        );
+        lines.extend(error.map(|error| {
+            Line::new(StyleRole::Heading, "   Error ").append_plain(error.text_for_operator())
+        }));
         lines.extend(record::in_progress_lines(data, id, width, now));
     }
     if page.why_no_customer_reply().is_none() {

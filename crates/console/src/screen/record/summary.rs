@@ -304,9 +304,12 @@ pub fn record_heading_lines(data: &ConsoleData, record: &Record, now: Now) -> Ve
         more.into_iter()
             .map(|text| Line::plain(format!("   {text}"))),
     );
-    if let Some(error) = &record.service_error {
+    let read = data.records.get(&record.id);
+    let stored = read.and_then(|read| read.detail.stored_error());
+    if let Some(error) = record.service_error.as_ref().or(stored) {
         lines.push(
-            Line::new(StyleRole::Dim, "   The service's error: ").append_plain(error.as_str()),
+            Line::new(StyleRole::Dim, "   The service's error: ")
+                .append_plain(error.text_for_operator()),
         );
     }
     if let Some(owner) = &record.owner {

@@ -12,7 +12,7 @@ use crate::{decision, retry_text};
 use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
 use payments::next_step::NextStep;
-use payments::record::Record;
+use payments::record::{Record, ServiceError};
 use payments::time::{
     Now, age, format_duration, format_hh_mm_dated_unless_today, format_timestamp,
 };
@@ -106,7 +106,14 @@ pub fn record_list_columns(
     if records().any(|record| record.service_error.is_some()) {
         columns.push((
             Column::for_text("ERROR", 12, 4).with_max_width(40),
-            |_, r, _| span_or_placeholder(r.service_error.as_ref(), "-"),
+            |_, r, _| {
+                span_or_placeholder(
+                    r.service_error
+                        .as_ref()
+                        .map(ServiceError::text_for_operator),
+                    "-",
+                )
+            },
         ));
     }
     if records().any(|one| one.owner.is_some()) {
