@@ -1,4 +1,4 @@
-//! `init` maps what the checks of a resume read: the order's total and the reason of a failure.
+//! `init` maps what the checks of a resume read: the order's total and state, and the reason of a failure.
 
 use super::found;
 
@@ -29,4 +29,16 @@ async fn a_total_is_mapped_only_if_nearly_all_paid_orders_prove_it() {
             Some("decline_code")
         );
     }
+}
+
+#[tokio::test]
+async fn the_payment_status_of_an_order_says_whether_it_is_paid() {
+    let tables = format!(
+        "{SHOP}; CREATE TYPE stage AS ENUM ('pending', 'shipped', 'completed', 'cancelled');
+        ALTER TABLE orders ALTER status TYPE stage USING 'completed', ADD payment_status text NOT NULL DEFAULT 'paid';
+        INSERT INTO orders SELECT g, 'pending', 20, now(), 'unpaid' FROM generate_series(11, 14) g"
+    );
+    let found = Box::pin(found(&tables)).await;
+    let orders = found.table_mapping_for_config_file(None).orders.unwrap();
+    assert_eq!(orders.column("status"), Some("payment_status"));
 }

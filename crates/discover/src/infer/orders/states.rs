@@ -29,7 +29,13 @@ pub(crate) struct OrderStates {
 pub(crate) fn find(table: &Table, orders: &[SampledOrder<'_>]) -> OrderStates {
     let named =
         best_scoring_column(&roles::STATUS_COLUMN_RULES, table, &[]).map(|(column, _)| column);
+    // An order's own status may follow the warehouse, whatever became of its payment.
+    let of_payment = table.columns.iter().find(|column| {
+        name_meanings(&column.name) == [Some(S::Payment), Some(S::Status)]
+            && !paid_statuses(count_orders(column, orders)).is_empty()
+    });
     let status = match named {
+        _ if of_payment.is_some() => of_payment,
         Some(named) if has_paid_statuses(named, orders) => Some(named),
         Some(_) | None => following_column(table, orders).or(named),
     };
