@@ -3,8 +3,8 @@
 //! Many shops keep the address only at the provider, or in a table that is not mapped. Nothing about a customer is saved.
 //!
 //! At Stripe, the customers and the newest ten Checkout Sessions with the address are read first. The sessions find
-//! guests. Only if nothing has the address are the charges of the compared period listed and matched in memory. The
-//! customers and sessions of connected accounts are not searched.
+//! guests. Then the charges of the compared period are listed and matched in memory, because a guest's newest purchase
+//! may have the address nowhere else. The customers and sessions of connected accounts are not searched.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +32,7 @@ use triage::search_term::SearchTerm;
 /// The most customers of one address whose charges are listed. A checkout may create one for each purchase.
 pub const MAX_CUSTOMERS_PER_ADDRESS: usize = 10;
 
-/// The time for which charges are listed to find an address that nothing else has.
+/// The time for which charges are listed to find an address.
 const LISTING_TIME: Duration = Duration::from_secs(5);
 
 pub async fn search_term(
@@ -47,9 +47,7 @@ pub async fn search_term(
     for account in providers {
         let mut listed = Box::pin(list_charges(store, account.provider(), address)).await;
         Box::pin(listed.add_checkouts(store, account.provider(), address)).await;
-        if result.matches.is_empty() && listed.charges.is_empty() {
-            Box::pin(listed.add_from_compared_period(store, account, address)).await;
-        }
+        Box::pin(listed.add_from_compared_period(store, account, address)).await;
         if let Some(why) = listed.gap {
             let provider = account.name().clone();
             result.add_remark(SearchRemark::CustomersNotRead { provider, why });
