@@ -1,6 +1,9 @@
 //! A step does not assume that an order waits, that a missing event was never sent, or that the customer still wants it.
 
+use serde_json::json;
+
 use super::{Shop, assert_refused, of_steps};
+use crate::support::stripe::seconds_ago;
 
 /// Lets the customer of the payment `name` pay the same amount for another order, `after` it.
 async fn buy_again(shop: &mut Shop, name: &str, after: &str) {
@@ -52,6 +55,23 @@ async fn a_repeated_order_refuses_a_correction_and_sends_an_ordinary_step_to_an_
             .await,
         1
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failed_payment_is_not_corrected_if_only_the_provider_shows_that_its_customer_bought_again()
+ {
+    let mut shop = Shop::open().await;
+    shop.wrongly_failed("a").await;
+    shop.wrongly_failed("b").await;
+    shop.charged("again", "paid", "paid").await;
+    let later = json!({"customer": "cus_ann", "created": seconds_ago(900)});
+    shop.stripe.change_both("again", &later);
+    shop.stripe
+        .change_both("a", &json!({"customer": "cus_ann"}));
+    shop.stripe
+        .change_both("b", &json!({"customer": "cus_bob"}));
+    assert_refused(&shop.plan_one("a"), "afterwards with pi_again");
+    shop.correct(&shop.plan_one("b"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,8 @@
-//! Notes on a paid charge that its customer has bought the same again, in a shop whose rows do not name the payer.
+//! Notes on a paid charge that its customer has bought the same again, where our rows may not show that.
 //!
-//! Marking such a payment as paid needs an approver. A few payments take one request each. A group shares one list of
-//! the charges since its first payment, unless that list is longer than asking about each customer.
+//! Marking such a payment as paid needs an approver, and correcting it is refused. A few payments take one request each.
+//! A group shares one list of the charges since its first payment, unless that list is longer than asking about each
+//! customer.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -12,7 +13,9 @@ use payments::evidence::{
 };
 use payments::ids::{OrderId, ProviderAccount, ProviderRef};
 use payments::money::Money;
+use payments::payment::PaymentStatus;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
+use payments::record::RecordStatus;
 use payments::time::{Instant, Seconds};
 use provider::{ChargeListCursor, HttpProvider};
 
@@ -25,6 +28,9 @@ use crate::service_store::ServiceStore;
 
 /// It is shorter than a day, so that a daily renewal is no repeat. `get_plan_facts.sql` has the same period.
 const REPEAT_WITHIN: Seconds = Seconds(20 * 3_600);
+
+/// A failed payment can be corrected for this long, and its customer may have bought again at any time since.
+const REPEAT_OF_FAILED_WITHIN: Seconds = Seconds(72 * 3_600);
 
 /// How long the batches of a plan, and its last lookups, share a list.
 const LIST_LIFE: Seconds = Seconds(600);
@@ -57,12 +63,12 @@ impl Purchase {
     }
 
     /// A second charge of the same order is a double charge, which the balance judges.
-    fn repeats(&self, first: &Self) -> bool {
+    fn repeats(&self, first: &Self, within: Seconds) -> bool {
         self.charge != first.charge
             && self.customer == first.customer
             && self.money == first.money
             && (self.order.is_none() || self.order != first.order)
-            && (first.at..REPEAT_WITHIN.after(first.at)).contains(&self.at)
+            && (first.at..within.after(first.at)).contains(&self.at)
     }
 }
 
@@ -88,6 +94,7 @@ impl RecentPurchases {
 struct Sought<'a> {
     charge: &'a mut ObservedCharge,
     account: Option<ProviderAccount>,
+    within: Seconds,
 }
 
 pub(crate) async fn note_repeats(
@@ -96,7 +103,7 @@ pub(crate) async fn note_repeats(
     lookups: &mut [FinishedLookup<'_>],
 ) {
     let provider = account.provider();
-    if store.knows_payers() || !provider.can_list_charges_of_customer() {
+    if !provider.can_list_charges_of_customer() {
         return;
     }
     let is_group = lookups.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
@@ -115,22 +122,34 @@ pub(crate) async fn note_repeats(
             let of_customer = by_customer.entry(&purchase.customer).or_default();
             of_customer.push(purchase);
         }
-        for Sought { charge, .. } in sought.extract_if(.., |sought| sought.account.is_none()) {
+        for Sought { charge, within, .. } in
+            sought.extract_if(.., |sought| sought.account.is_none())
+        {
             let own = listed.purchases.get(&charge.provider_ref).cloned();
             if let Some(first) = &own.or_else(|| Purchase::of(charge)) {
                 let all = by_customer.get(first.customer.as_str());
-                charge.details.repeated = first_repeat(first, all.into_iter().flatten().copied());
+                charge.details.repeated =
+                    first_repeat(first, within, all.into_iter().flatten().copied());
             }
         }
         account.purchases.replace(Some(listed));
     }
     let mut searches = Vec::new();
-    for Sought { charge, account } in sought {
+    for Sought {
+        charge,
+        account,
+        within,
+    } in sought
+    {
         searches.push(async move {
-            charge.details.repeated =
-                Box::pin(ask_about_customer(provider, charge, account.as_ref()))
-                    .await
-                    .unwrap_or(Some(RepeatedPurchase::NotKnown));
+            charge.details.repeated = Box::pin(ask_about_customer(
+                provider,
+                charge,
+                account.as_ref(),
+                within,
+            ))
+            .await
+            .unwrap_or(Some(RepeatedPurchase::NotKnown));
         });
     }
     let searches = stream::iter(searches).buffer_unordered(CONCURRENT_READS);
@@ -151,13 +170,22 @@ async fn paid_charges<'a>(
     let (mut queries, mut groups) = (Vec::new(), Vec::new());
     for FinishedLookup { detail, evidence } in lookups {
         let operator = evidence.operator.clone();
+        let has_failed = detail.record.payment_status == Some(PaymentStatus::Failed);
+        // A correction serves an order that the shop has given up, so it does not rely on our rows alone.
+        let is_correction = has_failed || detail.record.status == RecordStatus::Done;
         if let LookupOutcome::Found { observed, .. } = &mut evidence.outcome
             && may_be_finished(detail)
+            && (is_correction || !store.knows_payers())
         {
             queries.push(ProviderLookUpQuery::for_idempotency_record(
                 detail, operator,
             ));
-            groups.push(observed);
+            let within = if has_failed {
+                REPEAT_OF_FAILED_WITHIN
+            } else {
+                REPEAT_WITHIN
+            };
+            groups.push((observed, within));
         }
     }
     if queries.is_empty() {
@@ -166,7 +194,7 @@ async fn paid_charges<'a>(
     let links = provider.charge_fields_holding_our_ids();
     let sent = store.translate_to_provider_ids(&queries, &links).await;
     let mut sought = Vec::new();
-    for (nth, charges) in groups.into_iter().enumerate() {
+    for (nth, (charges, within)) in groups.into_iter().enumerate() {
         for charge in charges {
             if charge.class != ChargeStatusClass::Succeeded
                 || charge.is_matched_only_by_amount_and_time()
@@ -177,6 +205,7 @@ async fn paid_charges<'a>(
                 Some(sent) => sought.push(Sought {
                     charge,
                     account: sent.account.clone(),
+                    within,
                 }),
                 None => charge.details.repeated = Some(RepeatedPurchase::NotKnown),
             }
@@ -187,9 +216,10 @@ async fn paid_charges<'a>(
 
 fn first_repeat<'p>(
     first: &Purchase,
+    within: Seconds,
     all: impl Iterator<Item = &'p Purchase>,
 ) -> Option<RepeatedPurchase> {
-    let repeats = all.filter(|later| later.repeats(first));
+    let repeats = all.filter(|later| later.repeats(first, within));
     let earliest = repeats.min_by_key(|later| later.at)?;
     Some(RepeatedPurchase::With(earliest.charge.clone()))
 }
@@ -198,6 +228,7 @@ async fn ask_about_customer(
     provider: &HttpProvider,
     charge: &ObservedCharge,
     account: Option<&ProviderAccount>,
+    within: Seconds,
 ) -> Result<Option<RepeatedPurchase>, String> {
     let mut first = Purchase::of(charge);
     if charge.details.customer.is_none() {
@@ -212,14 +243,14 @@ async fn ask_about_customer(
     // An intent is listed by its creation, which may be long before it is paid.
     let period = [TimeWindow {
         from: REPEAT_WITHIN.before(first.at),
-        to: REPEAT_WITHIN.after(first.at),
+        to: within.after(first.at),
     }];
     let listed = provider.list_charges_of_customer(&first.customer, &period, account);
     let listed = listed.await.transpose()?.unwrap_or_default();
     let all: Vec<Purchase> = listed.iter().filter_map(Purchase::of).collect();
     // The lookup has replaced the order as it was sent by our own id.
     let as_sent = all.iter().find(|listed| listed.charge == first.charge);
-    Ok(first_repeat(as_sent.unwrap_or(&first), all.iter()))
+    Ok(first_repeat(as_sent.unwrap_or(&first), within, all.iter()))
 }
 
 /// Lists the purchases that may repeat these, or returns `None` if that fails or takes more requests than there are charges.
@@ -227,8 +258,8 @@ async fn list_purchases(account: &ProviderAccountContext, sought: &[Sought<'_>])
     let now = clock::now().0;
     let own = || sought.iter().filter(|sought| sought.account.is_none());
     let from = own().filter_map(|sought| sought.charge.created_at).min()?;
-    let last = own().filter_map(|sought| sought.charge.made_at()).max()?;
-    let to = REPEAT_WITHIN.after(last).min(LIST_OVERLAP.after(now));
+    let ends = own().filter_map(|sought| Some(sought.within.after(sought.charge.made_at()?)));
+    let to = ends.max()?.min(LIST_OVERLAP.after(now));
     let earlier = account.purchases.replace(None);
     let earlier = earlier.filter(|listed| {
         (listed.period.from..=listed.period.to).contains(&from)

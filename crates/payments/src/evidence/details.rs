@@ -62,14 +62,15 @@ pub struct ChargeDetails {
     /// may then be the order's although another payer made it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub mentions_order: bool,
-    /// Our ids in the further links of a charge that has no link to an order or a payment.
+    /// Our ids in the charge's further links. They count only if its links name no order and no payment.
     #[serde(skip_serializing_if = "FurtherIds::is_empty")]
     pub further_ids: FurtherIds,
     /// The provider's webhook event that announces this charge. The event is searched for only while the service has
     /// not recorded the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub event: Option<ChargeEvents>,
-    /// The customer's next purchase of the same amount. It is searched for only where our rows do not name the payer.
+    /// The customer's next purchase of the same amount. It is searched for where our rows do not name the payer, and
+    /// before a correction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repeated: Option<RepeatedPurchase>,
     /// Warnings, one sentence each, about information on this charge that the provider cannot supply.

@@ -4,7 +4,7 @@ use super::facts::Facts;
 use super::found::{Found, FoundCharge};
 use super::{Decision, RecoveryStep, Wait, escalate};
 use crate::balance::DoubtKind;
-use crate::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::evidence::{ChargeStatusClass, ObservedCharge, RepeatedPurchase};
 use crate::finding::FindingKind;
 use crate::payment::PaymentStatus;
 use crate::record::{OrderStatusCategory, RecordDetail, RecordStatus};
@@ -111,6 +111,13 @@ impl<'a> Found<'a> {
             && let Some(why) = reason_for_final_state(detail)
         {
             return Some(why);
+        }
+        if correction != Correction::RefundedDouble
+            && let Some(RepeatedPurchase::With(again)) = &charge.details.repeated
+        {
+            return Some(format!(
+                "Its customer paid the same amount afterwards with {again}, and may have bought the same thing again."
+            ));
         }
         if correction == Correction::FailedRow
             && let Some(why) = later_payment(detail)
