@@ -215,7 +215,7 @@ async fn a_customer_who_is_billed_through_two_orders_goes_to_a_person() {
         .await;
     }
     let ticket = shop.ticket("second");
-    assert_answer(&ticket, "charged_once", "hand_over", "pi_first");
+    assert_answer(&ticket, "two_orders", "hand_over", "pi_first");
     let reply = ticket["customer_text"].to_string();
     assert!(reply.contains("separate orders"), "{ticket}");
     assert_answer(
@@ -231,6 +231,27 @@ async fn a_customer_who_is_billed_through_two_orders_goes_to_a_person() {
     assert!(
         report["problems"].to_string().contains("Rule I20"),
         "{report:#}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_orders_are_named_where_only_the_provider_knows_their_customer() {
+    let mut shop = Shop::open().await;
+    for (name, ago) in [("first", 2 * HOUR + 140), ("second", 2 * HOUR)] {
+        shop.sell(Sale {
+            customer: "anna",
+            ..sale(name, ago)
+        })
+        .await;
+    }
+    shop.ground
+        .run("UPDATE shop.payments SET customer = NULL")
+        .await;
+    assert_answer(
+        &shop.ticket("first"),
+        "two_orders",
+        "hand_over",
+        "pi_second",
     );
 }
 

@@ -25,6 +25,9 @@ pub enum PaymentStatus {
 }
 
 impl PaymentStatus {
+    /// Stands for CREATED, PENDING or UNKNOWN where only a row's state was read.
+    pub const NOT_FINAL: &str = "not final";
+
     /// Whether the status can no longer change.
     pub fn is_final(&self) -> bool {
         matches!(self, Self::Succeeded | Self::Failed)

@@ -47,6 +47,11 @@ pub fn age(then: Instant, now: Instant) -> Seconds {
     Seconds(u64::try_from(now.signed_duration_since(then).num_seconds()).unwrap_or(0))
 }
 
+/// Returns the time between two moments, whichever comes first.
+pub fn gap(first: Instant, second: Instant) -> Seconds {
+    age(first.min(second), first.max(second))
+}
+
 /// Returns the time until `then`, or zero if it has passed.
 pub fn time_until(then: Instant, now: Instant) -> Seconds {
     age(now, then)

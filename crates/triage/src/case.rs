@@ -17,7 +17,7 @@ use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId
 use payments::money::Money;
 use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
-use payments::record::{Decisions, PaymentRowState};
+use payments::record::{Decisions, OrderStatusCategory, PaymentRowState};
 pub(crate) use payments::terms::PaymentsAllowedPerOrder;
 use payments::time::{Instant, Seconds};
 
@@ -322,6 +322,9 @@ pub struct RecommendedRecoveryStep {
     /// How completely the order's charges were searched for by the latest provider lookup that got a response.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_search: Option<payments::evidence::OrderChargeSearchCoverage>,
+    /// What the order's own row says. An order can be paid in a way that leaves no payment row.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order_standing: Option<OrderStatusCategory>,
 }
 
 /// Implements the record id accessors for row types that have an optional scope and key.

@@ -30,7 +30,7 @@ pub fn customer_reply_text(
 ) -> String {
     let message = language.kind_or_stand_in(choose_reply_kind(case, triage));
     let account = render_account(message, case, triage, language);
-    language.put_in_frame(&account, &Frame::new(message, case, triage))
+    language.put_in_frame(&account, &Frame::new(message, triage))
 }
 
 /// Returns the part of a reply that explains the charges.

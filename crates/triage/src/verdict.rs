@@ -1,7 +1,7 @@
 //! Answers whether a customer was charged twice, and why. The balance judges each purchase of the case, and this module
 //! words the result and finds its cause.
 
-use payments::record::Choice;
+use payments::record::{Choice, OrderStatusCategory};
 use serde::{Deserialize, Serialize};
 
 use super::case::SupportCase;
@@ -168,6 +168,8 @@ pub struct OrderBalance {
     pub is_declined: bool,
     /// What the order waits for, if nothing else about it is open or in doubt.
     pub awaited: Option<Awaited>,
+    /// What the order's own row says, if it was read.
+    pub standing: Option<OrderStatusCategory>,
     /// The charge that pays an order which was charged twice.
     pub keep: Option<ProviderRef>,
     /// The status of the payment that the balance has found for each charge.

@@ -98,7 +98,7 @@ async fn an_answer_names_its_order_the_guests_other_order_and_a_bank_transfer() 
     let page = place.run(&["triage", "pi_other"]).output;
     assert!(page.contains("KQ7C"), "{page}");
 
-    ask(&place, "KQ7A", "charged_once", "hand_over", "order KQ7B");
+    ask(&place, "KQ7A", "two_orders", "hand_over", "order KQ7B");
     ask(
         &place,
         "KQ7D",
@@ -106,6 +106,46 @@ async fn an_answer_names_its_order_the_guests_other_order_and_a_bank_transfer() 
         "hand_over",
         "method banktransfer",
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_order_that_is_paid_or_shipped_is_never_called_not_charged() {
+    let (mut ground, _stripe, place) = shop().await;
+    let path = place.path().join("unstuck.toml");
+    let config = std::fs::read_to_string(&path).unwrap();
+    let states = "code = \"code\"\nstatus = 'status'\npaid = ['paid']";
+    std::fs::write(path, config.replace("code = \"code\"", states)).unwrap();
+    let orders = "ALTER TABLE shop.orders ADD status text DEFAULT 'paid';
+        INSERT INTO shop.orders VALUES (7, 'LEFT', NULL, 'pending'), (8, 'CASH', NULL, 'paid'), (9, 'SENT', NULL, 'shipped'),
+          (10, 'BOOKED', NULL, 'pending');
+        INSERT INTO shop.payments
+        SELECT 100 + id, id, 'stripe', 700 + id, CASE code WHEN 'BOOKED' THEN 'paid' ELSE 'pending' END, NULL, now() - interval '3 hours'
+        FROM shop.orders WHERE id >= 7";
+    ground.run(orders).await;
+    let left = place.run(&["triage", "LEFT", "--lookup", "--json"]).json();
+    assert_eq!(left["verdict"], "not_charged", "{left:#}");
+    for order in ["CASH", "SENT", "BOOKED"] {
+        ask(&place, order, "not_known", "hand_over", "such as in cash");
+    }
+
+    place.run(&["triage", "SENT", "--lookup", "--export", "case.json"]);
+    let exported = place
+        .run(&["triage", "--from", "case.json", "--json"])
+        .json();
+    assert_eq!(exported["verdict"], "not_known", "{exported:#}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_returning_guests_address_also_finds_the_order_whose_row_lacks_it() {
+    let (mut ground, stripe, place) = shop().await;
+    ground
+        .run("UPDATE shop.orders SET email = NULL WHERE code = 'KQ7E'")
+        .await;
+    stripe.change_both("unstored", &json!({"receipt_email": "c@example.org"}));
+    let found = place
+        .run(&["triage", "c@example.org", "--lookup", "--json"])
+        .output;
+    assert!(found.contains("KQ7C") && found.contains("KQ7E"), "{found}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,7 +6,7 @@
 //! that lies further apart.
 
 use crate::evidence::ObservedCharge;
-use crate::time::{Instant, Seconds, age};
+use crate::time::{Instant, Seconds, age, gap};
 
 /// Two charges of one payer and amount look alike within this time. `queries/rules/i20_payer_is_billed_once.sql` and
 /// `queries/questions/get_case.sql` find their rows by the same period.
@@ -31,9 +31,7 @@ pub fn look_alikes<'c>(own: &ObservedCharge, all: &'c [ObservedCharge]) -> Vec<&
     let within = LOOK_ALIKE_WITHIN.max(Seconds(usual_interval(times.collect()).0 / 2));
     others()
         .filter(|other| other.holds_money() && other.kept().as_ref() == Some(&money))
-        .filter(|other| {
-            (other.made_at()).is_some_and(|then| age(at.min(then), at.max(then)) <= within)
-        })
+        .filter(|other| (other.made_at()).is_some_and(|then| gap(at, then) <= within))
         .collect()
 }
 

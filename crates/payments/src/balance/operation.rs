@@ -283,6 +283,9 @@ impl From<&PaymentStatus> for PaymentRowState {
             }
             // Nothing acts on the mapping's state `refunded`, so it has no status of its own.
             PaymentStatus::Unrecognised(word) if word == "refunded" => Self::Refunded,
+            PaymentStatus::Unrecognised(word) if word == PaymentStatus::NOT_FINAL => {
+                Self::Unfinished
+            }
             PaymentStatus::Unrecognised(_) => Self::Unrecognised,
         }
     }

@@ -3,7 +3,7 @@
 use super::limits::MAX_GAP_BETWEEN_ATTEMPTS;
 use super::{Entry, Purchase, RefundObstacle};
 use crate::evidence::ChargeMatchBasis;
-use crate::time::age;
+use crate::time::gap;
 use crate::undecided::GuessedLink;
 
 /// Returns what keeps two charges from being one purchase by facts.
@@ -53,5 +53,5 @@ fn are_over_a_day_apart(purchase: &Purchase, pair: [&Entry; 2]) -> bool {
     let [Some(first), Some(second)] = pair.map(time) else {
         return false;
     };
-    age(first.min(second), first.max(second)) > MAX_GAP_BETWEEN_ATTEMPTS
+    gap(first, second) > MAX_GAP_BETWEEN_ATTEMPTS
 }

@@ -229,9 +229,6 @@ fn mask_operations(operations: &mut Operations, masks: &mut SensitiveDataMasker)
         mask_stored_row(&mut row.stored, masks);
         hide_ids!(masks: ProviderKey row.provider_key, PaymentId row.ref_owner);
     }
-    for (order, _) in &mut operations.order_standings {
-        *order = OrderId::new(masks.mask_personal_data_in_id(order.as_str()));
-    }
     for owner in &mut operations.key_owners {
         mask_record_id(&mut owner.id, masks);
         hide_ids!(masks: OrderId owner.order);

@@ -6,8 +6,9 @@ use super::{IdempotencyKeyRecord, Payment, SupportCase};
 use payments::balance::ReadRow;
 use payments::evidence::{AppliedStatement, ObservedCharge};
 use payments::ids::{OrderId, RecordId};
+use payments::payment::PaymentStatus;
 use payments::record::{
-    OrderStatusCategory, ProviderIdempotencyKeyOwner, RecordDetail, RecordStatus, StoredPurchases,
+    PaymentRowState, ProviderIdempotencyKeyOwner, RecordDetail, RecordStatus, StoredPurchases,
     StoredRow,
 };
 
@@ -19,8 +20,6 @@ pub struct Operations {
     pub(crate) key_owners: Vec<ProviderIdempotencyKeyOwner>,
     /// The numbers that customers quote, of the orders that have no payment row.
     pub(crate) order_codes: BTreeMap<OrderId, OrderId>,
-    /// What the orders' own rows say. An order can be paid in a way that leaves no payment row.
-    pub(crate) order_standings: Vec<(OrderId, OrderStatusCategory)>,
 }
 
 impl IdempotencyKeyRecord {
@@ -35,7 +34,6 @@ impl Operations {
     pub(super) fn merge(&mut self, other: Self) {
         self.rows.extend(other.rows);
         self.order_codes.extend(other.order_codes);
-        self.order_standings.extend(other.order_standings);
         self.key_owners.extend(other.key_owners);
     }
 }
@@ -93,11 +91,6 @@ impl SupportCase {
             }
         }
         let operations = &mut self.operations;
-        if let (Some(id), Some(order)) = (&detail.record.order, &detail.rows.order) {
-            operations
-                .order_standings
-                .push((id.clone(), order.standing));
-        }
         operations.rows.push(ReadRow::of_operation(detail));
         (operations.key_owners).extend_from_slice(&detail.rows.key_owners);
     }
@@ -106,8 +99,13 @@ impl SupportCase {
     fn add_other_scope_rows(&mut self, rows: &[StoredRow]) {
         for row in rows {
             if !self.all_payments().any(|known| known.has_row(row)) {
-                let others = self.other_scope_payments.get_or_insert_default();
-                others.push(Payment::from_stored(row.clone()));
+                let mut payment = Payment::from_stored(row.clone());
+                if row.state == PaymentRowState::Unfinished {
+                    payment.status = Some(PaymentStatus::from(PaymentStatus::NOT_FINAL));
+                }
+                self.other_scope_payments
+                    .get_or_insert_default()
+                    .push(payment);
             }
         }
     }

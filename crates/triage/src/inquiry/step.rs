@@ -38,6 +38,9 @@ pub(super) fn recommend(
         order_search: latest
             .and_then(Evidence::order_charge_search_coverage)
             .cloned(),
+        order_standing: key
+            .detail
+            .and_then(|detail| Some(detail.rows.order.as_ref()?.standing)),
         ..RecommendedRecoveryStep::default()
     };
     let mut decided = None;

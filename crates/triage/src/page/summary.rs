@@ -264,15 +264,6 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
             verdict.verdict.as_str(),
             "Nothing was charged, or all of it was refunded.",
         ),
-        (DoubleChargeVerdict::ChargedOnce, None)
-            if verdict.loose_end == Some(LooseEnd::RepeatedOrder) =>
-        {
-            (
-                Tone::Caution,
-                verdict.verdict.as_str(),
-                "The customer has also paid another order of this amount.",
-            )
-        }
         (DoubleChargeVerdict::ChargedOnce, None) if verdict.is_paid_in_parts() => (
             Tone::Good,
             verdict.verdict.as_str(),

@@ -56,11 +56,9 @@ enum Standing {
 }
 
 impl Standing {
-    fn of(case: &SupportCase, orders: &[&OrderVerdict]) -> Self {
-        let is_meant = |id| orders.iter().any(|order| order.order.as_ref() == Some(id));
-        let known = case.operations.order_standings.iter();
-        let standings = known.filter(|(id, _)| is_meant(id));
-        let weightiest = standings.map(|(_, status)| Self::from(*status)).max();
+    fn of(orders: &[&OrderVerdict]) -> Self {
+        let standings = orders.iter().filter_map(|order| order.balance.standing);
+        let weightiest = standings.map(Self::from).max();
         weightiest.unwrap_or(Self::Payable)
     }
 }
@@ -77,9 +75,9 @@ impl From<OrderStatusCategory> for Standing {
 }
 
 impl Frame {
-    pub fn new(kind: CustomerReplyKind, case: &SupportCase, triage: &SupportCaseVerdict) -> Self {
+    pub fn new(kind: CustomerReplyKind, triage: &SupportCaseVerdict) -> Self {
         let orders: Vec<&OrderVerdict> = triage.meant_orders().collect();
-        let standing = Standing::of(case, &orders);
+        let standing = Standing::of(&orders);
         let opening = choose_opening(kind, &orders, standing);
         let can_name = orders.len() == 1 || opening == Opening::SeveralPaid;
         let numbers: Option<Vec<&str>> = if can_name {

@@ -62,12 +62,13 @@ pub(super) fn combine_purchase_verdicts(evidence: &EvidenceByPurchase<'_>) -> Su
     let mut remarks = nearby::remarks(case, &merged);
     remarks.extend(payer::remarks(case, &purchases, merged.verdict));
     merged.remarks.splice(..0, remarks);
-    // The customer sees these on one statement, and has no order by which to ask about only one.
-    let repeated = nearby::charges_without_orders(case, &merged);
-    if !repeated.is_empty() {
+    // The customer sees both charges on one statement, whichever purchase was asked about.
+    if merged.verdict == DoubleChargeVerdict::ChargedOnce
+        && (nearby::has_other_charge(case, &merged) || payer::has_paid_again(case, &purchases))
+    {
         merged.verdict = DoubleChargeVerdict::TwoOrders;
         merged.note = None;
-        merged.charges.extend(repeated);
+        merged.charges.extend(nearby::charges_without_orders(case));
     }
 
     let mut answer = case_verdict(merged);
@@ -134,6 +135,7 @@ fn order_verdict(
         confidence: judged.confidence(),
         balance: OrderBalance {
             state: balance.state,
+            standing: purchase.order_standing(evidence.case),
             is_declined: declined::is_declined(purchase),
             awaited: awaited::awaited(evidence, purchase),
             choices: balance.choices(purchase.order.as_deref().unwrap_or_default()),

@@ -103,16 +103,24 @@ pub(super) fn judge_purchase(
         return PurchaseVerdict::not_known(doubt.why.clone());
     }
     let found = verdict_on_what_was_found(evidence.case, balance);
-    let ticket = Ticket {
+    let mut ticket = Ticket {
         evidence,
         purchase,
         balance,
         found,
         verdict: verdict_within_coverage(found, balance),
     };
+    let mut objections = Vec::new();
+    if found == DoubleChargeVerdict::NotCharged
+        && let Some(objection) = order::paid_in_another_way(ticket)
+    {
+        ticket.verdict = DoubleChargeVerdict::NotKnown;
+        objections.push(objection);
+    }
     let (cause, story) = cause_and_story(ticket);
     let rows = labels::describe_purchase_rows(purchase).into_iter();
     let remarks = [
+        objections,
         stated::remarks(ticket),
         proof::remarks(ticket),
         order::remarks(ticket),

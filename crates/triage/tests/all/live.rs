@@ -474,3 +474,19 @@ fn no_resume_is_advised_for_a_charge_in_the_wrong_mode_for_the_environment() {
     ticket.context.environment.kind = EnvironmentKind::Staging;
     assert_eq!(ticket.answer().1.next, NextStep::Escalate);
 }
+
+#[test]
+fn an_unfinished_payment_in_another_scope_is_not_called_pending() {
+    let paid = paid_row("app", "pay_2", "ch_2", 1_000);
+    let open = StoredRow {
+        state: PaymentRowState::Unfinished,
+        ..paid_row("web", "pay_1", "ch_1", 2_000)
+    };
+    let charges = vec![charge_of(&paid), charge_of(&open)];
+    let (case, live) = Ticket::new(vec![paid, open], charges).answer();
+    for verdict in [live, verdict_of_export(&case)] {
+        let statuses = &verdict.orders[0].balance.payment_statuses;
+        let shown: Vec<_> = statuses.iter().map(|(_, row)| row.to_string()).collect();
+        assert_eq!(shown, ["not final", "SUCCEEDED"]);
+    }
+}

@@ -18,6 +18,7 @@ use payments::balance::{Balance, Entry, Role, UnpaidAttemptState};
 use payments::evidence::ChargeStatusClass;
 use payments::ids::{OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
+use payments::record::OrderStatusCategory;
 use payments::time::Instant;
 use rows::{group_rows, latest_payment_versions};
 
@@ -304,6 +305,11 @@ impl<'a> Purchase<'a> {
     ) -> impl Iterator<Item = &'c RecommendedRecoveryStep> {
         let steps = case.steps.iter();
         steps.filter(|step| step.record_id().is_some_and(|id| self.keys.contains(&id)))
+    }
+
+    pub(crate) fn order_standing(&self, case: &SupportCase) -> Option<OrderStatusCategory> {
+        self.recovery_steps(case)
+            .find_map(|step| step.order_standing)
     }
 
     /// Whether the service may have charged for a request without storing any row, as after a

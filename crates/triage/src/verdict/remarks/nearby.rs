@@ -11,22 +11,23 @@ use payments::ids::{PaymentId, ProviderRef};
 use payments::next_step::NextStep;
 
 /// Returns the charges of the customer's other payments, if the shop has no orders that would tell them from this one.
-pub(crate) fn charges_without_orders(
-    case: &SupportCase,
-    own: &PurchaseVerdict,
-) -> Vec<ProviderRef> {
-    let mut rows = case.payments.iter().flatten();
-    if own.verdict != DoubleChargeVerdict::ChargedOnce || !rows.all(|row| row.orderless) {
+pub(crate) fn charges_without_orders(case: &SupportCase) -> Vec<ProviderRef> {
+    if !case.payments.iter().flatten().all(|row| row.orderless) {
         return Vec::new();
     }
-    let paid = case.nearby.iter().filter(|nearby| {
-        nearby.payment.order.is_none() && nearby.verdict == Some(DoubleChargeVerdict::ChargedOnce)
-    });
-    let charges = paid.flat_map(|nearby| &nearby.charges);
-    charges
-        .filter(|charge| !own.charges.contains(charge))
-        .cloned()
+    let orderless = case
+        .nearby
+        .iter()
+        .filter(|nearby| nearby.payment.order.is_none());
+    orderless
+        .flat_map(|nearby| nearby.charges.clone())
         .collect()
+}
+
+/// Whether the customer has paid another of these purchases, with a charge that this verdict does not have.
+pub(crate) fn has_other_charge(case: &SupportCase, own: &PurchaseVerdict) -> bool {
+    let mut charges = case.nearby.iter().flat_map(|nearby| &nearby.charges);
+    charges.any(|charge| !own.charges.contains(charge))
 }
 
 pub(crate) fn remarks(case: &SupportCase, own: &PurchaseVerdict) -> Vec<Remark> {

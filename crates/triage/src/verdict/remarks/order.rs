@@ -1,14 +1,41 @@
-//! Says what became of an order that is not paid although its payment has succeeded.
+//! Says where an order disagrees with its money: it is not paid although its payment has succeeded, or the reverse.
 
 use super::remark::Remark;
 use crate::case::{OrderStateAfterSuccessfulPayment as OrderState, Payment};
 use crate::verdict::DoubleChargeVerdict;
 use crate::verdict::conclude::Ticket;
-use payments::balance::{OpenEnd, Role};
+use payments::balance::{OpenEnd, Role, Row};
 use payments::evidence::ChargeStatusClass;
 use payments::finding::FindingKind;
 use payments::next_step::NextStep;
+use payments::record::{OrderStatusCategory as Standing, PaymentRowState};
 use payments::time::format_time_of_day;
+
+/// Objects to "not charged" where our database counts the purchase as paid or shipped, and the provider does not
+/// explain that. It does if it shows a refund, a settlement without a charge, or the failure of a paid row's charge.
+pub(crate) fn paid_in_another_way(ticket: Ticket<'_, '_>) -> Option<Remark> {
+    let (balance, rows) = (ticket.balance, &ticket.balance.rows);
+    let is_free = |row: &Row| row.money.as_ref().is_some_and(|money| money.minor == 0);
+    let is_explained = balance.counted().any(|entry| {
+        let status = entry.charge.status();
+        status.has_ever_moved_money()
+            || status == ChargeStatusClass::Settled
+            || entry.booked_by.is_some()
+    });
+    if is_explained || rows.iter().all(is_free) {
+        return None;
+    }
+    let may_be_served = matches!(
+        ticket.purchase.order_standing(ticket.evidence.case),
+        Some(Standing::Paid | Standing::Later | Standing::Advanced | Standing::Unclear)
+    );
+    if !may_be_served && rows.iter().all(|row| row.state != PaymentRowState::Paid) {
+        return None;
+    }
+    let text = "The provider has no charge, but our database shows the purchase as paid or on its way. Check \
+                whether it was paid in another way, such as in cash or by a transfer.";
+    Some(Remark::lead(text).needs(NextStep::Escalate).unsure())
+}
 
 pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let balance = ticket.balance;

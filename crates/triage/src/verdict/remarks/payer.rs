@@ -7,11 +7,11 @@ use crate::case::{Charge, PayerCharges, SupportCase};
 use crate::verdict::DoubleChargeVerdict;
 use crate::verdict::conclude::{PurchaseVerdict, judge_purchase};
 use crate::verdict::forming::by_purchase::{Purchase, group_into_purchases};
-use payments::balance::{Charged, Role, look_alikes};
+use payments::balance::{Charged, LOOK_ALIKE_WITHIN, Role, look_alikes};
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderRef;
 use payments::next_step::NextStep;
-use payments::time::format_timestamp;
+use payments::time::{format_timestamp, gap};
 
 /// The most charges that are listed only for information.
 const MAX_LISTED_CHARGES: usize = 5;
@@ -78,6 +78,23 @@ pub(crate) fn remarks(
         doubt(text, NextStep::LookUp)
     }));
     all
+}
+
+/// Whether the provider shows that the payer paid the same amount for another purchase within a day.
+pub(crate) fn has_paid_again(case: &SupportCase, purchases: &[&Purchase<'_>]) -> bool {
+    let Some(payer) = &case.payer else {
+        return false;
+    };
+    let listed = listed_charges(case, payer, purchases);
+    paying_charges(purchases).any(|own| {
+        let mut others = look_alikes(own, &listed).into_iter();
+        others.any(|other| is_within_a_day(own, other))
+    })
+}
+
+fn is_within_a_day(own: &ObservedCharge, other: &ObservedCharge) -> bool {
+    let times = own.made_at().zip(other.made_at());
+    times.is_some_and(|(at, then)| gap(at, then) <= LOOK_ALIKE_WITHIN)
 }
 
 fn paying_charges<'p>(purchases: &'p [&Purchase<'_>]) -> impl Iterator<Item = &'p ObservedCharge> {

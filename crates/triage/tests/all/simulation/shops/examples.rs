@@ -244,7 +244,7 @@ fn the_customers_other_order_of_the_same_minutes_comes_up() {
     let (_, taken) = answer(Fate::Stuck);
     assert_says(
         &taken,
-        DoubleChargeVerdict::ChargedOnce,
+        DoubleChargeVerdict::TwoOrders,
         NextStep::Escalate,
         "order SO-1001",
     );
