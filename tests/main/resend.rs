@@ -272,7 +272,8 @@ async fn a_step_by_hand_lists_all_its_events() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn row_writes_and_commands_warn_of_the_late_retry_unless_the_last_write_is_guarded() {
+async fn row_writes_and_commands_need_an_approver_before_a_late_retry_unless_the_last_write_is_guarded()
+ {
     let writes = "adopt = { payments = { status = 'paid' }, orders = { status = 'paid' } }";
     for (finish, warns) in [
         (format!("worker_life = '1m'\n{writes}"), true),
@@ -283,11 +284,17 @@ async fn row_writes_and_commands_warn_of_the_late_retry_unless_the_last_write_is
         shop.sell("a", HOUR, Row::Pending).await;
         let step = &shop.json(&["resume", "--all"])["steps"][0];
         assert_eq!(step["step"], "adopt", "{step}");
+        let warning = step["warning"].to_string();
         assert_eq!(
-            step["warning"].to_string().contains("not delivered evt_a"),
+            warning.contains("not delivered evt_a"),
             warns,
             "{finish}: {step}"
         );
+        assert_eq!(step["needs_approval"], warns, "{finish}: {step}");
+
+        shop.stripe.change("evt_a", &json!({"pending_webhooks": 0}));
+        let step = &shop.json(&["resume", "--all"])["steps"][0];
+        assert_eq!(step["needs_approval"], false, "{finish}: {step}");
     }
 }
 
@@ -512,24 +519,4 @@ async fn a_healthy_shop_is_warned_of_a_disabled_endpoint() {
         ran.code == 1 && ran.output.contains("A resume would be refused"),
         "{ran:?}"
     );
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_row_write_needs_an_approver_while_its_event_may_still_reach_an_unguarded_handler() {
-    let writes = "adopt = { payments = { status = 'paid' }, orders = { status = 'paid' } }";
-    for (late_worker, waiting) in [
-        ("worker_life = '5m'", vec!["pay_lost"]),
-        ("late_worker = 'guarded'", vec![]),
-    ] {
-        let shop = WebhookShop::open(&format!("{late_worker}\n{writes}")).await;
-        shop.sell("lost", 2 * HOUR, Row::Pending).await;
-        shop.sell("delivered", 3 * HOUR, Row::Pending).await;
-        shop.stripe
-            .change("evt_delivered", &json!({"pending_webhooks": 0}));
-        let plan = shop.json(&["resume", "--all"]);
-        let steps = plan["steps"].as_array().unwrap();
-        let approved = steps.iter().filter(|step| step["needs_approval"] == true);
-        let keys: Vec<_> = approved.map(|step| step["key"].as_str().unwrap()).collect();
-        assert_eq!((steps.len(), keys), (2, waiting), "{plan:#}");
-    }
 }

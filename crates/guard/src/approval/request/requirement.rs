@@ -197,12 +197,13 @@ fn doubt_about_application_step(
     (!doubts.is_empty()).then(|| doubts.join(" "))
 }
 
-/// Whether the handler may still get this charge's event after a row write, and nobody has declared that harmless.
+/// Whether the handler may still get this charge's event after a row write or a command, and nobody has declared that harmless.
 fn awaits_first_delivery(charge: &ObservedCharge, record: &RecordWithHistory) -> bool {
     let terms = &record.detail.mapping;
-    if terms.adopt == ResumeExecutor::Service
-        || terms.second_delivery() == SecondDelivery::ChangesNothing
-    {
+    let application = terms.application.as_ref();
+    let runs_command = application.is_some_and(|application| application.command.is_some());
+    let finishes_payment = runs_command || terms.adopt != ResumeExecutor::Service;
+    if !finishes_payment || terms.second_delivery() == SecondDelivery::ChangesNothing {
         return false;
     }
     let events = charge.details.event.as_ref();
