@@ -3,8 +3,9 @@
 
 use crate::support::simulator::aftermath::play_aftermaths;
 use crate::support::simulator::judge_shops;
+use crate::support::simulator::losses::lose_each_source;
 use crate::support::simulator::obeying::obey_until_the_incident_ends;
-use crate::support::simulator::shop::{Provider, Shop};
+use crate::support::simulator::shop::{Provider, Shop, Story};
 use crate::support::simulator::twins::play_twins;
 use crate::support::team::setting;
 
@@ -45,4 +46,22 @@ async fn late_events_in_any_order_do_no_harm() {
 async fn twins_with_and_without_rows_get_one_set_of_numbers() {
     let first = setting("UNSTUCK_SEED", 0);
     play_twins(first..first + setting("UNSTUCK_SEED_COUNT", 3)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_lost_source_gives_a_false_all_clear_or_refund() {
+    let first = setting("UNSTUCK_SEED", 0);
+    let seeds = first..first + setting("UNSTUCK_SEED_COUNT", 3);
+    lose_each_source(seeds.map(Shop::with_one_trouble)).await;
+}
+
+/// Only a connected account or the newest hour of the list shows these charges.
+#[tokio::test(flavor = "multi_thread")]
+async fn no_lost_source_hides_a_sellers_charge_or_a_new_second_one() {
+    let stories = [
+        Story::LostWebhook,
+        Story::PaidByLink,
+        Story::PaidAgainJustNow,
+    ];
+    lose_each_source(stories.map(|story| Shop::with_story(Provider::Stripe, story, 0))).await;
 }

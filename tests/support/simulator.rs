@@ -5,6 +5,7 @@ pub mod aftermath;
 mod agreement;
 mod earlier;
 mod gateway;
+pub mod losses;
 mod mixed_shop;
 pub mod obeying;
 pub mod shop;

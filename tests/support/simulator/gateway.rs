@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::shop::{Attempt, Order, Provider, Shop, StoredId, Trace, Weather};
 use crate::support::http::FULL_SPEED;
 use crate::support::http::MockServer;
-use crate::support::stripe::{Stripe, seconds_ago};
+use crate::support::stripe::{Fault, Stripe, seconds_ago};
 
 /// Lists have short pages, so that every lookup needs several.
 const PAGE: usize = 5;
@@ -22,7 +22,11 @@ pub struct Gateway {
     /// The Unix time from which the shop's ages count.
     opened_at: i64,
     server: Server,
+    failure: Arc<Mutex<Option<Failure>>>,
 }
+
+/// A text, and the status of every request whose path contains it.
+type Failure = (&'static str, u16);
 
 enum Server {
     Stripe(Stripe),
@@ -44,12 +48,19 @@ pub fn stored_id(shop: &Shop, attempt: &Attempt) -> String {
 impl Gateway {
     pub async fn start(shop: &Shop) -> Self {
         let opened_at = seconds_ago(0);
+        let failure = Arc::new(Mutex::new(None::<Failure>));
         let server = if shop.provider == Provider::Stripe {
             Server::Stripe(stripe::start(shop).await)
         } else {
             let shown = Arc::new(Mutex::new(shop.clone()));
             let served = Arc::clone(&shown);
+            let failure = Arc::clone(&failure);
             let server = MockServer::start(move |request| {
+                if let Some((part, status)) = *failure.lock().unwrap()
+                    && request.path.contains(part)
+                {
+                    return (status, json!({"title": "Request failed"}));
+                }
                 let shop = served.lock().unwrap();
                 match (shop.weather, shop.provider) {
                     (Weather::Outage, _) => (503, json!({"title": "Service Unavailable"})),
@@ -63,6 +74,7 @@ impl Gateway {
             provider: shop.provider,
             opened_at,
             server,
+            failure,
         };
         gateway.show(shop);
         gateway
@@ -73,6 +85,23 @@ impl Gateway {
         match &self.server {
             Server::Stripe(account) => stripe::show(account, shop, self.opened_at),
             Server::Other(_, shown) => shown.lock().unwrap().clone_from(shop),
+        }
+    }
+
+    pub fn stripe(&self) -> Option<&Stripe> {
+        match &self.server {
+            Server::Stripe(account) => Some(account),
+            Server::Other(..) => None,
+        }
+    }
+
+    pub fn fail(&self, failure: Option<Failure>) {
+        *self.failure.lock().unwrap() = failure;
+        if let Some(stripe) = self.stripe() {
+            stripe.set_fault(failure.map(|failure| match failure {
+                (part, 403) => Fault::Forbidden(part),
+                (part, _) => Fault::Failing(part),
+            }));
         }
     }
 

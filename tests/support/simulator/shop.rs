@@ -354,6 +354,27 @@ impl Shop {
         })
     }
 
+    /// Returns a shop in fine weather whose last order, and no other, is in trouble. Half of these shops are at Stripe.
+    pub fn with_one_trouble(seed: u64) -> Self {
+        let mut rng = Rng::with_seed(seed);
+        let providers = [
+            Provider::Stripe,
+            Provider::Stripe,
+            Provider::Mollie,
+            Provider::Razorpay,
+        ];
+        let provider = rng.choice(providers).unwrap();
+        let story = rng.choice(TROUBLED).unwrap();
+        Self::with_story(provider, story, seed)
+    }
+
+    pub fn with_story(provider: Provider, story: Story, seed: u64) -> Self {
+        Self {
+            seed,
+            ..Self::telling(provider, &[story], &mut Rng::with_seed(seed))
+        }
+    }
+
     /// Returns a shop in fine weather that has every story at once.
     pub fn with_every_story(provider: Provider, seed: u64) -> Self {
         let stories = [HEALTHY.as_slice(), TROUBLED.as_slice()].concat();
