@@ -175,6 +175,12 @@ async fn harmless_migrations_raise_nothing() {
         trigger("disabled", ON_UPDATE, KEEP_HISTORY) + "ALTER TABLE payments DISABLE TRIGGER disabled",
     ];
     shop.run(&migrations.concat()).await;
+    shop.run(
+        "DO $$ BEGIN IF current_setting('server_version_num')::int >= 180000 THEN
+           EXECUTE 'ALTER TABLE outbox ADD CHECK (topic = ''a'') NOT ENFORCED';
+         END IF; END $$",
+    )
+    .await;
     shop.run("ALTER TYPE payment_status ADD VALUE 'authorising'")
         .await;
     assert!(!shop.is_quiet().contains("[finish]"));

@@ -171,12 +171,14 @@ filled AS (
     OR lower(a.attname) IN (
       SELECT lower(coalesce(m.word[1], m.word[2])) FROM calls c, regexp_matches(c.source, '(\w+)"?\s*:?=|\minto\s+new\."?(\w+)', 'gi') AS m (word)))
 ),
--- A constraint is left out if it calls a team's function, or if the server or a trigger may fill one of its columns.
+-- A constraint is left out if it calls a team's function, if the server or a trigger may fill one of its columns, or if it is
+-- NOT ENFORCED. Only PostgreSQL 18 has the column for that.
 checks AS (
   SELECT DISTINCT s.mapped AS "table", k.conname AS name, pg_get_expr(k.conbin, k.conrelid) AS condition,
     ARRAY(SELECT a.attname FROM pg_catalog.pg_attribute a WHERE a.attrelid = s.id AND a.attnum = ANY (k.conkey)) AS columns
   FROM statements s JOIN pg_catalog.pg_constraint k ON k.conrelid = s.id AND k.contype = 'c'
-  WHERE NOT EXISTS (
+  WHERE (to_jsonb(k.*) ->> 'conenforced')::boolean IS NOT FALSE
+    AND NOT EXISTS (
       SELECT 1 FROM pg_catalog.pg_depend d
       WHERE d.classid = 'pg_catalog.pg_constraint'::regclass AND d.objid = k.oid AND d.refclassid = 'pg_catalog.pg_proc'::regclass)
     AND NOT EXISTS (
