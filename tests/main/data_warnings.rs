@@ -4,6 +4,7 @@ use monitor::alarm::Level;
 use monitor::snapshot::Signal;
 use payments::money::Money;
 
+use crate::support::command::Place;
 use crate::support::model::alarms::{assess, line};
 use crate::support::store::{Ground, Tables};
 
@@ -117,4 +118,44 @@ async fn a_row_from_the_future_is_not_known() {
         "{}",
         output.what
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_during_which_the_server_warns_is_not_known() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    let tables = "CREATE TABLE shard (id int PRIMARY KEY, state text, made timestamptz);
+        INSERT INTO shard VALUES (1, 'paid', now() - interval '1 hour'), (2, 'open', now() - interval '1 hour');
+        CREATE TABLE message (level text); INSERT INTO message VALUES ('notice');
+        CREATE FUNCTION is_readable(id int) RETURNS boolean STABLE LANGUAGE plpgsql AS $$ BEGIN
+          IF id = 2 AND (SELECT level FROM message) = 'warning' THEN RAISE WARNING 'Erika is unreadable'; END IF;
+          RAISE NOTICE 'reading';
+          RETURN id <> 2;
+        END $$;
+        CREATE VIEW pays AS SELECT * FROM shard WHERE is_readable(id);
+        GRANT SELECT ON pays, message TO PUBLIC";
+    ground.run(tables).await;
+    let quiet_role = format!(
+        "ALTER ROLE {} SET client_min_messages = error",
+        ground.login.name
+    );
+    ground.run(&quiet_role).await;
+    let machine = |pooling: &str| {
+        let config = format!(
+            "[environments.demo]\nkind = 'demo'\npooling = '{pooling}'\n[schemas.shop.tables.payments]\nfrom = 'pays'\n\
+             id = 'id'\nstatus = 'state'\nopen = ['open']\nsucceeded = ['paid']\ncreated_at = 'made'\n"
+        );
+        let place = Place::new().file("unstuck.toml", &config);
+        place.with("UNSTUCK_DATABASE_URL", &ground.url())
+    };
+    let machines = [machine("session"), machine("transaction")];
+    let noticed = machines[0].run(&["check"]);
+    assert_eq!(noticed.code, 0, "{noticed:?}");
+
+    ground.run("UPDATE message SET level = 'warning'").await;
+    for machine in machines {
+        let warned = machine.run(&["check"]);
+        assert_eq!(warned.code, 3, "{warned:?}");
+        assert!(warned.output.contains("sent a warning"), "{warned:?}");
+        assert!(!warned.output.contains("Erika"), "{warned:?}");
+    }
 }

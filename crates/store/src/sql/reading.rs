@@ -8,6 +8,7 @@
 mod prefetch;
 mod request;
 mod script;
+mod server_warnings;
 mod yielding;
 
 use std::collections::VecDeque;
@@ -40,6 +41,7 @@ pub use request::SqlParameter;
 use request::StatementExecutionMode;
 pub(crate) use request::{PrefetchRequests, StatementRequest, TransactionAfterPrefetch};
 use script::PreparedStatements;
+use server_warnings::ServerWarnings;
 use yielding::LockWatch;
 
 const BEGIN_READ_ONLY_SQL: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
@@ -55,7 +57,7 @@ const TRANSACTION_SETTINGS_SQL: &str = "SELECT pg_catalog.pg_backend_pid() AS pi
     pg_catalog.set_config('lock_timeout', '100ms', true), \
     pg_catalog.set_config('timezone', 'UTC', true), pg_catalog.set_config('datestyle', 'ISO, MDY', true), \
     pg_catalog.set_config('intervalstyle', 'postgres', true), pg_catalog.set_config('extra_float_digits', '1', true), \
-    pg_catalog.set_config('bytea_output', 'hex', true), \
+    pg_catalog.set_config('bytea_output', 'hex', true), pg_catalog.set_config('client_min_messages', 'warning', true), \
     pg_catalog.set_config('jit', 'off', true), pg_catalog.set_config('max_parallel_workers_per_gather', '0', true), \
     pg_catalog.set_config('random_page_cost', '1.1', true), \
     CASE WHEN pg_catalog.current_setting('citus.version', true) IS NULL THEN pg_catalog.set_config('plan_cache_mode', $2, true) \
@@ -128,6 +130,7 @@ const MAX_IDLE_BEFORE_LIVENESS_CHECK: Duration = Duration::from_secs(2);
 pub struct ReadOnlyConnection {
     session: DatabaseSession,
     watch: Arc<LockWatch>,
+    warnings: ServerWarnings,
     deadline: Instant,
     /// The server-side timeout for one statement.
     limit: Duration,
@@ -175,6 +178,7 @@ impl ReadOnlyConnection {
         Ok(Self {
             session,
             watch: Arc::default(),
+            warnings: ServerWarnings::new(),
             deadline: monotonic_now(),
             limit,
             now,
@@ -385,9 +389,10 @@ impl ReadOnlyConnection {
             .await?;
             self.transaction = ReadTransactionState::Open;
             let settings = self.transaction_settings_request();
-            let rows = self
+            let (rows, _) = self
                 .send_single_statement(&settings.checked, &settings)
-                .await?;
+                .await;
+            let rows = rows?;
             self.remember_backend_pid_and_server_time(rows.first())
         };
         starting
@@ -467,12 +472,12 @@ impl ReadOnlyConnection {
             .await?;
         self.asked = self.asked.saturating_add(1);
         let began = monotonic_now();
-        let rows = self.send_single_statement(&checked, request).await;
+        let (rows, warning) = self.send_single_statement(&checked, request).await;
         self.spent = self
             .spent
             .saturating_add(monotonic_now().duration_since(began));
         match rows {
-            Ok(rows) => Ok(rows),
+            Ok(rows) => warning.map_or(Ok(rows), Err),
             Err(error) => Err(self.roll_back_and_explain_error(&error, &checked).await),
         }
     }
@@ -482,7 +487,7 @@ impl ReadOnlyConnection {
         &mut self,
         checked: &Checked,
         request: &StatementRequest,
-    ) -> Result<Vec<PgRow>, sqlx::Error> {
+    ) -> (Result<Vec<PgRow>, sqlx::Error>, Option<StoreError>) {
         let mut query = sqlx::query(trusted_statement_sql(checked)).persistent(
             request.wanted == StatementExecutionMode::Rows && self.keeps_prepared_statements(),
         );
@@ -496,12 +501,9 @@ impl ReadOnlyConnection {
                 SqlParameter::Null => query.bind(None::<String>),
             };
         }
-        step(
-            "ask",
-            checked.source_file_name(),
-            query.fetch_all(&mut self.session.connection),
-        )
-        .await
+        let what = checked.source_file_name();
+        let reading = step("ask", what, query.fetch_all(&mut self.session.connection));
+        self.warnings.during(what, reading).await
     }
 
     /// Runs a query about the database server itself, such as one on its system catalogue. The SQL must be a string

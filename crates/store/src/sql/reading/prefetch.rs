@@ -87,9 +87,18 @@ impl ReadOnlyConnection {
             .front()
             .map_or("reading", |first| first.checked.source_file_name());
         let what = what.to_owned();
-        let StatementBatchResponse { results, error } =
-            batch.send(&mut self.session.connection, "ask", &what).await;
+        let sending = batch.send(&mut self.session.connection, "ask", &what);
+        let (StatementBatchResponse { results, error }, warning) =
+            self.warnings.during(&what, sending).await;
+        let earlier = self.fetched.len();
         let reached = self.store_batch_results(&parts, results, waiting);
+        if let Some(warning) = warning {
+            match self.fetched.get_mut(earlier) {
+                Some(only) if count == 1 => only.rows = Err(warning),
+                // Each request is sent alone when it is asked for, which shows the one that the warning is about.
+                Some(_) | None => self.fetched.truncate(earlier),
+            }
+        }
         let Some(error) = error else { return };
         match (reached, waiting.pop_front()) {
             // Sending each request alone shows which of them the server refuses.
