@@ -22,6 +22,7 @@ pub mod readiness;
 pub mod remark;
 pub mod report;
 pub mod responses;
+pub mod route;
 pub mod situation;
 pub mod snapshot;
 mod stated;

@@ -2,9 +2,11 @@
 //! previous one.
 
 use std::collections::BTreeMap;
+use std::iter::once;
 
 use serde::{Deserialize, Serialize};
 
+use crate::route::Route;
 use payments::time::{Instant, Seconds, age};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,11 +92,6 @@ impl ResponseCounts {
     }
 }
 
-/// Whether a request with this method only reads, like those for a site's pages.
-pub fn is_read_method(method: &str) -> bool {
-    method.eq_ignore_ascii_case("GET") || method.eq_ignore_ascii_case("HEAD")
-}
-
 /// The access log or Prometheus server that the counts were read from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HttpResponseCountOrigin {
@@ -123,6 +120,7 @@ pub struct RecentResponseCounts {
     /// The time that the HTTP response counts cover. It is shorter than five minutes when the source's data begins
     /// later.
     pub window: Seconds,
+    pub until: Instant,
 }
 
 /// The counts of HTTP responses for each minute of the last hour. A minute that was never read has no entry, rather
@@ -143,26 +141,62 @@ pub struct ResponseCountsPerMinute {
     /// The external source of the HTTP response counts, or `None` if they come from a database table.
     #[serde(default)]
     pub origin: Option<HttpResponseCountOrigin>,
-    /// The part of the counts that answered GET and HEAD, if there is one.
+    /// The time of a log's newest response. Every window ends there, because a log may be delivered late.
     #[serde(default)]
-    reads: Option<Box<Self>>,
+    pub newest_line: Option<Instant>,
+    /// The same counts by route. There are none if the source was narrowed to the payment routes.
+    #[serde(default)]
+    pub routes: RouteCounts,
+}
+
+/// The counts of each route for each minute, in bounded memory.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RouteCounts(BTreeMap<Route, Minutes>);
+
+type Minutes = BTreeMap<Instant, ResponseCounts>;
+
+impl RouteCounts {
+    /// Further paths of a method are counted together.
+    const MAX_PATHS_OF_METHOD: usize = 100;
+
+    pub fn add(&mut self, mut route: Route, at: Instant, counts: ResponseCounts) {
+        if !self.0.contains_key(&route) {
+            let paths = self
+                .0
+                .keys()
+                .filter(|other| other.method() == route.method());
+            if paths.count() >= Self::MAX_PATHS_OF_METHOD {
+                route = route.without_path();
+            }
+        }
+        add_to_minute(
+            self.0.entry(route).or_default(),
+            start_of_minute(at),
+            counts,
+        );
+    }
+
+    pub fn drop_minutes_until(&mut self, oldest: Instant) {
+        self.0.retain(|_, minutes| {
+            minutes.retain(|start, _| *start > oldest);
+            !minutes.is_empty()
+        });
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+fn add_to_minute(minutes: &mut Minutes, minute: Instant, counts: ResponseCounts) {
+    let sum = minutes.entry(minute).or_default();
+    *sum = sum.add_counts(counts);
 }
 
 /// The start of the minute that contains `instant`.
 pub fn start_of_minute(instant: Instant) -> Instant {
     let start = instant.timestamp().div_euclid(60).saturating_mul(60);
     Instant::from_timestamp(start, 0).unwrap_or(instant)
-}
-
-fn subtract_series(
-    all: &BTreeMap<Instant, ResponseCounts>,
-    part: &BTreeMap<Instant, ResponseCounts>,
-) -> BTreeMap<Instant, ResponseCounts> {
-    let mut rest = all.clone();
-    for (at, counts) in &mut rest {
-        *counts = counts.subtract_counts(part.get(at).copied().unwrap_or_default());
-    }
-    rest
 }
 
 impl ResponseCountsPerMinute {
@@ -181,8 +215,7 @@ impl ResponseCountsPerMinute {
         let mut rates = Self::default();
         for (at, counts) in all {
             if start_of_minute(at) > oldest {
-                let sum = rates.minutes.entry(start_of_minute(at)).or_default();
-                *sum = sum.add_counts(counts);
+                add_to_minute(&mut rates.minutes, start_of_minute(at), counts);
             }
             if at >= recent {
                 let sum = rates.seconds.entry(at).or_default();
@@ -192,39 +225,37 @@ impl ResponseCountsPerMinute {
         rates
     }
 
-    /// Says which of the counts of [`Self::from_per_second_counts`] answered GET and HEAD.
-    pub fn set_reads(
-        &mut self,
-        reads: impl IntoIterator<Item = (Instant, ResponseCounts)>,
-        now: Instant,
-    ) {
-        let reads = Self::from_per_second_counts(reads, now);
-        self.reads = (!reads.minutes.is_empty()).then(|| Box::new(reads));
+    /// Returns the time up to which the responses are known.
+    pub fn judged_until(&self, now: Instant) -> Instant {
+        self.newest_line.map_or(now, |newest| newest.min(now))
     }
 
-    /// Says that counts which were given to [`Self::add`] answered GET and HEAD.
-    pub fn mark_as_reads(&mut self, minute: Instant, counts: ResponseCounts, now: Instant) {
-        self.reads.get_or_insert_default().add(minute, counts, now);
-    }
-
-    /// Returns the counts without GET and HEAD, or `None` if the source has shown no such request.
-    pub fn without_reads(&self) -> Option<Self> {
-        let reads = self.reads.as_ref()?;
-        Some(Self {
-            minutes: subtract_series(&self.minutes, &reads.minutes),
-            seconds: subtract_series(&self.seconds, &reads.seconds),
-            known_since: self.known_since,
-            read_until: self.read_until,
-            origin: self.origin.clone(),
-            reads: None,
-        })
+    /// Returns the counts of each route. The routes with few recent requests are also summed for each method, because
+    /// an id that was not recognised spreads one route over many.
+    pub fn by_route(&self, few: u64, now: Instant) -> BTreeMap<Route, Self> {
+        let mut all: BTreeMap<Route, Self> = BTreeMap::new();
+        let window = Self::RECENT_WINDOW.before(self.judged_until(now))..;
+        for (route, minutes) in &self.routes.0 {
+            let recent = minutes
+                .range(window.clone())
+                .map(|(_, counts)| counts.requests);
+            let is_small = route.has_path() && recent.sum::<u64>() < few;
+            for route in once(route.clone()).chain(is_small.then(|| route.without_path())) {
+                let rates = all.entry(route).or_default();
+                (rates.known_since, rates.newest_line) = (self.known_since, self.newest_line);
+                for (minute, counts) in minutes {
+                    add_to_minute(&mut rates.minutes, *minute, *counts);
+                }
+            }
+        }
+        all
     }
 
     /// Returns the HTTP response counts of the last five minutes, or `None` while a part of them is still unread.
     pub fn recent_counts(&self, now: Instant) -> Option<RecentResponseCounts> {
         let since = self.known_since.filter(|_| self.read_until.is_none())?;
         let window = if self.origin.is_some() {
-            age(since, now).min(Self::RECENT_WINDOW)
+            age(since, self.judged_until(now)).min(Self::RECENT_WINDOW)
         } else {
             // A table is counted in whole minutes.
             let first = Seconds(60).after(start_of_minute(Self::RECENT_WINDOW.before(now)));
@@ -233,6 +264,7 @@ impl ResponseCountsPerMinute {
         Some(RecentResponseCounts {
             counts: self.sum_within_window(Self::RECENT_WINDOW, now),
             window,
+            until: self.judged_until(now),
         })
     }
 
@@ -249,10 +281,17 @@ impl ResponseCountsPerMinute {
 
     /// Adds new HTTP response counts to their minute, and drops minutes that are more than an hour before `now`.
     pub fn add(&mut self, minute: Instant, counts: ResponseCounts, now: Instant) {
-        let sum = self.minutes.entry(minute).or_default();
-        *sum = sum.add_counts(counts);
+        add_to_minute(&mut self.minutes, minute, counts);
         let oldest = Seconds(Self::RETAINED_MINUTES.saturating_mul(60)).before(now);
-        self.minutes.retain(|start, _| *start > oldest);
+        if self
+            .minutes
+            .keys()
+            .next()
+            .is_some_and(|start| *start <= oldest)
+        {
+            self.minutes.retain(|start, _| *start > oldest);
+            self.routes.drop_minutes_until(oldest);
+        }
     }
 
     /// Iterates over each minute's start time and HTTP response counts, oldest first.
@@ -260,10 +299,10 @@ impl ResponseCountsPerMinute {
         self.minutes.iter().map(|(start, counts)| (*start, *counts))
     }
 
-    /// Returns the total HTTP response counts for the `window` before `now`. If the counts come from a database table,
+    /// Returns the total HTTP response counts for the `window` before [`Self::judged_until`]. If the counts come from a database table,
     /// only the minutes that began within the window are included.
     pub fn sum_within_window(&self, window: Seconds, now: Instant) -> ResponseCounts {
-        let from = window.before(now);
+        let from = window.before(self.judged_until(now));
         self.iter()
             .filter(|(start, _)| *start >= from)
             .fold(self.counts_until_end_of_minute(from), |sum, (_, counts)| {
@@ -277,7 +316,7 @@ impl ResponseCountsPerMinute {
         window: Seconds,
         now: Instant,
     ) -> impl DoubleEndedIterator<Item = (Instant, ResponseCounts)> + '_ {
-        let from = window.before(now);
+        let from = window.before(self.judged_until(now));
         self.minutes.range(..from).map(move |(start, counts)| {
             if *start < start_of_minute(from) {
                 return (*start, *counts);

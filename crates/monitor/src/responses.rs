@@ -7,7 +7,10 @@ use std::borrow::Cow;
 
 use crate::alarm::AlarmThresholds;
 use crate::rates::{ResponseCounts, ResponseCountsPerMinute, start_of_minute};
-use payments::time::{Instant, Seconds};
+use crate::route::Route;
+use crate::snapshot::Snapshot;
+use payments::answer::DatabaseQueryOutcome;
+use payments::time::{Instant, Seconds, age, format_time_of_day};
 
 /// A service with fewer responses in five minutes is judged over this many of the last hour.
 pub const QUIET_SAMPLE_SIZE: u64 = 20;
@@ -16,6 +19,8 @@ const MIN_ERRORS: u64 = 10;
 /// The share from which errors warn unless `[normal]` sets one, in tenths of a percent.
 pub(crate) const HIGH_SHARE: u64 = 50;
 pub(crate) const HOUR: Seconds = Seconds(3_600);
+/// A load balancer writes a file every five minutes, and it takes some more to be delivered and fetched.
+pub const MAX_LOG_DELAY: Seconds = Seconds(900);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ErrorStatus {
@@ -109,7 +114,7 @@ impl ResponseSample {
         let window = ResponseCountsPerMinute::RECENT_WINDOW;
         let mut sample = Self {
             counts: rates.sum_within_window(window, now),
-            since: window.before(now),
+            since: window.before(rates.judged_until(now)),
             extent: Extent::FiveMinutes,
         };
         let oldest = rates
@@ -143,57 +148,60 @@ impl ResponseSample {
     }
 }
 
-/// The requests among which a share is taken.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Methods {
-    All,
-    /// GET and HEAD are left out.
-    WithoutReads,
-}
-
 /// The rate of one status, as its alarm and the screens judge it.
 #[derive(Debug, Clone)]
 pub struct JudgedRate<'r> {
     pub status: ErrorStatus,
-    pub methods: Methods,
+    /// `None` if the rate is that of all responses.
+    pub route: Option<Route>,
     pub minutes: Cow<'r, ResponseCountsPerMinute>,
     pub sample: ResponseSample,
     pub verdict: RateVerdict,
 }
 
 impl<'r> JudgedRate<'r> {
-    /// Leaves GET and HEAD out, because a site's pages would keep the share low while every payment is refused.
+    /// Returns the rate of the worst route, because other requests would keep the share low while every payment is refused.
     pub fn new(
         status: ErrorStatus,
         rates: &'r ResponseCountsPerMinute,
         normals: &AlarmThresholds,
         now: Instant,
     ) -> Self {
-        let all = Self::among(status, Methods::All, Cow::Borrowed(rates), normals, now);
+        let all = Self::among(status, None, Cow::Borrowed(rates), normals, now);
         // A line of `[normal]` is a share of all responses.
         if status.has_normal(normals) {
             return all;
         }
-        let Some(writes) = rates.without_reads() else {
-            return all;
-        };
-        let writes = Self::among(
-            status,
-            Methods::WithoutReads,
-            Cow::Owned(writes),
-            normals,
-            now,
-        );
-        // While every page fails, nobody gets as far as paying, so the other requests look healthy or are missing.
-        if writes.sample.counts.requests == 0 || all.verdict > writes.verdict {
-            return all;
+        let mut worst: Option<Self> = None;
+        for (route, minutes) in rates.by_route(QUIET_SAMPLE_SIZE, now) {
+            // One error among the few requests of a rare path is worth no remark.
+            let least = if route.has_path() {
+                RateVerdict::High
+            } else {
+                RateVerdict::TooFew
+            };
+            let rate = Self::among(status, Some(route), Cow::Owned(minutes), normals, now);
+            if rate.verdict >= least && Some(rate.rank()) > worst.as_ref().map(Self::rank) {
+                worst = Some(rate);
+            }
         }
-        writes
+        // The team has mapped a table as its payment requests, so that needs no route to explain a high rate.
+        let is_table = rates.origin.is_none();
+        match worst {
+            Some(route) if route.verdict > all.verdict => route,
+            Some(route) if route.verdict == RateVerdict::High && !is_table => route,
+            Some(_) | None => all,
+        }
+    }
+
+    fn rank(&self) -> (RateVerdict, bool, u64) {
+        let has_path = self.route.as_ref().is_some_and(Route::has_path);
+        (self.verdict, has_path, self.count())
     }
 
     fn among(
         status: ErrorStatus,
-        methods: Methods,
+        route: Option<Route>,
         minutes: Cow<'r, ResponseCountsPerMinute>,
         normals: &AlarmThresholds,
         now: Instant,
@@ -201,7 +209,7 @@ impl<'r> JudgedRate<'r> {
         let sample = ResponseSample::new(&minutes, now);
         Self {
             status,
-            methods,
+            route,
             minutes,
             sample,
             verdict: sample.verdict(status, normals),
@@ -223,11 +231,30 @@ impl<'r> JudgedRate<'r> {
             Extent::FiveMinutes => "in 5 min".to_owned(),
             Extent::LastResponses => format!("of the last {}", self.sample.counts.requests),
         };
-        match self.methods {
-            Methods::All => extent,
-            Methods::WithoutReads => extent + " without GET and HEAD",
+        match &self.route {
+            Some(route) => format!("{extent} on {route}"),
+            None => extent,
         }
     }
+}
+
+/// Makes the rates NOT KNOWN if their log has stopped while the database sells.
+pub fn reject_stopped_log(snapshot: &mut Snapshot) {
+    let Some(newest) = snapshot.rates.value().and_then(|rates| rates.newest_line) else {
+        return;
+    };
+    let last_paid = snapshot.outcomes.and_then(|outcomes| outcomes.last_paid_at);
+    // The minute allows for the two clocks.
+    if age(newest, snapshot.db_now) <= MAX_LOG_DELAY || last_paid <= Some(Seconds(60).after(newest))
+    {
+        return;
+    }
+    let why = format!(
+        "the access log ends at {}, although payments were made later. Repair its delivery, or correct its source in [responses]",
+        format_time_of_day(newest)
+    );
+    snapshot.rates = DatabaseQueryOutcome::not_known(&why);
+    snapshot.offenders = DatabaseQueryOutcome::not_known(why);
 }
 
 /// Returns a sentence without its full stop if there are errors among too few responses to judge them.

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use monitor::rates::{
-    HttpResponseCountOrigin, LogLineCounts, ResponseCounts, ResponseCountsPerMinute,
-    is_read_method, start_of_minute,
+    HttpResponseCountOrigin, LogLineCounts, ResponseCounts, ResponseCountsPerMinute, RouteCounts,
+    start_of_minute,
 };
+use monitor::responses::MAX_LOG_DELAY;
+use monitor::route::Route;
 use monitor::snapshot::RejectedClient;
 use payments::ids::{Key, Scope};
 use payments::time::{self, Instant, Seconds};
@@ -20,6 +22,9 @@ use monitor::snapshot::REJECTED_CLIENTS_WINDOW;
 /// After this many unparsable log lines in a row, a time window without responses counts as an error and not as a lack
 /// of traffic.
 const MAX_CONSECUTIVE_UNPARSED_LINES: u64 = 20;
+
+/// A log that had lines in this many minutes in a row does not fall silent for lack of traffic.
+const BUSY_MINUTES: u64 = 8;
 
 /// The options for reading a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,6 +65,12 @@ pub enum UnusableLogError {
         time::format_duration_for_prose(*.0)
     )]
     Stale(Seconds),
+    #[error(
+        "was busy, and has had no response for {}. Repair its delivery. If such a pause is usual, set \
+         max_silence = \"2h\" in [responses]",
+        time::format_duration_for_prose(*.0)
+    )]
+    Late(Seconds),
 }
 
 #[derive(Debug, Default)]
@@ -89,8 +100,7 @@ impl LineStatistics {
 pub struct LogResponseCounter {
     options: LogOptions,
     seconds: BTreeMap<Instant, ResponseCounts>,
-    /// The part of `seconds` that answered GET and HEAD.
-    reads: BTreeMap<Instant, ResponseCounts>,
+    routes: RouteCounts,
     offenders: BTreeMap<Instant, RefusalTally>,
     lines: BTreeMap<Instant, LineStatistics>,
     /// The counts of log lines that have no timestamp of their own. They are given the time of the next logged
@@ -181,9 +191,9 @@ impl LogResponseCounter {
         };
         let sum = self.seconds.entry(at).or_default();
         *sum = sum.add_counts(counts);
-        if response.method.as_deref().is_some_and(is_read_method) {
-            let sum = self.reads.entry(at).or_default();
-            *sum = sum.add_counts(counts);
+        if self.options.filter.paths.is_empty() {
+            let route = Route::new(response.method.as_deref(), response.path.as_deref());
+            self.routes.add(route, at, counts);
         }
         if counts.conflict + counts.mismatch > 0 && at >= REJECTED_CLIENTS_WINDOW.before(now) {
             self.record_rejected_client(response, counts);
@@ -220,7 +230,8 @@ impl LogResponseCounter {
     /// window.
     pub fn drop_expired_counts(&mut self, now: Instant) {
         self.seconds = self.seconds.split_off(&RESPONSE_COUNT_WINDOW.before(now));
-        self.reads = self.reads.split_off(&RESPONSE_COUNT_WINDOW.before(now));
+        self.routes
+            .drop_minutes_until(RESPONSE_COUNT_WINDOW.before(now));
         self.lines = self
             .lines
             .split_off(&start_of_minute(RESPONSE_COUNT_WINDOW.before(now)));
@@ -245,10 +256,11 @@ impl LogResponseCounter {
         self.lines
             .values()
             .for_each(|more| lines.add_statistics(more));
-        let first = self.check_log_is_usable(&lines, now)?;
+        let (first, newest) = self.check_log_is_usable(&lines, now)?;
         let seconds = self.seconds.iter().map(|(at, counts)| (*at, *counts));
-        let mut rates = ResponseCountsPerMinute::from_per_second_counts(seconds, now);
-        rates.set_reads(self.reads.iter().map(|(at, counts)| (*at, *counts)), now);
+        let mut rates = ResponseCountsPerMinute::from_per_second_counts(seconds, newest.min(now));
+        rates.newest_line = Some(newest);
+        rates.routes = self.routes.clone();
         let earliest = self.seconds.keys().next().copied().unwrap_or(first);
         rates.known_since = Some(first.min(earliest));
         rates.origin = Some(HttpResponseCountOrigin {
@@ -266,13 +278,13 @@ impl LogResponseCounter {
         })
     }
 
-    /// Returns the time of the first response. Fails if the log is empty, unparsable or stale, because a count of zero
+    /// Returns the times of the first and the newest response. Fails if the log is empty, unparsable or stale, because a count of zero
     /// could then be false.
     fn check_log_is_usable(
         &self,
         lines: &LineStatistics,
         now: Instant,
-    ) -> Result<Instant, UnusableLogError> {
+    ) -> Result<(Instant, Instant), UnusableLogError> {
         let Some((first, newest)) = self.span else {
             return Err(match self.lines_read {
                 0 => UnusableLogError::Empty,
@@ -294,7 +306,23 @@ impl LogResponseCounter {
                 Err(UnusableLogError::StoppedParsing { lines, fault })
             }
             _ if silence > self.options.max_silence => Err(UnusableLogError::Stale(silence)),
-            _ => Ok(first),
+            _ if silence > MAX_LOG_DELAY && self.was_busy_until(newest, now) => {
+                Err(UnusableLogError::Late(silence))
+            }
+            _ => Ok((first, newest)),
         }
+    }
+
+    /// Whether each of the minutes before the newest line had a line. A team that has raised `max_silence` expects the
+    /// log to pause.
+    fn was_busy_until(&self, newest: Instant, now: Instant) -> bool {
+        if self.options.max_silence > RESPONSE_COUNT_WINDOW {
+            return false;
+        }
+        let minutes =
+            (1..=BUSY_MINUTES).map(|back| start_of_minute(Seconds(60 * back).before(newest)));
+        minutes
+            .filter(|minute| *minute >= RESPONSE_COUNT_WINDOW.before(now))
+            .all(|minute| self.lines.contains_key(&minute))
     }
 }

@@ -74,7 +74,7 @@ pub(super) fn emit_http_response_metrics(
         return;
     };
     put("responses_not_known", &[], Some(recent.is_err().into()));
-    let Ok(RecentResponseCounts { counts, window }) = recent else {
+    let Ok(RecentResponseCounts { counts, window, .. }) = recent else {
         return;
     };
     for (code, count) in [("409", counts.conflict), ("422", counts.mismatch)] {
@@ -117,6 +117,7 @@ pub(super) fn response_counts_json(snapshot: &Snapshot) -> Value {
         "why": why,
         "source": recent.map(|_| source),
         "window_s": recent.map(|recent| recent.window),
+        "as_of": recent.map(|recent| recent.until),
         "all": recent.map(|recent| recent.counts.requests),
         "409": recent.map(|recent| recent.counts.conflict),
         "422": recent.map(|recent| recent.counts.mismatch),

@@ -112,26 +112,26 @@ async fn check_counts_five_minutes_of_a_table() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pages_do_not_hide_refused_payments_in_a_log_or_a_table() {
+async fn other_routes_do_not_hide_refused_payments_in_a_log_or_a_table() {
     let mut ground = Ground::new(Tables::Plain).await;
     ground
         .run(
             "CREATE TABLE pays (id int PRIMARY KEY, state text, made timestamptz);
-             CREATE TABLE hits (id serial PRIMARY KEY, verb text, code int, at timestamptz DEFAULT now() - interval '50 s');
-             INSERT INTO hits (verb, code) SELECT 'GET', 200 FROM generate_series(1, 970);
-             INSERT INTO hits (verb, code) SELECT 'POST', 409 FROM generate_series(1, 30);
+             CREATE TABLE hits (id serial PRIMARY KEY, verb text, path text, code int, at timestamptz DEFAULT now() - interval '50 s');
+             INSERT INTO hits (verb, path, code) SELECT 'POST', '/cart', 200 FROM generate_series(1, 970);
+             INSERT INTO hits (verb, path, code) SELECT 'POST', '/payments/' || n, 409 FROM generate_series(1, 30) n;
              GRANT SELECT ON pays, hits TO PUBLIC",
         )
         .await;
     let time = Seconds(50).before(clock::now().0).to_rfc3339();
-    let lines = |method: &str, status: u16, count: usize| {
-        format!("time={time} method={method} path=/ status={status}\n").repeat(count)
+    let lines = |path: &str, status: u16, count: usize| {
+        format!("time={time} method=POST path={path} status={status}\n").repeat(count)
     };
-    let log = lines("GET", 200, 900) + &lines("HEAD", 200, 70) + &lines("POST", 409, 30);
+    let log = lines("/cart", 200, 970) + &lines("/payments/erika", 409, 30);
     let payments = "[schemas.shop.tables.payments]\nfrom = 'pays'\nid = 'id'\nstatus = 'state'\n\
                     open = ['open']\nsucceeded = ['paid']\ncreated_at = 'made'\n";
     let table = "[schemas.shop.tables.api_requests]\nfrom = 'hits'\nid = 'id'\nat = 'at'\n\
-                 status = 'code'\nmethod = 'verb'\n";
+                 status = 'code'\nmethod = 'verb'\nroute = 'path'\n";
     for source in [table, "[responses]\nfile = 'site.log'\n"] {
         let check = |normal: &str| {
             let place = place_with(&ground, &format!("{payments}{source}{normal}"));
@@ -141,14 +141,42 @@ async fn pages_do_not_hide_refused_payments_in_a_log_or_a_table() {
         assert_has(
             &warned.to_string(),
             &[
-                "409, 100.0% in 5 min without GET and HEAD",
+                "409, 100.0% in 5 min on POST /payments/*",
                 "set 409 = 40 in [normal]",
             ],
         );
         assert_eq!(warned["responses"]["all"], 1_000, "{warned:#}");
+        assert!(
+            !warned["alarms"].to_string().contains("their key"),
+            "{warned:#}"
+        );
         let accepted = check("[normal]\n409 = 40\n").to_string();
-        assert!(!accepted.contains("still in use"), "{accepted}");
+        assert!(!accepted.contains("requests refused"), "{accepted}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_quiet_log_is_ok_as_of_its_newest_line_until_the_database_sells() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    let tables = "CREATE TABLE pays (id int PRIMARY KEY, state text, made timestamptz);
+        INSERT INTO pays VALUES (1, 'paid', now() - interval '35 minutes'); GRANT SELECT ON pays TO PUBLIC";
+    ground.run(tables).await;
+    let config = "[schemas.shop.tables.payments]\nfrom = 'pays'\nid = 'id'\nstatus = 'state'\n\
+                  open = ['open']\nsucceeded = ['paid']\ncreated_at = 'made'\n[responses]\nfile = 'access.log'\n";
+    let end = Seconds(1_800).before(clock::now().0);
+    let line = |at: Instant| format!("time={} status=201\n", at.to_rfc3339());
+    let log = line(Seconds(400).before(end)) + &line(end);
+    let place = place_with(&ground, config).file("access.log", &log);
+    let quiet = place.run(&["check"]);
+    assert_eq!(quiet.code, 0, "{quiet:?}");
+    assert_has(&quiet.output, &[&format!("as of {}", end.format("%H:%M"))]);
+
+    ground
+        .run("INSERT INTO pays VALUES (2, 'paid', now() - interval '20 minutes')")
+        .await;
+    let stopped = place.run(&["check"]);
+    assert_eq!(stopped.code, 3, "{stopped:?}");
+    assert_has(&stopped.output, &["although payments were made later"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -16,7 +16,7 @@ use crate::ui::{Canvas, Line, StyleRole};
 use monitor::alarm::{Level, format_tenths_as_percent};
 use monitor::cause;
 use monitor::rates::start_of_minute;
-use monitor::responses::{ErrorStatus, JudgedRate, Methods};
+use monitor::responses::{ErrorStatus, JudgedRate};
 use monitor::snapshot::{ChangeEvent, Snapshot};
 use monitor::traffic::MinuteCount;
 use payments::time::{Instant, Seconds, format_hh_mm_dated_unless_today};
@@ -146,10 +146,8 @@ pub fn draw_rate(
         .rates
         .value()
         .map(|rates| JudgedRate::new(status, rates, &data.setup.normals, snapshot.db_now));
-    let note = match rate.as_ref().map(|rate| rate.methods) {
-        Some(Methods::WithoutReads) => "without GET and HEAD",
-        Some(Methods::All) | None => "share of responses",
-    };
+    let route = rate.as_ref().and_then(|rate| rate.route.as_ref());
+    let note = route.map_or_else(|| "share of responses".to_owned(), ToString::to_string);
     let inside = Panel::new(status.title())
         .with_note(Line::new(StyleRole::Dim, note))
         .draw(canvas, area);

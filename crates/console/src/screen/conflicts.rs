@@ -29,6 +29,7 @@ use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Key, RecordId, Scope};
 use payments::time::{
     Instant, Now, age, format_duration, format_duration_for_prose, format_hh_mm_dated_unless_today,
+    format_time_of_day,
 };
 use reconcile::rule::{RuleReport, RuleViolation};
 
@@ -133,19 +134,8 @@ impl Screen for ConflictsScreenState {
                 "the rates",
                 snapshot.rates.missing_value_reason().unwrap_or_default(),
             ),
-            Some(rates) => recent_counts_line("Last 5 min", rates, snapshot.db_now),
+            Some(rates) => recent_counts_line(rates, snapshot.db_now),
         }];
-        if let Some(writes) = snapshot
-            .rates
-            .value()
-            .and_then(ResponseCountsPerMinute::without_reads)
-        {
-            lines.push(recent_counts_line(
-                "Without GET and HEAD",
-                &writes,
-                snapshot.db_now,
-            ));
-        }
         lines.extend(response_counts_source(snapshot).map(response_counts_source_line));
         lines.push(match refused_identical_retries(snapshot).count() {
             0 => Line::new(
@@ -231,8 +221,12 @@ fn response_counts_source(snapshot: &Snapshot) -> Option<&HttpResponseCountOrigi
     snapshot.rates.value()?.origin.as_ref()
 }
 
-fn recent_counts_line(label: &str, rates: &ResponseCountsPerMinute, now: Instant) -> Line {
+fn recent_counts_line(rates: &ResponseCountsPerMinute, now: Instant) -> Line {
     let sum = rates.sum_within_window(ResponseCountsPerMinute::RECENT_WINDOW, now);
+    let label = match rates.newest_line {
+        Some(newest) => format!("5 min up to {}", format_time_of_day(newest)),
+        None => "Last 5 min".to_owned(),
+    };
     let share = |part: u64| {
         sum.per_mille_of_requests(part)
             .map_or_else(|| "none".into(), |s| format!("{}.{}%", s / 10, s % 10))

@@ -225,18 +225,23 @@ fn a_quiet_shop_is_judged_over_its_last_twenty_responses() {
 
 /// A site with 30 pages and one payment in every second of the last hour.
 fn site(pages: impl Fn(u64) -> u16, payments: u16) -> Snapshot {
-    let reads = (0..3_600).map(|age| {
-        (
-            ago(age),
-            ResponseCounts::from_status_and_count(pages(age), 30),
-        )
-    });
-    let reads: Vec<_> = reads.collect();
-    let writes =
-        (0..3_600).map(|age| (ago(age), ResponseCounts::from_status_and_count(payments, 1)));
-    let mut rates =
-        ResponseCountsPerMinute::from_per_second_counts(writes.chain(reads.clone()), noon());
-    rates.set_reads(reads, noon());
+    let mut all = Vec::new();
+    let mut routes = monitor::rates::RouteCounts::default();
+    for age in 0..3_600 {
+        for (method, path, status, count) in
+            [("GET", "/", pages(age), 30), ("POST", "/pay", payments, 1)]
+        {
+            let counts = ResponseCounts::from_status_and_count(status, count);
+            all.push((ago(age), counts));
+            routes.add(
+                monitor::route::Route::new(Some(method), Some(path)),
+                ago(age),
+                counts,
+            );
+        }
+    }
+    let mut rates = ResponseCountsPerMinute::from_per_second_counts(all, noon());
+    rates.routes = routes;
     rates.known_since = Some(ago(3_600));
     Snapshot {
         rates: DatabaseQueryOutcome::known(rates, noon()),
@@ -255,9 +260,7 @@ fn pages_neither_hide_refused_payments_nor_count_against_healthy_ones() {
     console.model.data.setup.normals.clear();
     console.poll(refused);
     console.shows("409  100.0%");
-    console
-        .keys("4")
-        .shows("Without GET and HEAD: 301 responses");
+    console.keys("4").shows("POST /pay");
     let few_fail = site(|age| if age % 50 == 0 { 500 } else { 200 }, 201);
     assert_eq!(assess(&few_fail).alarms, []);
     assert_eq!(assess(&site(|_| 500, 201)).alarms.remove(0).key, "5xx");

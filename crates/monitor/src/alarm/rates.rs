@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use super::{Alarm, AlarmThresholds, Consequence, Level};
 use crate::rates::ResponseCountsPerMinute;
-use crate::responses::{ErrorStatus, HOUR, JudgedRate, Methods, RateVerdict, ResponseSample};
+use crate::responses::{ErrorStatus, HOUR, JudgedRate, RateVerdict, ResponseSample};
 use crate::snapshot::{REJECTED_CLIENTS_WINDOW, RejectedClient, Snapshot};
 use payments::ids::Scope;
 use payments::time::{Instant, Seconds};
@@ -20,7 +20,7 @@ pub use recovery::RecoveringRate;
 /// One status, and all that its alarm is made from.
 struct Rate<'s> {
     judged: JudgedRate<'s>,
-    /// The counts of all methods.
+    /// The counts of all routes.
     minutes: &'s ResponseCountsPerMinute,
     clients: &'s [RejectedClient],
     normals: &'s AlarmThresholds,
@@ -108,16 +108,30 @@ impl<'s> Rate<'s> {
         let share = status.share_of(all.counts).unwrap_or(0);
         // A rate varies, so the line leaves room for a fifth more.
         let accepted = (share + share / 5 + 1).next_multiple_of(10).min(1_000);
-        let basis = match self.judged.methods {
-            Methods::All => "",
-            Methods::WithoutReads => ", which counts GET and HEAD too",
-        };
         let code = status.code();
-        format!("If this rate is usual, set {code} = {accepted} in [normal]{basis}.")
+        let line = format!("If this rate is usual, set {code} = {accepted} in [normal]");
+        if self.is_about_payments() {
+            return format!("{line}.");
+        }
+        let setting = match &self.minutes.origin {
+            Some(origin) if origin.lines.is_some() => "`paths` in [responses]",
+            Some(_) => "the query",
+            None => "`only` in the mapping",
+        };
+        format!(
+            "{line}, which is a share of all routes. To judge only your payment routes, name them in {setting}."
+        )
+    }
+
+    /// Whether the team has said that these are payment requests. Elsewhere a 409 or a 422 need not be about a key.
+    fn is_about_payments(&self) -> bool {
+        self.judged.route.is_none()
+            && (self.minutes.origin.is_none() || self.minutes.routes.is_empty())
     }
 
     fn fate(&self) -> &'static str {
         match self.judged.status {
+            ErrorStatus::Conflict | ErrorStatus::Mismatch if !self.is_about_payments() => "refused",
             ErrorStatus::Conflict => "refused because their key is still in use",
             ErrorStatus::Mismatch => "refused because their key was reused with another payload",
             ErrorStatus::ServerError => "failed with a server error",
@@ -126,6 +140,9 @@ impl<'s> Rate<'s> {
 
     fn next_step(&self) -> &'static str {
         match self.judged.status {
+            ErrorStatus::Conflict | ErrorStatus::Mismatch if !self.is_about_payments() => {
+                "Tab 4 shows the routes and clients that are refused."
+            }
             ErrorStatus::Conflict => {
                 "Tab 4 shows which clients retry which keys. Do not touch records whose lease is still active."
             }

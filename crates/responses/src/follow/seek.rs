@@ -21,6 +21,9 @@ pub const MAX_HISTORY_BYTES: u64 = 64 * 1024 * 1024;
 /// when it began.
 const OUT_OF_ORDER_TOLERANCE: Seconds = Seconds(120);
 
+/// The number of places at which the order of the file is checked before a part of it is skipped.
+const ORDER_PROBES: u64 = 16;
+
 /// Returns the offset from which the file must be read.
 pub(super) fn find_log_start_offset(
     file: &File,
@@ -28,32 +31,38 @@ pub(super) fn find_log_start_offset(
     now: Instant,
 ) -> io::Result<u64> {
     let length = file.metadata()?.len();
-    let search = |back: Seconds| {
+    let search = |since: Instant| {
         bisect_by_line_time(
             file,
             length,
-            OUT_OF_ORDER_TOLERANCE.before(back.before(now)),
+            OUT_OF_ORDER_TOLERANCE.before(since),
             parser,
             now,
         )
     };
-    let hour = search(RESPONSE_COUNT_WINDOW)?;
+    let hour = search(RESPONSE_COUNT_WINDOW.before(now))?;
     let limit = length.saturating_sub(MAX_HISTORY_BYTES);
+    if hour == 0 && limit == 0 {
+        return Ok(0);
+    }
+    let last_block = length.saturating_sub(BINARY_SEARCH_READ_BYTES);
+    let mut newest = None;
+    for probe in 0..=ORDER_PROBES {
+        let time = newest_time_in_block(file, last_block * probe / ORDER_PROBES, parser, now)?;
+        // Several files were joined in another order than that of time, so the newest lines can be anywhere.
+        if time.is_some_and(|time| Some(OUT_OF_ORDER_TOLERANCE.after(time)) < newest) {
+            return Ok(0);
+        }
+        newest = newest.max(time);
+    }
     if hour >= limit {
         return Ok(hour);
     }
-    // The search is unreliable if the newest lines have no readable time.
-    if newest_time_in_block(
-        file,
-        length.saturating_sub(BINARY_SEARCH_READ_BYTES),
-        parser,
-        now,
-    )?
-    .is_none()
-    {
-        return Ok(limit);
+    match newest_time_in_block(file, last_block, parser, now)? {
+        Some(end) => Ok(search(ResponseCountsPerMinute::RECENT_WINDOW.before(end))?.min(limit)),
+        // The search is unreliable if the newest lines have no readable time.
+        None => Ok(limit),
     }
-    Ok(search(ResponseCountsPerMinute::RECENT_WINDOW)?.min(limit))
 }
 
 /// Binary-searches the log file, and returns a byte offset before which all lines are older than `since`.

@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use monitor::rates::{
-    HttpResponseCountOrigin, ResponseCounts, ResponseCountsPerMinute, is_read_method,
+    HttpResponseCountOrigin, ResponseCounts, ResponseCountsPerMinute, RouteCounts,
 };
+use monitor::route::Route;
 use monitor::snapshot::RejectedClient;
 use payments::ids::Scope;
 use payments::time::{Instant, Seconds};
@@ -136,15 +137,16 @@ pub(super) fn count_responses_in_series(
     }
     let known_since = start_of_continuous_samples(&samples, query.values, now)?;
     let mut minutes = Vec::new();
-    let mut reads = Vec::new();
+    let mut routes = RouteCounts::default();
     let mut offenders = RefusalTally::default();
     for (series, samples) in all.iter().zip(&samples) {
         let status = query
             .key_in_use
             .status_code_for_counting(series.http_status_from_labels(query)?);
-        let is_read = series
-            .first_label_value(&METHOD_LABELS)
-            .is_some_and(is_read_method);
+        let route = Route::new(
+            series.first_label_value(&METHOD_LABELS),
+            series.first_label_value(&ROUTE_LABELS),
+        );
         let per_minute = match query.values {
             MetricValueKind::Counter => {
                 counter_increases_per_minute(samples, scraped.get(&series.scrape_target_labels()))
@@ -156,9 +158,7 @@ pub(super) fn count_responses_in_series(
             let counts = ResponseCounts::from_status_and_count(status, count);
             let at = MINUTE_COUNT_TIMESTAMP_OFFSET.before(end);
             minutes.push((at, counts));
-            if is_read {
-                reads.push((at, counts));
-            }
+            routes.add(route.clone(), at, counts);
             if counts.conflict.max(counts.mismatch) > 0 && end > REJECTED_CLIENTS_WINDOW.before(now)
             {
                 offenders.add(series.rejected_client_from_labels(counts, end));
@@ -166,7 +166,7 @@ pub(super) fn count_responses_in_series(
         }
     }
     let mut rates = ResponseCountsPerMinute::from_per_second_counts(minutes, now);
-    rates.set_reads(reads, now);
+    rates.routes = routes;
     rates.known_since = Some(known_since);
     rates.origin = Some(HttpResponseCountOrigin {
         name: name.to_owned(),

@@ -1,6 +1,7 @@
 //! From lines to counts, and the logs whose counts are not known.
 
 use monitor::rates::{LogLineCounts, ResponseCountsPerMinute};
+use monitor::route::Route;
 use payments::time::Seconds;
 use responses::HttpResponseCounts;
 use responses::filter::LoggedRequestFilter;
@@ -47,14 +48,14 @@ fn the_window_is_five_minutes_to_the_second() {
 
 #[test]
 fn minutes_before_the_first_line_are_not_known() {
-    let counts = count(&line(100, 422)).unwrap();
+    let counts = count(&(line(100, 422) + &line(40, 201))).unwrap();
     let chart = counts
         .rates
         .per_minute_series(4, now(), |minute| minute.mismatch);
     assert_eq!(chart, [None, Some(1), Some(0), Some(0)]);
     assert_eq!(
         counts.rates.recent_counts(now()).unwrap().window,
-        Seconds(100)
+        Seconds(60)
     );
 }
 
@@ -128,7 +129,42 @@ fn a_zero_that_could_be_false_is_not_known() {
         fault: LogLineError::UnknownFormat,
     };
     assert_eq!(count(&format_changed), Err(stopped));
-    assert_eq!(recent(&count(&line(600, 201)).unwrap()), (0, 0, 0));
+}
+
+#[test]
+fn a_late_log_is_judged_up_to_its_newest_line_unless_it_was_busy_and_has_stopped() {
+    let busy_until = |ago: u64| {
+        (ago..ago + 1_800)
+            .map(|ago| line(ago, 409))
+            .collect::<String>()
+    };
+    let late = count(&busy_until(400)).unwrap();
+    assert_eq!(recent(&late), (301, 301, 0));
+    assert_eq!(late.rates.judged_until(now()), Seconds(400).before(now()));
+    for ago in [1_000, 3_000, 3_400] {
+        assert_eq!(
+            count(&busy_until(ago)),
+            Err(UnusableLogError::Late(Seconds(ago)))
+        );
+    }
+    assert_eq!(recent(&count(&line(3_000, 201)).unwrap()), (1, 0, 0));
+}
+
+#[test]
+fn a_route_has_no_ids_and_no_personal_data() {
+    for (path, route) in [
+        ("/api/v1/orders/7/pay", "POST /api/v1/orders/*/pay"),
+        (
+            "/customers/erika-beispiel/payments",
+            "POST /customers/*/payments",
+        ),
+        ("/user/erika/pay", "POST /user/*/pay"),
+        ("/pay/erika@example.org", "POST /pay/*"),
+        ("/pay/Erika%20Beispiel/", "POST /pay/*"),
+        ("/cart/items", "POST /cart/items"),
+    ] {
+        assert_eq!(Route::new(Some("post"), Some(path)).to_string(), route);
+    }
 }
 
 #[test]

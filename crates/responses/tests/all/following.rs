@@ -158,6 +158,24 @@ fn of_a_log_of_two_days_little_more_than_an_hour_is_read() {
 }
 
 #[test]
+fn files_are_read_in_whatever_order_they_were_joined() {
+    let file = |number: u64| {
+        let ages = (number * 300..(number + 1) * 300).rev();
+        ages.map(|ago| line(ago, 409)).collect::<String>()
+    };
+    let newest_first: Vec<u64> = (0..60).collect();
+    let newest_in_the_middle = (0..30).rev().chain((30..60).rev()).collect();
+    for order in [newest_first, newest_in_the_middle] {
+        let mut log = Log::new();
+        log.append(
+            "access.log",
+            &order.into_iter().map(file).collect::<String>(),
+        );
+        assert_eq!(log.recent(), (301, 301, 0));
+    }
+}
+
+#[test]
 fn a_missing_file_is_not_known_until_it_appears() {
     let mut log = Log::new();
     assert!(matches!(log.read_at(now()), Err(LogFollowError::Missing)));

@@ -138,7 +138,7 @@ async fn another_status_for_a_key_in_use_counts_as_409() {
 }
 
 #[tokio::test]
-async fn the_series_of_get_and_head_can_be_left_out() {
+async fn the_series_of_each_route_are_counted_alone_too() {
     let all = [("get", "200"), ("HEAD", "200"), ("POST", "409")].map(|(method, code)| {
         let mut series = series("a", code, &[10., 30.], 0);
         series["metric"]["method"] = method.into();
@@ -146,6 +146,7 @@ async fn the_series_of_get_and_head_can_be_left_out() {
     });
     let mut counts = count(MetricValueKind::Counter, &all).await.unwrap();
     assert_eq!(recent(&counts), (60, 20, 0));
-    counts.rates = counts.rates.without_reads().unwrap();
+    let posts = monitor::route::Route::new(Some("POST"), None);
+    counts.rates = counts.rates.by_route(20, now()).remove(&posts).unwrap();
     assert_eq!(recent(&counts), (20, 20, 0));
 }

@@ -7,7 +7,7 @@ use monitor::alarm::{AlarmThresholds, Level, format_tenths_as_percent, signal_al
 use monitor::checking::FirstRead;
 use monitor::responses::{ErrorStatus, JudgedRate, RateVerdict};
 use monitor::snapshot::{ProviderHealth, Signal, Snapshot};
-use payments::time::{Seconds, age, format_duration_for_prose};
+use payments::time::{Seconds, age, format_duration_for_prose, format_time_of_day};
 use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 
 /// An open transaction is shown from this age on, beside unresolved payments, which it may explain.
@@ -134,11 +134,12 @@ fn responses(data: &ConsoleData, snapshot: &Snapshot) -> Vec<Source<'static>> {
     };
     let normals = &data.setup.normals;
     // The last complete minute is not known if it began before the source was read.
+    let until = rates.judged_until(snapshot.db_now);
     let is_read = rates
         .known_since
         .is_some_and(|since| since <= Seconds(120).before(snapshot.db_now));
     let mut all = vec![match rates
-        .per_minute_series(2, snapshot.db_now, |minute| minute.requests)
+        .per_minute_series(2, until, |minute| minute.requests)
         .first()
     {
         Some(Some(count)) if is_read => {
@@ -146,7 +147,16 @@ fn responses(data: &ConsoleData, snapshot: &Snapshot) -> Vec<Source<'static>> {
                 .get("answers")
                 .map(|normal| format!(", normal {normal}"))
                 .unwrap_or_default();
-            Source::new(Level::Ok, "responses", format!("{count}/min{normal}"))
+            let as_of = if age(until, snapshot.db_now) > Seconds(60) {
+                format!(" as of {}", format_time_of_day(until))
+            } else {
+                String::new()
+            };
+            Source::new(
+                Level::Ok,
+                "responses",
+                format!("{count}/min{as_of}{normal}"),
+            )
         }
         Some(_) | None => Source::new(Level::NotKnown, "responses", "no whole minute read yet"),
     }];

@@ -3,6 +3,7 @@
 
 use monitor::rates::{RecentResponseCounts, ResponseCountsPerMinute};
 use monitor::remark::Remark;
+use monitor::responses::reject_stopped_log;
 use monitor::snapshot::{RejectedClient, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
 use payments::record::Record;
@@ -37,6 +38,7 @@ impl ResponseCountsReport {
                 }
                 snapshot.rates = DatabaseQueryOutcome::known(counts.rates, at);
                 snapshot.offenders = DatabaseQueryOutcome::known(offenders, at);
+                reject_stopped_log(snapshot);
             }
             Self::NotKnown(why) => {
                 snapshot.rates = DatabaseQueryOutcome::not_known(&why);
@@ -79,7 +81,11 @@ impl ResponseCountsReport {
 
 /// Formats the recent response counts for the `check` and `doctor` commands.
 pub fn describe_recent_counts(
-    RecentResponseCounts { counts, window }: RecentResponseCounts,
+    RecentResponseCounts {
+        counts,
+        window,
+        until,
+    }: RecentResponseCounts,
 ) -> String {
     let window = if window < ResponseCountsPerMinute::RECENT_WINDOW {
         format!("{} s", window.0)
@@ -87,8 +93,11 @@ pub fn describe_recent_counts(
         time::format_duration_for_prose(window)
     };
     format!(
-        "{} in the last {window}, of which {} were 409 and {} were 422",
-        counts.requests, counts.conflict, counts.mismatch
+        "{} in the last {window}, of which {} were 409 and {} were 422, as of {}",
+        counts.requests,
+        counts.conflict,
+        counts.mismatch,
+        time::format_time_of_day(until)
     )
 }
 

@@ -89,14 +89,10 @@ fn recovering_rate(
         status,
         normals,
         finished_at,
-        now: snapshot.db_now,
+        now: rate.minutes.judged_until(snapshot.db_now),
     };
-    // Healthy pages must not hide refused payments, and healthy payments must not hide failing pages.
+    // The route whose rate is high, and all responses together, have to recover.
     trend.normal_since(rate.minutes)?;
-    let writes = rate.minutes.without_reads();
-    if let (Some(writes), false) = (&writes, status.has_normal(normals)) {
-        trend.normal_since(writes)?;
-    }
     let (since, newest) = trend.normal_since(&rate.judged.minutes)?;
     Some(RecoveringRate {
         status,

@@ -16,6 +16,7 @@ use crate::sql::reading::{SqlParameter, StatementRequest, expect_single_row};
 use mapping::named_query::NamedQuery;
 use monitor::rates::ResponseCountsPerMinute;
 use monitor::responses::QUIET_SAMPLE_SIZE;
+use monitor::route::Route;
 use monitor::store_error::StoreError;
 use payments::time::{Instant, Seconds};
 
@@ -103,9 +104,8 @@ impl RequestRateCache {
 
 fn add_line(rates: &mut ResponseCountsPerMinute, line: &RequestsPerMinuteRow, now: Instant) {
     rates.add(line.minute, line.counts, now);
-    if line.is_read {
-        rates.mark_as_reads(line.minute, line.counts, now);
-    }
+    let route = Route::new(line.is_read.then_some("GET"), None);
+    rates.routes.add(route, line.minute, line.counts);
 }
 
 /// Returns the first query that [`read_newest_request_counts`] will run.
