@@ -312,6 +312,18 @@ async fn every_field_that_names_the_order_is_a_link() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn other_text_in_the_field_of_a_link_does_not_hide_a_further_link() {
+    for minutes_ago in [115, 30] {
+        let fields = json!({ "metadata": { "order_id": "711" }, "description": "Taken by phone" });
+        let shop = shop_with_a_charge_by_hand(fields, minutes_ago).await;
+        assert_eq!(shop.verdict("pi_C11"), "charged_twice", "{minutes_ago}");
+        let findings = shop.place.run(&["findings", "--json"]).output;
+        assert!(findings.contains("\"charged_twice\""), "{findings}");
+        assert_eq!(shop.verdict("pi_C10"), "charged_once");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_orders_number_in_a_further_link_finds_a_second_charge_at_any_time() {
     let shop = shop_with_a_charge_by_hand(json!({ "description": "KITE-3" }), 30).await;
     let text = configuration(&shop.place);

@@ -279,7 +279,9 @@ async fn match_batch(
     let links = &serial_ids.links;
     if links.has_link_for_column(ChargeLinkColumn::OrderCode)
         || links.has_link_for_column(ChargeLinkColumn::Reference)
-        || charges.iter().any(ObservedCharge::needs_further_link)
+        || charges
+            .iter()
+            .any(|charge| !charge.details.further_ids.is_empty())
     {
         store.attribute_charges_to_rows(charges, links).await?;
     }

@@ -122,10 +122,7 @@ pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json)
     let link_fields = parse_link_fields(adapter, object, json);
     let class = classify_status(object, json);
     let mut whole = parse_whole(adapter, object, json);
-    if let Ok((charge, _)) = &mut whole
-        && charge.order.is_none()
-        && charge.reference.is_none()
-    {
+    if let Ok((charge, _)) = &mut whole {
         charge.details.further_ids = further_ids(&adapter.further_links, &link_fields);
     }
     if let Ok((charge, _)) = &mut whole
