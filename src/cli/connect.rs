@@ -105,7 +105,7 @@ pub(crate) fn open_configured_providers(
         .collect()
 }
 
-fn open_provider(
+pub(crate) fn open_provider(
     adapter: &provider::Adapter,
     variable: EnvVarReader<'_>,
 ) -> Result<HttpProvider, ProviderSetupError> {

@@ -3,6 +3,7 @@
 //!
 //! It only reads the database, and of an existing configuration it changes only its own guesses.
 
+mod accounts;
 mod ask;
 mod draft;
 mod install;
@@ -65,6 +66,8 @@ pub async fn run(
     let mut draft = Box::pin(search.find(&setup, settings, answers.as_mut(), out)).await?;
     print_unconfigured_providers(&draft, out);
     if let Some(answers) = &mut answers {
+        let (adapters, config) = (&draft.providers, &mut draft.base);
+        Box::pin(setup.ask_about_connected_accounts(adapters, config, answers, out)).await?;
         let mut review = Review::new(&mut search, &mut draft);
         Box::pin(review.ask_for_required_roles(answers, out)).await?;
     }

@@ -179,19 +179,24 @@ fn schema_section<'d>(
     get_or_create_section(get_or_create_section(document, "schemas")?, schema)
 }
 
-pub fn has_confirms(config: &str, provider: &str) -> bool {
+pub fn has_provider_key(config: &str, provider: &str, key: &str) -> bool {
     let document = config.parse::<DocumentMut>().unwrap_or_default();
     let section = document.get("providers").and_then(|all| all.get(provider));
-    section.is_some_and(|section| section.get("confirms").is_some())
+    section.is_some_and(|section| section.get(key).is_some())
 }
 
-/// Sets `confirms` in a provider's section.
-pub fn set_confirms(config: &str, provider: &str, who: &str) -> Result<String, String> {
+/// Sets a key in a provider's section.
+pub fn set_provider_key(
+    config: &str,
+    provider: &str,
+    key: &str,
+    word: &str,
+) -> Result<String, String> {
     let mut document = config
         .parse::<DocumentMut>()
         .map_err(|why| why.to_string())?;
     let providers = get_or_create_section(&mut document, "providers")?;
-    get_or_create_section(providers, provider)?.insert("confirms", value(who));
+    get_or_create_section(providers, provider)?.insert(key, value(word));
     Ok(document.to_string())
 }
 

@@ -1,7 +1,7 @@
 //! Lists the connected accounts of a Stripe platform.
 
 use payments::ids::ProviderAccount;
-use reconcile::{AccountListFailure, AccountPage};
+use reconcile::{AccountListFailure, AccountPage, AccountSource};
 
 use crate::adapter::template::percent_encoded;
 use crate::http::HttpProvider;
@@ -13,12 +13,16 @@ use crate::response::page::json_list_at;
 pub(crate) const STRIPE_ACCOUNTS_PATH: &str = "/v1/accounts?limit=100";
 
 impl HttpProvider {
-    /// Whether the key may have connected accounts. One that `headers` chooses has none of its own.
-    pub fn can_list_accounts(&self) -> bool {
+    /// Says whether connected accounts have to be listed. An account that `headers` chooses has none of its own.
+    pub fn account_source(&self) -> AccountSource {
         let header = self.declared.account_header.as_ref();
-        self.is_stripe()
+        let can_list = self.is_stripe()
             && self.can_list_charges_by_time()
-            && header.is_some_and(|header| !self.declared.headers.contains_key(header))
+            && header.is_some_and(|header| !self.declared.headers.contains_key(header));
+        if !can_list {
+            return AccountSource::Rows;
+        }
+        self.declared.account_source
     }
 
     /// Reads the page of connected accounts that follows `cursor`. Only their ids are kept.
@@ -36,14 +40,15 @@ impl HttpProvider {
         let reply = self.request_list_page(&target, None).await;
         let reply = reply.map_err(|unanswered| {
             if unanswered.is_cut_off {
-                return AccountListFailure::Blocked(unanswered.why);
+                return AccountListFailure::Refused(unanswered.why);
             }
             AccountListFailure::Unavailable(unanswered.why)
         })?;
-        let failure = match reply.status {
-            status if outage_meaning(status).is_some() => AccountListFailure::Unavailable,
-            400.. => AccountListFailure::Refused,
-            _ => AccountListFailure::Blocked,
+        // A key that is not accepted at all says nothing about this permission.
+        let failure = if reply.status == 401 || outage_meaning(reply.status).is_some() {
+            AccountListFailure::Unavailable
+        } else {
+            AccountListFailure::Refused
         };
         let body = classify_response(&reply, &[], &self.declared, &self.client);
         body.and_then(|body| parse_page(&body.unwrap_or(Json::Null), cursor))

@@ -107,6 +107,8 @@ pub struct Adapter {
     pub decline_final_after: Option<Seconds>,
     pub caveats: ProviderLimitationWarnings,
     pub confirms: WhoRetriesDeclinedIntent,
+    /// What `connected_accounts` declares.
+    pub account_source: reconcile::AccountSource,
     /// The provider's treatment of the uncaptured part of an authorisation hold.
     pub uncaptured: UncapturedAmountPolicy,
     /// The form in which the payment service sends its key to the provider.

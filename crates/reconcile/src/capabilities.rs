@@ -71,13 +71,26 @@ impl ListingCapabilities {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ReconciliationBlindSpot {
-    NewestCharges { since: Instant, lag: Seconds },
+    NewestCharges {
+        since: Instant,
+        lag: Seconds,
+    },
     LateChanges,
     NoList,
-    UnknownRows { count: usize },
-    RefusedList { name: String },
-    JustPaid { count: usize },
-    QuietAccounts { count: usize, since: Instant },
+    UnknownRows {
+        count: usize,
+    },
+    RefusedList {
+        name: String,
+    },
+    JustPaid {
+        count: usize,
+    },
+    QuietAccounts {
+        count: usize,
+        since: Instant,
+    },
+    /// Only recordings of earlier releases have this, since a list of accounts that fails is NOT KNOWN.
     UnlistedAccounts,
 }
 

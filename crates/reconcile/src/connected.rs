@@ -20,14 +20,13 @@ const HOUR: Seconds = Seconds(3_600);
 /// Providers allow a platform a number of reads for each sale, so a larger one takes longer than an hour for all accounts.
 const ACCOUNTS_PER_HOUR: u64 = 1_000;
 
-/// Says whether a provider's key can have connected accounts, and what the rows know about them.
+/// Says who knows the accounts on which a shop's charges can be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AccountMapping {
-    /// The provider has no list of accounts, or the configuration chooses one account.
-    NoList,
-    /// The shop may be an ordinary one, so it needs no permission for that list.
-    Unmapped,
-    Mapped,
+pub enum AccountSource {
+    /// The provider's list of connected accounts has to be read, even if that only shows that there are none.
+    Provider,
+    /// The provider has no such list, the configuration chooses one account, or the team has declared that it has none.
+    Rows,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -40,14 +39,13 @@ pub struct AccountPage {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum AccountListFailure {
-    #[error("its connected accounts cannot be listed. Let the key read accounts ({0})")]
+    /// The key lacks the permission, or a proxy does not let the request pass.
+    #[error("its connected accounts cannot be listed ({0})")]
+    #[serde(alias = "blocked")]
     Refused(String),
     /// The provider did not respond in time, or has asked to try again.
     #[error("its connected accounts could not be listed ({0})")]
     Unavailable(String),
-    /// The connection was closed, or the response was no list, as behind a proxy that lets only some paths pass.
-    #[error("its connected accounts could not be listed ({0})")]
-    Blocked(String),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,7 +89,6 @@ struct UnfinishedList {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct ConnectedAccounts {
-    /// The accounts by name. Where the rows name accounts, the key's own is among them, because it can be quiet too.
     pub accounts: BTreeMap<String, ConnectedAccount>,
     /// When the first page of the list was last requested.
     asked_at: Option<Instant>,
@@ -106,10 +103,6 @@ pub(super) struct ConnectedAccounts {
 impl ConnectedAccounts {
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
-    }
-
-    fn is_platform(&self, mapping: AccountMapping) -> bool {
-        mapping == AccountMapping::Mapped || !self.accounts.is_empty()
     }
 
     pub fn count(&self) -> u64 {
@@ -131,9 +124,8 @@ impl ConnectedAccounts {
         self.listed_at = None;
     }
 
-    /// Whether the provider has failed in a way that may end soon.
     pub fn has_failure_to_retry(&self) -> bool {
-        matches!(self.list_failure, Some(AccountListFailure::Unavailable(_)))
+        self.list_failure.is_some()
             || self
                 .accounts
                 .values()
@@ -168,19 +160,22 @@ impl ConnectedAccounts {
             self.unfinished = Some(UnfinishedList { cursor, seen });
             return;
         }
-        self.accounts
-            .retain(|name, _| name.is_empty() || seen.contains(name));
+        self.accounts.retain(|name, _| seen.contains(name));
         self.listed_at = Some(now);
     }
 }
 
 impl ReconciliationState {
     /// Whether the first page of the list of accounts is due. A shop without any is asked once an hour.
-    pub fn is_account_list_due(&self, scope: &LiveReconciliationSettings, now: Instant) -> bool {
+    pub(crate) fn is_account_list_due(
+        &self,
+        scope: &LiveReconciliationSettings,
+        now: Instant,
+    ) -> bool {
         let connected = &self.connected;
         let is_recent = |at: Instant| at <= now && now < HOUR.after(at);
-        scope.accounts != AccountMapping::NoList
-            && (connected.is_platform(scope.accounts)
+        scope.accounts == AccountSource::Provider
+            && (!connected.accounts.is_empty()
                 || connected.has_failure_to_retry()
                 || !connected.asked_at.is_some_and(is_recent))
     }
@@ -211,9 +206,6 @@ impl ReconciliationState {
             Err(AccountListFailure::Refused(why)) if cursor.is_some() => {
                 connected.unfinished = None;
                 connected.list_failure = Some(AccountListFailure::Unavailable(why));
-            }
-            Err(AccountListFailure::Refused(_)) if scope.accounts == AccountMapping::Unmapped => {
-                connected.add_page(AccountPage::default(), true, start, now);
             }
             Err(failure) => connected.list_failure = Some(failure),
         }
@@ -249,26 +241,23 @@ impl ReconciliationState {
     }
 
     /// Says why [`Self::connected_accounts`] may lack one.
-    pub fn account_list_gap(
-        &self,
-        scope: &LiveReconciliationSettings,
-        now: Instant,
-    ) -> Option<String> {
+    pub fn account_list_gap(&self, scope: &LiveReconciliationSettings) -> Option<String> {
         let connected = &self.connected;
-        if scope.accounts == AccountMapping::NoList {
+        if scope.accounts == AccountSource::Rows {
             return None;
         }
-        let is_platform = connected.is_platform(scope.accounts);
         match &connected.list_failure {
-            Some(failure) if is_platform => Some(failure.to_string()),
-            Some(failure @ AccountListFailure::Unavailable(_)) if connected.listed_at.is_none() => {
-                Some(failure.to_string())
-            }
-            None if is_platform && !connected.was_listed_within(connected.cycle(), now) => Some(
+            Some(failure @ AccountListFailure::Refused(_)) => Some(format!(
+                "{failure}. Let the key read accounts, or if you have none, write \
+                 connected_accounts = \"none\" in [providers.{}]",
+                scope.provider
+            )),
+            Some(failure @ AccountListFailure::Unavailable(_)) => Some(failure.to_string()),
+            None if connected.listed_at.is_none() || connected.unfinished.is_some() => Some(
                 "the list of its connected accounts is not read to its end yet. The next run continues"
                     .to_owned(),
             ),
-            Some(_) | None => None,
+            None => None,
         }
     }
 
@@ -317,16 +306,14 @@ impl ReconciliationState {
                 waiting += 1;
             }
         }
-        let all = self.connected.accounts.keys();
-        let all = all.filter(|name| !name.is_empty()).count();
+        let all = self.connected.accounts.len();
         let why = self.connected.account_failure.as_deref().unwrap_or("");
-        match (failed, self.account_list_gap(scope, now)) {
+        match (failed, self.account_list_gap(scope)) {
             (0, Some(gap)) => Some(gap),
             (0, None) if waiting == 0 => None,
             (0, None) => Some(format!(
-                "there was no time for {} of its {all} connected accounts. The next run continues. To \
-                 finish now, run check --audit without --wait",
-                all.min(waiting)
+                "there was no time for {waiting} of its {all} connected accounts. The next run continues. To \
+                 finish now, run check --audit without --wait"
             )),
             (1, _) => Some(format!("one account could not be read, {why}")),
             _ => Some(format!(
@@ -337,21 +324,13 @@ impl ReconciliationState {
 
     /// Whether a round could go on with the connected accounts at once.
     pub(crate) fn has_accounts_to_catch_up(&self, scope: &LiveReconciliationSettings) -> bool {
-        let connected = &self.connected;
-        scope.accounts != AccountMapping::NoList
-            && connected.list_failure.is_none()
-            && !connected.has_failure_to_retry()
-            && (connected.asked_at.is_none() || self.left_out_accounts(scope).is_some())
+        !self.connected.has_failure_to_retry() && self.left_out_accounts(scope).is_some()
     }
 
     pub(crate) fn blind_spot_of_accounts(
         &self,
         scope: &LiveReconciliationSettings,
     ) -> Option<ReconciliationBlindSpot> {
-        let connected = &self.connected;
-        if connected.list_failure.is_some() && connected.listed_at.is_none() {
-            return Some(ReconciliationBlindSpot::UnlistedAccounts);
-        }
         let end = scope.comparison_window(self.round_at?).to;
         let periods = self.quiet_accounts(scope).map(|(_, quiet)| quiet.compared);
         let earlier: Vec<Instant> = periods

@@ -53,7 +53,7 @@ pub use charge_evidence::{
     AbsenceProofRequest, AbsenceUnprovenReason, CandidateCharge, CandidateMatchStrength,
     ChargeQueryMethod, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
 };
-pub use connected::{AccountListFailure, AccountMapping, AccountPage};
+pub use connected::{AccountListFailure, AccountPage, AccountSource};
 pub use coverage::merge_touching_windows;
 pub use ended::EndedFinding;
 pub use failed_calls::{

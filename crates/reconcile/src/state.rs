@@ -22,7 +22,7 @@ use crate::asked_rows::RowLookupHistory;
 use crate::capabilities::{ListingCapabilities, ReconciliationBlindSpot};
 use crate::charge_evidence::ProviderChargeCache;
 use crate::comparison::{ChargeComparer, ChargeComparisonOutcome};
-use crate::connected::{AccountMapping, ConnectedAccounts};
+use crate::connected::{AccountSource, ConnectedAccounts};
 use crate::coverage::CoveredTimeIntervals;
 use crate::ended;
 use crate::finding::ReconciliationFinding;
@@ -87,7 +87,7 @@ pub struct LiveReconciliationSettings {
     pub failure_list: Option<String>,
     /// Whether the key is a live or a test one, if that is known before a request.
     pub mode: Option<payments::environment::LiveOrTestMode>,
-    pub accounts: AccountMapping,
+    pub accounts: AccountSource,
     /// The time up to which an audit wants every quiet account compared.
     pub audited_to: Option<Instant>,
 }
@@ -458,7 +458,8 @@ impl ReconciliationState {
             .filter(has_accounts)
             .map(|group| group.account.clone())
             .collect();
-        if accounts.is_empty() {
+        // A platform can always sell on its own account.
+        if accounts.is_empty() || scope.accounts == AccountSource::Provider {
             accounts.insert(None);
         }
         let connected = self.connected.accounts.iter();

@@ -11,7 +11,7 @@ use payments::evidence::LookUpCalibrationResult;
 use payments::ids::ProviderName;
 use pgconnect::EnvVarReader;
 use provider::{Adapter, HttpProvider, KeyReadPermission, ProviderSetupError};
-use reconcile::AccountListFailure;
+use reconcile::{AccountListFailure, AccountSource};
 
 /// Checks every configured provider and returns the results. `store` is absent when the database could not be reached.
 pub(super) async fn check_providers(
@@ -32,7 +32,7 @@ pub(super) async fn check_providers(
     for (adapter, (name, opened)) in settings.providers.iter().zip(opened) {
         let mut refused = Vec::new();
         if let Ok(provider) = &opened {
-            refused = Box::pin(find_refused_objects(provider, store)).await;
+            refused = Box::pin(find_refused_objects(provider)).await;
         }
         findings.extend(report_adapter_requests(adapter, &refused));
         findings.extend(refused.into_iter().map(|objects| objects.finding));
@@ -74,17 +74,14 @@ pub(super) async fn check_providers(
     findings
 }
 
-/// A kind of object that most shops can do without, and that the key cannot read.
+/// A kind of object that the key cannot read, besides the lists by time.
 struct RefusedObjects {
     /// The beginning of the requests for them.
     request: &'static str,
     finding: DoctorFinding,
 }
 
-async fn find_refused_objects(
-    provider: &HttpProvider,
-    store: Option<&ServiceStore>,
-) -> Vec<RefusedObjects> {
+async fn find_refused_objects(provider: &HttpProvider) -> Vec<RefusedObjects> {
     let name = provider.name();
     let mut refused = Vec::new();
     if provider.are_customers_forbidden().await {
@@ -96,25 +93,20 @@ async fn find_refused_objects(
             )),
         });
     }
-    if provider.can_list_accounts()
+    if provider.account_source() == AccountSource::Provider
         && let Err(AccountListFailure::Refused(why)) = provider.list_accounts(None).await
     {
-        let finding = if store.is_some_and(ServiceStore::knows_provider_accounts) {
-            DoctorFinding::check_failed(
+        refused.push(RefusedObjects {
+            request: "GET /v1/accounts",
+            finding: DoctorFinding::check_failed(
                 format!(
                     "provider {name}: cannot list connected accounts, so check is NOT KNOWN: {why}"
                 ),
-                "let the API key read accounts",
-            )
-        } else {
-            unavailable(format!(
-                "provider {name}: the API key may not list connected accounts, which only a \
-                 platform needs"
-            ))
-        };
-        refused.push(RefusedObjects {
-            request: "GET /v1/accounts",
-            finding,
+                format!(
+                    "let the API key read accounts, or if you have none, write \
+                     connected_accounts = \"none\" in [providers.{name}]"
+                ),
+            ),
         });
     }
     refused

@@ -58,6 +58,8 @@ impl InitCommandContext<'_> {
             write::append_section(&mut text, &section);
         }
         if let Some(answers) = &mut answers {
+            let adapters = self.parse_config(&text)?.providers;
+            Box::pin(self.ask_about_connected_accounts(&adapters, &mut text, answers, out)).await?;
             let target = responses::Target {
                 setup: self,
                 config: &text,

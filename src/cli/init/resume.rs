@@ -190,7 +190,7 @@ fn ask_about_provider(
     }
     for adapter in &draft.providers {
         let name = adapter.name.as_str();
-        if adapter.kind != STRIPE || write::has_confirms(&draft.base, name) {
+        if adapter.kind != STRIPE || write::has_provider_key(&draft.base, name, "confirms") {
             continue;
         }
         let who = match answers.confirm(ask::finish::IS_DECLINE_FINAL, "no", out) {
@@ -198,7 +198,7 @@ fn ask_about_provider(
             Some(false) => "customer",
             None => break,
         };
-        draft.base = write::set_confirms(&draft.base, name, who)
+        draft.base = write::set_provider_key(&draft.base, name, "confirms", who)
             .map_err(|why| draft.setup.config_left_unchanged_failure(&why))?;
     }
     Ok(())

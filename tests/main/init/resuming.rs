@@ -3,12 +3,15 @@
 use serde_json::Value;
 
 use super::dashboard::summary_line;
-use super::recovery::{accept_and_answer, assert_has_lines, configuration, set_up_resuming};
+use super::recovery::{
+    accept_and_answer, assert_has_lines, configuration, init_with_answers, set_up_resuming,
+};
 use super::shapes::Shop;
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::Place;
 use crate::support::generic_provider::Provider;
 use crate::support::shop_builder::unmapped_shop;
+use crate::support::stripe::Fault;
 
 /// The tables of `examples/started-resolved`, with recovery points. Requests 1 to 6 were paid, 7 was declined, and 8 and 9
 /// are stuck. Only the response of a paid request names its payment.
@@ -179,4 +182,18 @@ async fn nothing_is_planned_from_payments_without_a_paid_state() {
             .complained
             .contains("which payments are paid")
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_person_declares_that_there_are_no_connected_accounts() {
+    const QUESTION: &str = "may not list connected accounts";
+    let shop = Shop::start("").await;
+    shop.stripe.set_fault(Some(Fault::Forbidden("/accounts")));
+    shop.place.run(&["init", "--yes"]);
+    assert!(!configuration(&shop.place).contains("connected_accounts"));
+    let ran = init_with_answers(&shop.place, &["no", ""]);
+    assert!(ran.output.contains(QUESTION), "{ran:?}");
+    assert_has_lines(&configuration(&shop.place), "connected_accounts = \"none\"");
+    let ran = accept_and_answer(&shop.place, &[]);
+    assert!(!ran.output.contains(QUESTION), "{ran:?}");
 }

@@ -20,6 +20,7 @@ use crate::support::acting::described;
 use crate::support::stripe::{Fault, seconds_ago};
 
 const NONE: [&str; 0] = [];
+const HAS_NONE: &str = "connected_accounts = \"none\"";
 
 impl Shop {
     async fn platform(accounts: usize) -> Self {
@@ -85,7 +86,7 @@ async fn the_lost_sale_of_a_quiet_seller_is_found_with_and_without_a_mapped_acco
 }
 
 #[tokio::test]
-async fn the_own_account_of_a_platform_can_be_the_quiet_one() {
+async fn the_own_account_of_a_platform_is_compared_without_a_row() {
     let mut shop = Shop::platform(1).await;
     shop.ground.run("UPDATE pays SET account = 'acct_1'").await;
     for order in 1..=5 {
@@ -136,17 +137,39 @@ async fn a_refund_of_a_quiet_sellers_old_sale_is_found() {
 }
 
 #[tokio::test]
-async fn only_a_mapped_account_needs_the_permission_to_list_them() {
+async fn a_key_that_may_not_list_accounts_is_not_known_and_hides_no_finding() {
     let shop = Shop::platform(1).await;
     shop.stripe.set_fault(Some(Fault::Forbidden("/accounts")));
-    let summary = update(&mut shop.unmapped_reconciler(), 0).await.remove(0);
-    assert_eq!(summary.status, LiveReconciliationStatus::Compared);
-    assert_eq!(summary.not_covered, []);
-
     shop.pay("lost", None, HOUR);
-    let summary = update(&mut shop.reconciler(), 0).await.remove(0);
-    assert!(why_not_known(&summary).contains("Let the key read accounts"));
-    assert_eq!(findings(&summary), ["pi_lost not_recorded"]);
+    for mut reconciler in [shop.reconciler(), shop.unmapped_reconciler()] {
+        let summary = update(&mut reconciler, 0).await.remove(0);
+        assert!(why_not_known(&summary).contains("Let the key read accounts"));
+        assert!(why_not_known(&summary).contains(HAS_NONE));
+        assert_eq!(findings(&summary), ["pi_lost not_recorded"]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_the_list_of_accounts_only_a_declaration_supports_not_charged() {
+    let mut shop = Shop::open().await;
+    shop.row(77, "", "open", 5 * HOUR).await;
+    let place = shop.machine("");
+    let ticket = ["triage", "ord-77", "--lookup", "--json"];
+    let verdict = |code| {
+        let answer: Value = serde_json::from_str(&run(&place, &ticket, code).output).unwrap();
+        answer["verdict"].clone()
+    };
+    assert_eq!(verdict(0), "not_charged");
+
+    shop.stripe.set_fault(Some(Fault::Forbidden("/accounts")));
+    assert_ne!(verdict(3), "not_charged");
+
+    let file = place.path().join("unstuck.toml");
+    let section = "[providers.stripe]";
+    let config = std::fs::read_to_string(&file).unwrap();
+    let declared = config.replace(section, &format!("{section}\n{HAS_NONE}"));
+    std::fs::write(&file, declared).unwrap();
+    assert_eq!(verdict(0), "not_charged");
 }
 
 #[tokio::test]

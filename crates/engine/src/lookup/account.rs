@@ -17,8 +17,8 @@ use payments::query::TimeWindow;
 use payments::time::Instant;
 use provider::HttpProvider;
 use reconcile::{
-    AccountCharge, AccountMapping, ChargeItems, EndedFinding, LiveReconciliationSettings,
-    ProviderChargeCache, ReconciliationFinding, ReconciliationState, merge_touching_windows,
+    AccountCharge, ChargeItems, EndedFinding, LiveReconciliationSettings, ProviderChargeCache,
+    ReconciliationFinding, ReconciliationState, merge_touching_windows,
 };
 
 use crate::clock;
@@ -103,14 +103,6 @@ impl ProviderAccountContext {
             &policy.compare_filter.fingerprint_text(),
             &policy.mode.map(|mode| mode.to_string()).unwrap_or_default(),
         ]);
-        let mut stores = setup.databases.iter().map(|(_, store)| store);
-        let accounts = if !setup.provider.can_list_accounts() {
-            AccountMapping::NoList
-        } else if stores.any(|store| store.knows_provider_accounts()) {
-            AccountMapping::Mapped
-        } else {
-            AccountMapping::Unmapped
-        };
         let scope = LiveReconciliationSettings {
             provider: setup.provider.name().clone(),
             others: setup.other_providers,
@@ -122,7 +114,7 @@ impl ProviderAccountContext {
             change_lists: setup.provider.change_list_names(),
             failure_list: setup.provider.failure_list_name(),
             mode: setup.provider.mode_of_key(),
-            accounts,
+            accounts: setup.provider.account_source(),
             audited_to: None,
         };
         Arc::new(Self {

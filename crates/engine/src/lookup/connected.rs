@@ -10,7 +10,7 @@ use crate::live::CONCURRENT_ACCOUNTS;
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::time::Instant;
 use provider::InspectedCharge;
-use reconcile::AccountMapping;
+use reconcile::AccountSource;
 
 /// The longest time that is spent on the list of accounts. The next run goes on with it.
 const LIST_TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -27,19 +27,16 @@ pub struct KnownAccounts {
 }
 
 impl ProviderAccountContext {
-    /// Returns the connected accounts. Their list is read first if it is due.
+    /// Returns the connected accounts. Their list is read first, because a saved one lacks the newest.
     pub(crate) async fn connected_accounts(&self) -> KnownAccounts {
-        if self.scope.accounts == AccountMapping::NoList {
+        if self.scope.accounts == AccountSource::Rows {
             return KnownAccounts::default();
         }
         self.ensure_state_loaded().await;
-        let now = clock::now().0;
-        if self.read_state(|state| state.is_account_list_due(&self.scope, now)) {
-            Box::pin(self.read_account_list(now)).await;
-        }
+        Box::pin(self.read_account_list(clock::now().0)).await;
         self.read_state(|state| KnownAccounts {
             accounts: state.connected_accounts(),
-            gap: state.account_list_gap(&self.scope, now),
+            gap: state.account_list_gap(&self.scope),
         })
     }
 

@@ -128,6 +128,7 @@ fn parse_adapter_sections(mut top: TomlSection<'_>) -> Adapter {
             .map(parse_provider_limits_section)
             .unwrap_or_default(),
         confirms: super::WhoRetriesDeclinedIntent::default(),
+        account_source: reconcile::AccountSource::Provider,
         key_encoding: parse_optional_value(&mut top, "key_encoding", |word| {
             parse_keyword(
                 word,
@@ -255,7 +256,7 @@ fn optional_json_pointer(section: &mut TomlSection<'_>, key: &'static str) -> Op
 }
 
 /// Returns the value for a keyword, or an error that lists the valid keywords.
-fn parse_keyword<T: Copy>(word: &str, known: &[(&str, T)]) -> Result<T, String> {
+pub(super) fn parse_keyword<T: Copy>(word: &str, known: &[(&str, T)]) -> Result<T, String> {
     known
         .iter()
         .find(|(known, _)| *known == word)

@@ -4,8 +4,9 @@ use strum::VariantArray as _;
 
 use payments::calibration::ProviderCalibrationReport;
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn, FurtherLinks, LinkedIdKind};
+use reconcile::AccountSource;
 
-use super::file::{headers, optional_duration, parse_timeout};
+use super::file::{headers, optional_duration, parse_keyword, parse_timeout};
 use super::object::PARENT_JSON_FIELD;
 use super::template::LookupIdKind;
 use super::{
@@ -25,6 +26,14 @@ impl Adapter {
         }
         self.read_reference_setting(section);
         self.parse_confirms_setting(section);
+        let sources = [
+            ("listed", AccountSource::Provider),
+            ("none", AccountSource::Rows),
+        ];
+        let parse = |word: &str| parse_keyword(word, &sources);
+        if let Some(source) = section.parse_string("connected_accounts", parse) {
+            self.account_source = source.into_inner();
+        }
         self.apply_id_field_mappings(&self.links.clone());
         if let Some(parameters) = section.read_subtable("list_parameters") {
             self.read_list_parameters(parameters);

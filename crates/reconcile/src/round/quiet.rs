@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{ChangeListRequest, ListedCharge, ReconciliationRound, ReconciliationStep};
 use crate::accounts::{account_name, named_account};
-use crate::connected::{AccountListFailure, AccountMapping, AccountPage, ConnectedAccount};
+use crate::connected::{AccountListFailure, AccountPage, ConnectedAccount};
 use crate::tracked::{ChargeId, TrackedCharge};
 use payments::evidence::{ChargeOrigin, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
@@ -72,10 +72,6 @@ impl ReconciliationRound<'_> {
         let accounts = &mut self.state.connected.accounts;
         for account in accounts.values_mut() {
             account.sold_at.take_if(|at| *at < from);
-        }
-        if self.scope.accounts == AccountMapping::Mapped {
-            let own = accounts.entry(String::new());
-            own.or_insert_with(|| ConnectedAccount::starting_at(from));
         }
     }
 
@@ -212,10 +208,6 @@ impl ReconciliationRound<'_> {
     }
 
     fn are_changes_due(&self, quiet: &ConnectedAccount) -> bool {
-        // Without a mapped account, no row can have an older payment there.
-        if self.scope.accounts != AccountMapping::Mapped {
-            return false;
-        }
         if quiet.changes_to < self.scope.audited_to {
             return true;
         }
@@ -292,9 +284,7 @@ impl ReconciliationRound<'_> {
         let account = turn.account.as_ref();
         self.since = self.since.min(turn.window.from);
         // Each ticket would otherwise leave its periods behind for thousands of accounts.
-        if account.is_some() {
-            self.state.evidence.forget_account(account);
-        }
+        self.state.evidence.forget_account(account);
         for id in changed {
             if !self.compared_ids.contains(&id) {
                 let account = turn.account.clone();
@@ -310,7 +300,7 @@ impl ReconciliationRound<'_> {
         }
         if !turn.changes.is_empty() {
             quiet.changes_to = Some(turn.window.to);
-        } else if self.scope.accounts == AccountMapping::Mapped {
+        } else {
             quiet.changes_to.get_or_insert(turn.window.from);
         }
         quiet.failed_at = None;
@@ -328,10 +318,7 @@ impl ReconciliationRound<'_> {
 
     fn note_failed_turn(&mut self, name: &str, why: &str) {
         let connected = &mut self.state.connected;
-        connected.account_failure = Some(match name {
-            "" => format!("the key's own account: {why}"),
-            _ => format!("account {name}: {why}"),
-        });
+        connected.account_failure = Some(format!("account {name}: {why}"));
         if let Some(quiet) = connected.accounts.get_mut(name)
             && quiet.failed_at.replace(self.now).is_none()
         {
