@@ -7,6 +7,7 @@ use payments::calibration::probe::InspectedCharge;
 use payments::evidence::LookupTraceEntry;
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
+use reconcile::ListRefusal;
 
 use crate::adapter::object::ProviderObjectKind;
 use crate::clock;
@@ -96,24 +97,23 @@ impl HttpProvider {
             .chain(adapter.reconciliation_list.iter());
         let mut rights = Vec::new();
         for lookup in lists.filter(|lookup| lookup.matched.is_none()) {
-            let is_of_failures = adapter.failure_list.as_ref() == Some(lookup);
             let refusal = match runner
                 .list_of_time(lookup, window, None, 1)
                 .await
                 .completeness
             {
-                Completeness::NoResponse { why, .. } => Some(why),
-                Completeness::Unsupported(why) if is_of_failures => Some(why),
+                Completeness::NoResponse { why, .. }
+                | Completeness::Unsupported(why, ListRefusal::Forbidden) => Some(why),
                 Completeness::Complete
                 | Completeness::Unpaged
                 | Completeness::TooLong(_)
                 | Completeness::FilterIgnored
                 | Completeness::NotAsked(_)
-                | Completeness::Unsupported(_) => None,
+                | Completeness::Unsupported(_, ListRefusal::NotOffered) => None,
             };
             rights.push(KeyReadPermission {
                 list: lookup.name.clone(),
-                is_needed: adapter.should_send(lookup, None) && !is_of_failures,
+                is_needed: adapter.should_send(lookup, None),
                 refusal,
             });
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::coverage::CoveredTimeIntervals;
+use crate::list_failure::ListRefusal;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 use payments::time::Instant;
@@ -43,5 +44,5 @@ pub(super) struct ChangeListProgress {
     pub listed_to: Option<Instant>,
     /// The period that is being listed, and the provider's cursor for its next page.
     pub unfinished: Option<(TimeWindow, String)>,
-    pub is_refused: bool,
+    pub refusal: Option<ListRefusal>,
 }

@@ -120,7 +120,7 @@ impl ReconciliationBlindSpot {
             }
             Self::LateChanges => "refunds and disputes of older payments".to_owned(),
             Self::RefusedList { name } => {
-                format!("late {name} (their list cannot be read; check the key's permissions)")
+                format!("late {name} (the provider does not list them by time)")
             }
         }
     }

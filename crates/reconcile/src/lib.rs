@@ -62,7 +62,7 @@ pub use failed_calls::{
 pub use finding::{PurchaseName, ReconciliationFinding};
 pub use foreign::ForeignChargeId;
 pub use grace::{LONGEST_GRACE, SHORTEST_GRACE};
-pub use list_failure::{ListFailure, ListFailureKind};
+pub use list_failure::{ListFailure, ListFailureKind, ListRefusal};
 pub use listed_periods::ChargeListingOrigin;
 pub use open_items::{OpenItem, OpenItems};
 pub use open_payments::{

@@ -1,5 +1,7 @@
 //! The reason why a provider's charges could not be listed.
 
+use serde::{Deserialize, Serialize};
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListFailure {
     pub kind: ListFailureKind,
@@ -13,6 +15,16 @@ pub enum ListFailureKind {
     /// The list may exist, but could not be read to its end.
     #[default]
     Unavailable,
+}
+
+/// The reason why a request that the adapter calls optional gave no list.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ListRefusal {
+    /// The provider has no such list or filter, so nobody can remedy this.
+    NotOffered,
+    /// The key lacks the permission.
+    Forbidden,
 }
 
 impl ListFailure {

@@ -29,7 +29,7 @@ use crate::finding::ReconciliationFinding;
 use crate::foreign::ForeignCharges;
 use crate::grace::RecordingDelays;
 use crate::list_check::ListCompletenessCheck;
-use crate::list_failure::{ListFailure, ListFailureKind};
+use crate::list_failure::{ListFailure, ListFailureKind, ListRefusal};
 use crate::periods::Periods;
 use crate::purchases::{ChargeAttribution, match_to_purchases};
 use crate::rows::{ChargeRowMatch, DatabaseRowMatches, PaymentMethodGroup};
@@ -721,6 +721,10 @@ impl ReconciliationState {
         if let Some(why) = self.left_out_accounts(scope) {
             return LiveReconciliationStatus::NotKnown { why };
         }
+        if let Some(name) = self.refused_lists(ListRefusal::Forbidden).first() {
+            let why = format!("the key may not list {name}. Give it that permission");
+            return LiveReconciliationStatus::NotKnown { why };
+        }
         // A charge that stays unreadable is given up when it leaves the window, unless it has a finding.
         let since = self.round_at.map(|at| scope.comparison_window(at).from);
         let mut obstacles = self
@@ -773,16 +777,19 @@ impl ReconciliationState {
         }
         let count = self.count_just_paid();
         gaps.extend((count > 0).then_some(ReconciliationBlindSpot::JustPaid { count }));
-        let refused = self.refused_lists().into_iter().cloned();
+        let refused = self
+            .refused_lists(ListRefusal::NotOffered)
+            .into_iter()
+            .cloned();
         gaps.extend(refused.map(|name| ReconciliationBlindSpot::RefusedList { name }));
         gaps.extend(self.blind_spot_of_accounts(scope));
         gaps
     }
 
-    /// Returns the names of the lists of refunds or disputes that could not be read at the last attempt.
-    pub(super) fn refused_lists(&self) -> BTreeSet<&String> {
+    /// Returns the names of the lists of refunds or disputes that were refused for this reason at the last attempt.
+    pub(super) fn refused_lists(&self, reason: ListRefusal) -> BTreeSet<&String> {
         let lists = self.accounts.values().flat_map(|account| &account.changes);
-        let refused = lists.filter(|(_, list)| list.is_refused);
+        let refused = lists.filter(|(_, list)| list.refusal == Some(reason));
         refused.map(|(name, _)| name).collect()
     }
 

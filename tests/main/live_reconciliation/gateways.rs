@@ -188,17 +188,13 @@ fn square(request: &Request) -> Response {
 }
 
 #[tokio::test]
-async fn a_late_chargeback_is_found_and_a_refused_list_is_named() {
+async fn a_late_chargeback_is_found_and_a_forbidden_list_is_not_known() {
     let rows = [(1, "main", "paid", 9), (2, "old", "paid", 500)];
     let mut shop = Shop::open("square", &rows, square).await;
     let summary = update(&mut shop.reconciler, 0).await.remove(0);
-    assert_eq!(summary.status, LiveReconciliationStatus::Compared);
+    let why = "the key may not list refunds. Give it that permission".to_owned();
+    assert_eq!(summary.status, LiveReconciliationStatus::NotKnown { why });
     assert_eq!(findings(&summary), ["old charged_back"]);
-    let name = "refunds".to_owned();
-    assert_eq!(
-        summary.not_covered,
-        [ReconciliationBlindSpot::RefusedList { name }]
-    );
 }
 
 #[tokio::test]

@@ -7,8 +7,8 @@ use super::steps::ReconciliationWorker;
 use payments::ids::ProviderRef;
 use provider::{ChargeListCursor, HttpProvider};
 use reconcile::{
-    AccountTurn, ChargeListingPurpose, ListedCharge, ReconciliationFailure, ReconciliationRound,
-    TurnOutcome,
+    AccountTurn, ChargeListingPurpose, ListRefusal, ListedCharge, ReconciliationFailure,
+    ReconciliationRound, TurnOutcome,
 };
 
 /// The number of accounts that are read at the same time.
@@ -38,7 +38,10 @@ async fn read_account(provider: &HttpProvider, turn: &AccountTurn) -> Result<Rea
     for request in &turn.changes {
         lists.push(Box::pin(provider.list_changes(request)));
     }
-    for page in try_join_all(lists).await? {
+    for (request, page) in turn.changes.iter().zip(try_join_all(lists).await?) {
+        if page.refusal == Some(ListRefusal::Forbidden) {
+            return Err(format!("let the key list {} there", request.list));
+        }
         reading.changed.extend(page.charges);
         reading.requests += page.requests;
         reading.has_more |= page.rest.is_some();

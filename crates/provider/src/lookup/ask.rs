@@ -264,7 +264,7 @@ impl<'a> LookupRunner<'a> {
         let list = self.fetch_list_cached(lookup, query, trace).await;
         let list = list.map_err(Completeness::NotAsked)?;
         // Our charge would be on the first page of an unfiltered list only by chance, and repeated lookups must agree.
-        if matches!(list.completeness, Completeness::Unsupported(_)) {
+        if matches!(list.completeness, Completeness::Unsupported(..)) {
             return Err(list.completeness.clone());
         }
         let candidates = list

@@ -117,7 +117,7 @@ pub fn lasting_limit(
             continue;
         }
         limit = match response.completeness {
-            Completeness::NotAsked(_) | Completeness::Unsupported(_) => continue,
+            Completeness::NotAsked(_) | Completeness::Unsupported(..) => continue,
             Completeness::Unpaged => format!("the adapter's lookup \"{name}\" has no `paging`"),
             Completeness::Complete if response.lookup.may_falsely_report_not_found() => {
                 format!(
@@ -303,7 +303,7 @@ fn failures(
             | Completeness::Unpaged
             | Completeness::FilterIgnored
             | Completeness::NotAsked(_)
-            | Completeness::Unsupported(_) => continue,
+            | Completeness::Unsupported(..) => continue,
         };
         // A reason that several lookups share is reported once.
         match reasons.iter_mut().find(|(_, known)| *known == why) {
@@ -360,7 +360,7 @@ fn could_add_charges(
 fn describe(response: &LookupResponse<'_>) -> String {
     match &response.completeness {
         Completeness::NotAsked(reason) => format!("not asked, because {}", describe_skip(*reason)),
-        Completeness::NoResponse { why, .. } | Completeness::Unsupported(why) => why.clone(),
+        Completeness::NoResponse { why, .. } | Completeness::Unsupported(why, _) => why.clone(),
         Completeness::FilterIgnored => {
             "the provider returned unrelated charges, so its filter cannot be trusted".to_owned()
         }

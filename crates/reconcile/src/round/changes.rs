@@ -2,11 +2,11 @@
 //! and through the refunds that the shop has booked. Each source continues from its own position.
 
 use super::ReconciliationRound;
-use crate::ListFailure;
 use crate::periods::Standing;
 use crate::rows::{BookedRefund, BookedRefundSelection};
 use crate::state::BookedRefundPosition;
 use crate::tracked::ChargeId;
+use crate::{ListFailure, ListRefusal};
 use payments::balance::REFUND_SENDING_GRACE;
 use payments::evidence::ChargeStatusClass;
 use payments::ids::{ProviderAccount, ProviderRef};
@@ -36,8 +36,7 @@ pub struct ChangeListPage {
     pub charges: Vec<ProviderRef>,
     /// The cursor of the next page, if the list goes on.
     pub rest: Option<String>,
-    /// Whether the provider refused a list that the adapter calls optional.
-    pub is_refused: bool,
+    pub refusal: Option<ListRefusal>,
     pub requests: usize,
 }
 
@@ -59,7 +58,10 @@ impl ReconciliationRound<'_> {
                 let list = lists.entry(name.clone()).or_default();
                 let is_recent =
                     (list.listed_to).is_some_and(|at| CHANGE_LIST_INTERVAL.after(at) > window.to);
-                if !(shows_changes && is_recent) || list.is_refused || list.unfinished.is_some() {
+                if !(shows_changes && is_recent)
+                    || list.refusal.is_some()
+                    || list.unfinished.is_some()
+                {
                     self.change_lists.push((account.clone(), name.clone()));
                 }
             }
@@ -125,14 +127,15 @@ impl ReconciliationRound<'_> {
                 return self.note_failure(account.as_ref(), failure);
             }
         };
-        progress.is_refused = page.is_refused;
+        progress.refusal = page.refusal;
+        let is_refused = page.refusal.is_some();
         match page.rest {
             // A list that becomes readable is read for the whole window.
-            _ if page.is_refused => progress.listed_to = None,
+            _ if is_refused => progress.listed_to = None,
             Some(cursor) => progress.unfinished = Some((window, cursor)),
             None => progress.listed_to = Some(window.to),
         }
-        if page.is_refused || progress.listed_to >= Some(end) && progress.unfinished.is_none() {
+        if is_refused || progress.listed_to >= Some(end) && progress.unfinished.is_none() {
             self.change_lists.pop();
         }
         self.add_to_request_count(page.requests);

@@ -9,7 +9,7 @@ use payments::ids::{ProviderAccount, ProviderRef};
 use payments::links::ChargeMetadataFields;
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
-use reconcile::ChangeListPage;
+use reconcile::{ChangeListPage, ListRefusal};
 
 use super::parts::split_off_newest;
 use super::{Completeness, LookupRunner, no_response};
@@ -127,7 +127,7 @@ impl LookupRunner<'_> {
             | Completeness::FilterIgnored
             | Completeness::NoResponse { .. }
             | Completeness::NotAsked(_)
-            | Completeness::Unsupported(_)) => return Err(gap),
+            | Completeness::Unsupported(..)) => return Err(gap),
         };
         list.cursor = listed.cursor;
         let steps = &mut listed.steps;
@@ -232,14 +232,17 @@ impl LookupRunner<'_> {
             .list_of_time(lookup, window, cursor, self.limits.pages)
             .await;
         let has_more = listed.has_more_pages();
-        let is_unfiltered = matches!(
-            listed.completeness,
-            Completeness::Unsupported(_) | Completeness::FilterIgnored
-        );
         // An unsorted list would have to be read to its end in every round.
         let is_endless = has_more && lookup.sorting == ChargeListTimeFilter::Unsorted;
-        let is_refused =
-            lookup.support == ProviderFilterSupport::Optional && (is_unfiltered || is_endless);
+        let refusal = if lookup.support != ProviderFilterSupport::Optional {
+            None
+        } else if let Completeness::Unsupported(_, refusal) = listed.completeness {
+            Some(refusal)
+        } else {
+            let is_unfiltered = listed.completeness == Completeness::FilterIgnored;
+            (is_unfiltered || is_endless).then_some(ListRefusal::NotOffered)
+        };
+        let is_refused = refusal.is_some();
         if !is_refused && !has_more && listed.completeness != Completeness::Complete {
             return Err(listed.completeness);
         }
@@ -254,7 +257,7 @@ impl LookupRunner<'_> {
             } else {
                 None
             },
-            is_refused,
+            refusal,
             requests: listed.steps.len(),
         })
     }
@@ -269,7 +272,7 @@ impl LookupRunner<'_> {
             try_join_all(lists.map(|lookup| self.read_changes(lookup, window, None))).await?;
         let mut changes = RefundAndDisputeListResult::default();
         for (lookup, page) in self.adapter.changes.iter().zip(pages) {
-            if page.is_refused || page.rest.is_some() {
+            if page.refusal.is_some() || page.rest.is_some() {
                 changes.refused.insert(lookup.name.clone());
             }
             changes.charges.extend(page.charges);

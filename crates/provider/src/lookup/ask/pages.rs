@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use payments::evidence::LookupTraceEntry;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Instant;
+use reconcile::ListRefusal;
 
 use super::request::add_steps_once;
 use super::{Completeness, LookupRequestLog, LookupRunner, no_response};
@@ -90,6 +91,7 @@ impl<'q> ListFilter<'q> {
             Self::Carrying(id, query) if charge.matches_query_id(query, id) == Some(true) => Ok(()),
             Self::Carrying(..) => Err(Completeness::Unsupported(
                 "the provider ignores this filter".to_owned(),
+                ListRefusal::NotOffered,
             )),
         }
     }

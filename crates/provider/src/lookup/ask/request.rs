@@ -8,6 +8,7 @@ use payments::evidence::{LookupSubject, LookupTraceEntry, ResponseUse};
 use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
+use reconcile::ListRefusal;
 
 use super::{Completeness, LookupRunner, no_response};
 use crate::adapter::requests::describe_status_query;
@@ -153,7 +154,11 @@ impl LookupRunner<'_> {
         let is_rejected = matches!(status, 400..=499 | 501) && !matches!(status, 401 | 408 | 429);
         if is_rejected && options.support == ProviderFilterSupport::Optional {
             let why = format!("the provider rejects this filter ({why})");
-            return Err(Completeness::Unsupported(why));
+            let refusal = match status {
+                403 => ListRefusal::Forbidden,
+                _ => ListRefusal::NotOffered,
+            };
+            return Err(Completeness::Unsupported(why, refusal));
         }
         Err(Completeness::NoResponse {
             why,

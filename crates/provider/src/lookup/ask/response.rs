@@ -2,6 +2,7 @@
 
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderRef;
+use reconcile::ListRefusal;
 
 use crate::adapter::LookupDefinition;
 use crate::adapter::template::LookupSkipReason;
@@ -27,7 +28,7 @@ pub enum Completeness {
     FilterIgnored,
     NotAsked(LookupSkipReason),
     /// The provider rejected or ignored the filter of an optional lookup, as the text explains.
-    Unsupported(String),
+    Unsupported(String, ListRefusal),
     /// The provider gave no complete, usable response. It is the last variant, so that nothing hides a failure.
     NoResponse {
         why: String,
@@ -55,7 +56,7 @@ pub fn refers_to_unknown(id: &ProviderRef) -> Completeness {
 impl Completeness {
     /// Whether the lookup could not be sent, or the provider does not offer it. Neither is a failure.
     pub fn is_inapplicable(&self) -> bool {
-        matches!(self, Self::NotAsked(_) | Self::Unsupported(_))
+        matches!(self, Self::NotAsked(_) | Self::Unsupported(..))
     }
 
     /// Returns what this gap in reading one charge means for the list that has shown the charge. That list was sent, so
@@ -63,7 +64,7 @@ impl Completeness {
     pub fn of_listed_charge(self) -> Self {
         match self {
             Self::NotAsked(_) => no_response("a listed charge has an id that no request can carry"),
-            Self::Unsupported(why) => {
+            Self::Unsupported(why, _) => {
                 no_response(format!("a listed charge could not be read: {why}"))
             }
             Self::Complete
@@ -81,7 +82,7 @@ impl Completeness {
                 "the provider listed charges outside the requested period".to_owned()
             }
             Self::NotAsked(_) => "the provider has no lookup by that id".to_owned(),
-            Self::Complete | Self::TooLong(_) | Self::Unpaged | Self::Unsupported(_) => {
+            Self::Complete | Self::TooLong(_) | Self::Unpaged | Self::Unsupported(..) => {
                 "the provider's list may be incomplete".to_owned()
             }
         }
