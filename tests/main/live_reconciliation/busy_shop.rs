@@ -247,6 +247,41 @@ async fn payments_that_a_lagging_index_lacks_are_looked_up_one_by_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_run_finds_a_second_charge_that_a_lagging_index_lacks() {
+    let mut shop = after_a_crash().await;
+    shop.pay("again", Some(111), HOUR / 3);
+    shop.stripe.clone().with_search_lag(HOUR / 2);
+    let place = shop.operators_machine_with(FINISH).await;
+    let planned = plan(&place, 0);
+    assert_eq!(count_left_to_run(&planned), 41);
+
+    apply(&place, &planned, 1);
+    assert_eq!(shop.open_orders().await, "ord-111");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_ticket_lists_the_last_hour_or_says_up_to_when_it_holds() {
+    let mut shop = after_a_crash().await;
+    for order in [300, 301] {
+        shop.sell(order, 5 * HOUR).await;
+    }
+    shop.pay("again", Some(301), HOUR / 3);
+    shop.stripe.clone().with_search_lag(HOUR / 2);
+    let ticket = |shop: &Shop, order, code| {
+        let words = ["triage", order, "--lookup", "--json"];
+        run(&shop.machine(""), &words, code).output
+    };
+    assert!(ticket(&shop, "ord-301", 1).contains("charged_twice"));
+    assert!(ticket(&shop, "ord-300", 0).contains("would not be seen yet"));
+
+    shop.ground.run("DELETE FROM pays WHERE id > 10000").await;
+    assert!(!ticket(&shop, "ord-300", 0).contains("would not be seen yet"));
+
+    shop.stripe.set_fault(Some(Fault::Forbidden("/v1/charges")));
+    assert!(!ticket(&shop, "ord-300", 3).contains("charged_once"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn steps_that_no_run_follows_and_a_plan_of_one_payment_keep_their_proof() {
     let mut shop = after_a_crash().await;
     shop.pay("again", Some(111), 5);

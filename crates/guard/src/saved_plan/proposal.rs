@@ -24,7 +24,8 @@ use payments::time::{self, Instant, Now};
 const PROOF_ADVICE: &str = "This lookup is not stored, so it does not count as proof. With --act and --step hand_back or \
     --step not_charged, unstuck resume makes both lookups by itself.";
 
-const LEFT_TO_RUN: &str = "The run will check for a second charge, a refund and a dispute.";
+const LEFT_TO_RUN: &str = "The run will check for a second charge, a refund and a dispute. A second charge from the hour \
+    before the run may be left for check to find.";
 
 /// How much the lookup of a proposal has asked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

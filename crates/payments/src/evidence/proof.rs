@@ -35,6 +35,9 @@ pub struct AbsenceProof {
     source: AbsenceProofSource,
     /// The time between the end of the period that this proof covers and the provider lookup.
     lag: Seconds,
+    /// The time after which a search index that is behind would have missed a charge, because no list has shown it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    unlisted_after: Option<Instant>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,12 +53,23 @@ impl AbsenceProof {
             period,
             source,
             lag,
+            unlisted_after: None,
         }
     }
 
-    /// Returns the time after which a new charge would have been missed because the provider shows charges with a
-    /// delay. Returns `None` if there is no such delay.
-    pub fn covered_until_if_provider_lags(&self) -> Option<Instant> {
+    #[must_use]
+    pub fn unlisted_after(mut self, time: Option<Instant>) -> Self {
+        self.unlisted_after = time;
+        self
+    }
+
+    /// Returns the time up to which the proof holds, unless that is the time of the lookup.
+    pub fn holds_until(&self) -> Option<Instant> {
+        self.unlisted_after
+            .or(self.covered_until_if_provider_lags())
+    }
+
+    fn covered_until_if_provider_lags(&self) -> Option<Instant> {
         (self.lag > Seconds(0)).then_some(self.period.to)
     }
 }
@@ -78,9 +92,10 @@ impl OrderChargeSearchCoverage {
     /// Describes how far the order's charges were searched for, as a clause without a full stop.
     pub fn describe(&self) -> String {
         match self {
-            Self::Complete(AbsenceProof { period, source, .. }) => {
-                let (from, to) = (format_timestamp(period.from), format_timestamp(period.to));
-                match source {
+            Self::Complete(proof) => {
+                let from = format_timestamp(proof.period.from);
+                let to = format_timestamp(proof.holds_until().unwrap_or(proof.period.to));
+                match proof.source {
                     AbsenceProofSource::Search => format!("searched by the order's id, up to {to}"),
                     AbsenceProofSource::List => {
                         format!("all charges from {from} to {to} were listed")

@@ -14,6 +14,9 @@ use payments::time::{Instant, Seconds};
 
 const CALIBRATION_RESULT_TTL: Seconds = Seconds(86_400);
 
+/// How far a search index can fall behind its usual lag. Stripe names an hour for an outage.
+const SEARCH_INDEX_BACKLOG: Seconds = Seconds(3_600);
+
 /// A way to ask the provider for charges whose ids our database does not store: a search or a list. Each is tested
 /// separately against known paid payments (calibration).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -94,6 +97,13 @@ impl AbsenceProofRequest<'_> {
             from: ASSUMED_CLOCK_SKEW.before(lag.before(self.asked_at)),
             ..self.period_to_list_for_order()
         })
+    }
+
+    /// Returns the period before that one, which the search only lacks while its index is behind.
+    pub fn period_of_search_backlog(&self) -> Option<TimeWindow> {
+        let to = self.period_not_yet_searchable()?.from;
+        let from = SEARCH_INDEX_BACKLOG.before(to);
+        Some(TimeWindow { from, to })
     }
 }
 
@@ -194,10 +204,11 @@ impl ProviderChargeCache {
                 let newest = request
                     .period_not_yet_searchable()
                     .and_then(|newest| by_list(newest).ok());
-                Ok(proof(
-                    AbsenceProofSource::Search,
-                    newest.unwrap_or(search.search_index_lag()),
-                ))
+                let backlog = request.period_of_search_backlog();
+                let gaps = backlog.map(|backlog| self.periods_still_to_list(backlog, request));
+                let oldest_gap = gaps.and_then(|gaps| Some(gaps.last()?.from));
+                let lag = newest.unwrap_or(search.search_index_lag());
+                Ok(proof(AbsenceProofSource::Search, lag).unlisted_after(oldest_gap))
             }
             Some(_) if request.list.is_none() => Err(AbsenceUnprovenReason::Uncalibrated(
                 ChargeQueryMethod::Search,

@@ -31,6 +31,12 @@ const FRESH_LOOK_UP_TIME_LIMIT: Duration = Duration::from_secs(45);
 /// tries the provider's list without reading weeks of it.
 const REHEARSED_PERIOD: Seconds = Seconds(6 * 3_600);
 
+/// The number of sales that are listed for the hour in which a search is not trusted. This is a few pages.
+const MAX_SALES_BEHIND_SEARCH: u64 = 500;
+
+/// A busy shop lists as many parts of that hour as have no more sales.
+const BACKLOG_PARTS: i32 = 12;
+
 /// The number of paid payments that are used to test that the provider's search or charge list finds our charges.
 const CALIBRATION_SAMPLE_COUNT: usize = 2;
 
@@ -86,6 +92,7 @@ impl BatchLookup<'_> {
         > = BTreeMap::new();
         let beginnings = answered.iter().map(|found| found.subject.life.began_at);
         let newest = beginnings.max();
+        let mut backlog_start = None;
         for found in &answered {
             // The run lists the charges that are too new for the index.
             let is_left_to_run = found.shared_search == Some(SharedSearch::IndexOnly);
@@ -95,10 +102,18 @@ impl BatchLookup<'_> {
             let (periods, charges) = missing
                 .entry(found.subject.sent.account.clone())
                 .or_default();
-            periods.extend(
-                self.known
-                    .periods_to_list(&self.proof_request_after_lookup(found)),
-            );
+            let request = self.proof_request_after_lookup(found);
+            periods.extend(self.known.periods_to_list(&request));
+            if let Some(backlog) = request.period_of_search_backlog() {
+                for gap in self.known.periods_still_to_list(backlog, &request) {
+                    let start = match backlog_start {
+                        Some(start) => start,
+                        None => *backlog_start.insert(self.start_of_few_sales(backlog).await),
+                    };
+                    let from = gap.from.max(start);
+                    periods.extend((from < gap.to).then_some(TimeWindow { from, ..gap }));
+                }
+            }
             let own = found.evidence.charges().iter();
             charges.extend(own.filter(|hit| hit.has_any_id_from_query(&found.subject.sent)));
         }
@@ -129,20 +144,59 @@ impl BatchLookup<'_> {
         }
     }
 
+    /// Returns the start of the newest part of `period` that a few requests can list.
+    async fn start_of_few_sales(&self, period: TimeWindow) -> Instant {
+        let length = (period.to - period.from) / BACKLOG_PARTS;
+        let part = |nth| TimeWindow {
+            from: period.from + length * nth,
+            to: period.from + length * (nth + 1),
+        };
+        let parts: Vec<TimeWindow> = (0..BACKLOG_PARTS).map(part).collect();
+        let counts = self.store.count_paid_payments(&parts).await;
+        let mut sales = 0;
+        for (part, count) in parts.iter().zip(counts.unwrap_or_default()).rev() {
+            sales += count;
+            if sales > MAX_SALES_BEHIND_SEARCH {
+                return part.to;
+            }
+        }
+        Instant::MIN_UTC
+    }
+
+    /// A search alone rules out no new charge. If the list of those has failed, another charge is not ruled out.
+    ///
     /// A plan that rests on searches has promised that its run rules out a second charge. So a change waits until the
     /// charges that are too new for the index have been listed.
     fn require_newest_charges(&self, found: &mut PartialLookup<'_>) {
-        if self.freshness.accepts_saved() || found.shared_search.is_none() {
-            return;
-        }
         let request = self.proof_request_after_lookup(found);
-        if self.known.periods_to_list(&request).is_empty() {
+        let is_listed = self.known.periods_to_list(&request).is_empty();
+        if is_listed || found.shared_search == Some(SharedSearch::IndexOnly) {
             return;
         }
-        found.evidence.mark_incomplete(&match &self.list_failure {
+        let why = match &self.list_failure {
             Some(why) => format!("the newest charges could not be listed: {why}"),
             None => "there was no time to list the newest charges".to_owned(),
-        });
+        };
+        let is_proven = matches!(
+            found.order_search,
+            Some(OrderChargeSearchCoverage::Complete(_))
+        );
+        if !self.freshness.accepts_saved() && found.shared_search.is_some() {
+            found.evidence.mark_incomplete(&why);
+        } else if is_proven && self.list_failure.is_some() && !self.is_list_rejected() {
+            found.order_search = Some(OrderChargeSearchCoverage::Incomplete { why });
+        }
+    }
+
+    /// Whether the provider has turned out to have no list by time.
+    fn is_list_rejected(&self) -> bool {
+        matches!(
+            self.list_failure,
+            Some(ReconciliationFailure::Provider {
+                kind: ListFailureKind::Rejected,
+                ..
+            })
+        )
     }
 
     /// Whether a rehearsal has found the paid charge of a payment that is much older than its newest one.
@@ -321,16 +375,8 @@ impl BatchLookup<'_> {
                 AbsenceUnprovenReason::NoQuestion
                 | AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::Search),
                 _,
-            )
-            | (
-                _,
-                Some(ReconciliationFailure::Provider {
-                    kind: ListFailureKind::Rejected,
-                    ..
-                }),
-            ) => {
-                return OrderChargeSearchCoverage::KnownAttempts;
-            }
+            ) => return OrderChargeSearchCoverage::KnownAttempts,
+            _ if self.is_list_rejected() => return OrderChargeSearchCoverage::KnownAttempts,
             (AbsenceUnprovenReason::Uncalibrated(ChargeQueryMethod::List), None) => format!(
                 "the provider's list shows none of our paid payments, so it may cover another \
                  location or account. Check `list_parameters` in [providers.{}]",

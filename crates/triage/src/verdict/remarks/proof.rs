@@ -134,7 +134,7 @@ fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     }
     let covered_until =
         doubts::order_searches(case, ticket.purchase).filter_map(|search| match search {
-            OrderChargeSearchCoverage::Complete(proof) => proof.covered_until_if_provider_lags(),
+            OrderChargeSearchCoverage::Complete(proof) => proof.holds_until(),
             OrderChargeSearchCoverage::KnownAttempts
             | OrderChargeSearchCoverage::Incomplete { .. } => None,
         });
