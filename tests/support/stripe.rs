@@ -213,6 +213,13 @@ impl Stripe {
             .count()
     }
 
+    /// Returns how many of the product's requests since the last call were made on a connected account.
+    pub fn take_requests_on_connected_accounts(&self) -> usize {
+        let requests = self.for_product.take_requests();
+        let is_connected = |request: &&Request| request.header("stripe-account").is_some();
+        requests.iter().filter(is_connected).count()
+    }
+
     /// Returns how many of the product's requests since the last call listed the events of this type.
     pub fn take_requests_for_events(&self, kind: &str) -> usize {
         let requests = self.for_product.take_requests();

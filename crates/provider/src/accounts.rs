@@ -1,6 +1,7 @@
-//! Lists the connected accounts of a Stripe platform.
+//! Lists the connected accounts of a Stripe platform, and those of them that have just sold.
 
 use payments::ids::ProviderAccount;
+use payments::time::Instant;
 use reconcile::{AccountListFailure, AccountPage, AccountSource};
 
 use crate::adapter::template::percent_encoded;
@@ -11,6 +12,7 @@ use crate::response::page::json_list_at;
 
 /// The list is empty for a shop that is no platform.
 pub(crate) const STRIPE_ACCOUNTS_PATH: &str = "/v1/accounts?limit=100";
+pub(crate) const STRIPE_FEES_PATH: &str = "/v1/application_fees?limit=100";
 
 impl HttpProvider {
     /// Says whether connected accounts have to be listed. An account that `headers` chooses has none of its own.
@@ -54,6 +56,25 @@ impl HttpProvider {
         body.and_then(|body| parse_page(&body.unwrap_or(Json::Null), cursor))
             .map_err(failure)
     }
+
+    /// Returns the account and the time of each of the newest sales for which the platform has taken a fee.
+    pub async fn list_newest_sellers(&self) -> Result<Vec<(ProviderAccount, Instant)>, String> {
+        let reply = self.request_list_page(STRIPE_FEES_PATH, None).await;
+        let reply = reply.map_err(|unanswered| unanswered.why)?;
+        let page = classify_response(&reply, &[], &self.declared, &self.client)?;
+        let page = page.unwrap_or(Json::Null);
+        let fees = json_list_at(&page, &JsonPointer::from_dotted("data"))?;
+        Ok(fees.iter().filter_map(parse_seller).collect())
+    }
+}
+
+fn parse_seller(fee: &Json) -> Option<(ProviderAccount, Instant)> {
+    // The fee of a destination charge names that charge, which is on the platform's own account.
+    if fee.member_text("originating_transaction").is_some() {
+        return None;
+    }
+    let at = Instant::from_timestamp(fee.member_text("created")?.parse().ok()?, 0)?;
+    Some((ProviderAccount::new(fee.member_text("account")?), at))
 }
 
 fn parse_page(page: &Json, cursor: Option<&str>) -> Result<AccountPage, String> {

@@ -112,7 +112,7 @@ impl ReconciliationBlindSpot {
                 format!("pending charges that are now paid and may still be recorded ({count})")
             }
             Self::QuietAccounts { count, since } => format!(
-                "charges since {} on accounts without a recent payment ({count})",
+                "charges since {} on accounts that wait for their turn ({count})",
                 format_timestamp(*since)
             ),
             Self::UnlistedAccounts => {

@@ -1,8 +1,9 @@
 //! The connected accounts of a platform, as the provider lists them, and how far each has been compared.
 //!
-//! A round lists an account with a recent payment together with the others that are *in use*. Every other account is
-//! *quiet*, and may still have a sale whose row was lost. A platform can have thousands of those, so the rounds take them
-//! in turn, and only a few values are kept for each.
+//! Stripe allows a platform a number of reads on those accounts for each sale there. So a round reads only the accounts
+//! that have sold within an hour, and every other one has one turn in a *cycle*, whose length follows from that allowance.
+//! An account is *in use* while it has a payment in the window, and is then listed together with the platform's own. Of
+//! every other account, which is *quiet*, only a few values are kept.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,10 +16,20 @@ use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
 
-const HOUR: Seconds = Seconds(3_600);
+pub(super) const HOUR: Seconds = Seconds(3_600);
+const DAY: Seconds = Seconds(86_400);
 
-/// Providers allow a platform a number of reads for each sale, so a larger one takes longer than an hour for all accounts.
-const ACCOUNTS_PER_HOUR: u64 = 1_000;
+/// Stripe allows 500 reads for each sale of this period, and at least 10,000. The turns take half of that, and leave the
+/// rest to the hour after each sale, to lookups and to the team's own code.
+const ALLOWANCE_PERIOD: Seconds = Seconds(30 * DAY.0);
+const TURN_READS_PER_SALE: usize = 250;
+const MIN_TURN_READS: usize = 5_000;
+
+/// The number of sales that are remembered for the allowance. It limits the turns to about 700 reads an hour.
+const MAX_COUNTED_SALES: usize = 2_000;
+
+/// The average reads of a turn, with the lists of refunds, disputes and failures. An account in use takes twice as many.
+const READS_PER_TURN: usize = 2;
 
 /// Says who knows the accounts on which a shop's charges can be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -98,6 +109,10 @@ pub(super) struct ConnectedAccounts {
     list_failure: Option<AccountListFailure>,
     /// The reason why an account has last failed.
     pub account_failure: Option<String>,
+    /// The reason why the application fees could not be listed in the last round.
+    pub fee_failure: Option<String>,
+    /// The times of the newest sales on any connected account.
+    sales: BTreeSet<Instant>,
 }
 
 impl ConnectedAccounts {
@@ -105,18 +120,26 @@ impl ConnectedAccounts {
         *self == Self::default()
     }
 
-    pub fn count(&self) -> u64 {
-        u64::try_from(self.accounts.len()).unwrap_or(u64::MAX)
+    /// Notes a sale, which a list of charges or an application fee has shown.
+    pub fn note_sale(&mut self, account: &ProviderAccount, at: Instant) {
+        if let Some(account) = self.accounts.get_mut(account.as_str()) {
+            account.sold_at = account.sold_at.max(Some(at));
+        }
     }
 
-    /// Returns the time within which every account has its turn.
-    pub fn cycle(&self) -> Seconds {
-        let accounts = self.count().max(ACCOUNTS_PER_HOUR);
-        Seconds(HOUR.0.saturating_mul(accounts) / ACCOUNTS_PER_HOUR)
+    pub fn add_to_allowance(&mut self, sold_at: Instant) {
+        self.sales.insert(sold_at);
+        if self.sales.len() > MAX_COUNTED_SALES {
+            self.sales.pop_first();
+        }
     }
 
-    fn was_listed_within(&self, length: Seconds, now: Instant) -> bool {
-        self.listed_at.is_some_and(|at| length.after(at) >= now)
+    /// Lets the accounts without a sale since `from` become quiet.
+    pub fn expire_sales(&mut self, from: Instant, now: Instant) {
+        self.sales.retain(|at| ALLOWANCE_PERIOD.after(*at) > now);
+        for account in self.accounts.values_mut() {
+            account.sold_at.take_if(|at| *at < from);
+        }
     }
 
     /// Has the whole list read again, because an account that fails may have left the platform.
@@ -126,6 +149,7 @@ impl ConnectedAccounts {
 
     pub fn has_failure_to_retry(&self) -> bool {
         self.list_failure.is_some()
+            || self.fee_failure.is_some()
             || self
                 .accounts
                 .values()
@@ -135,7 +159,7 @@ impl ConnectedAccounts {
     fn add_page(&mut self, page: AccountPage, is_first: bool, start: Instant, now: Instant) {
         let last = page.accounts.last();
         let ends_with_new = last.is_some_and(|last| !self.accounts.contains_key(last.as_str()));
-        let is_due = ends_with_new || !self.was_listed_within(Seconds(self.cycle().0 / 2), now);
+        let is_due = ends_with_new || self.listed_at.is_none_or(|at| DAY.after(at) < now);
         let mut seen: BTreeSet<String> = page.accounts.iter().map(ToString::to_string).collect();
         for name in &seen {
             let entry = self.accounts.entry(name.clone());
@@ -282,14 +306,25 @@ impl ReconciliationState {
         all.filter(move |(name, _)| !in_use.contains(&named_account(name)))
     }
 
-    /// Returns the period for which a quiet account has to be compared for an OK.
-    pub(crate) fn period_of_quiet_accounts(
+    /// Returns the time in which each connected account can have one turn within the allowance.
+    pub(crate) fn cycle(&self) -> Seconds {
+        let in_use = self.accounts.keys().filter(|name| !name.is_empty()).count();
+        let reads = (self.connected.accounts.len() + in_use) * READS_PER_TURN;
+        let allowed = (self.connected.sales.len() * TURN_READS_PER_SALE).max(MIN_TURN_READS);
+        let [reads, allowed] = [reads, allowed].map(|count| u64::try_from(count).unwrap_or(1));
+        Seconds(ALLOWANCE_PERIOD.0 * reads / allowed)
+    }
+
+    /// Returns the window without its last cycles. An account that lacks a part of it after one cycle is due, and after
+    /// two it is late.
+    pub(crate) fn window_before_cycles(
         &self,
+        cycles: u64,
         scope: &LiveReconciliationSettings,
         now: Instant,
     ) -> TimeWindow {
         let window = scope.comparison_window(now);
-        let to = self.connected.cycle().before(window.to);
+        let to = Seconds(self.cycle().0 * cycles).before(window.to);
         let to = scope.audited_to.map_or(to, |audited| audited.max(to));
         TimeWindow { to, ..window }
     }
@@ -297,7 +332,7 @@ impl ReconciliationState {
     /// Says which connected accounts the last round has left out.
     pub fn left_out_accounts(&self, scope: &LiveReconciliationSettings) -> Option<String> {
         let now = self.round_at?;
-        let wanted = self.period_of_quiet_accounts(scope, now);
+        let wanted = self.window_before_cycles(2, scope, now);
         let (mut failed, mut waiting) = (0, 0);
         for (_, account) in self.quiet_accounts(scope) {
             if account.failed_at.is_some() {
@@ -310,7 +345,9 @@ impl ReconciliationState {
         let why = self.connected.account_failure.as_deref().unwrap_or("");
         match (failed, self.account_list_gap(scope)) {
             (0, Some(gap)) => Some(gap),
-            (0, None) if waiting == 0 => None,
+            (0, None) if waiting == 0 => self.connected.fee_failure.as_ref().map(|why| {
+                format!("its application fees cannot be listed ({why}). Let the key read them")
+            }),
             (0, None) => Some(format!(
                 "there was no time for {waiting} of its {all} connected accounts. The next run continues. To \
                  finish now, run check --audit without --wait"
@@ -333,10 +370,11 @@ impl ReconciliationState {
     ) -> Option<ReconciliationBlindSpot> {
         let end = scope.comparison_window(self.round_at?).to;
         let periods = self.quiet_accounts(scope).map(|(_, quiet)| quiet.compared);
-        let earlier: Vec<Instant> = periods
-            .filter(|period| period.from < period.to && period.to < end)
-            .map(|period| period.to)
-            .collect();
+        let turns = periods.filter(|period| period.from < period.to);
+        let in_use = self.accounts_to_list(scope).into_iter().flatten();
+        let rests = in_use.filter_map(|account| self.progress_of(Some(&account))?.compared_to);
+        let times = turns.map(|period| period.to).chain(rests);
+        let earlier: Vec<Instant> = times.filter(|at| *at < end).collect();
         Some(ReconciliationBlindSpot::QuietAccounts {
             count: earlier.len(),
             since: earlier.into_iter().min()?,

@@ -33,7 +33,7 @@ use payments::ids::{PaymentId, ProviderAccount, ProviderRef};
 use payments::links::ChargeMetadataFields;
 use payments::query::TimeWindow;
 use payments::record::Choice;
-use payments::time::{Instant, Seconds, age};
+use payments::time::{Instant, Seconds};
 
 pub use changes::{ChangeListPage, ChangeListRequest};
 pub use listing::ListedPeriod;
@@ -89,6 +89,8 @@ pub struct ChargePeriodToList {
 pub enum ReconciliationStep {
     /// The caller calibrates the provider, and passes the result to [`ReconciliationRound::apply_calibration`].
     Calibrate,
+    /// The caller reads the newest application fees, and passes them to [`ReconciliationRound::add_sellers`].
+    ListSellers,
     /// The caller reads the payment rows grouped by payment method and provider account, and passes the groups to
     /// [`ReconciliationRound::apply_method_groups`]. An account is in use if it has a payment since this time.
     ReadGroups(Instant),
@@ -130,6 +132,8 @@ pub enum ReconciliationStep {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Calibration,
+    /// Reads which connected accounts have just sold.
+    Sellers,
     /// Reads which payment methods and accounts are in use.
     Groups,
     /// Reads the first page of the connected accounts.
@@ -166,8 +170,6 @@ pub struct ReconciliationRound<'r> {
     /// The accounts that are in use, but left out of this round because they have no new payment.
     resting: BTreeSet<Option<ProviderAccount>>,
     failed_accounts: BTreeSet<Option<ProviderAccount>>,
-    /// The time since the previous round began.
-    pause: Seconds,
     turns: quiet::Turns,
     /// The first failure that did not end the round.
     failure: Option<ReconciliationFailure>,
@@ -250,7 +252,7 @@ impl<'r> ReconciliationRound<'r> {
         // A round lists from one overlap before this position, so a first round begins at the start of the window.
         let start = CHARGE_LISTING_OVERLAP.after(window.from);
         state.compared_to = (state.compared_to.or(state.items.compared_to)).or(Some(start));
-        let previous = state.round_at.replace(now);
+        state.round_at = Some(now);
         state.round_back = Some(scope.back);
         state.requests = 0;
         if state.phase == LiveReconciliationPhase::NotStarted {
@@ -270,7 +272,6 @@ impl<'r> ReconciliationRound<'r> {
             is_stalled: false,
             resting: BTreeSet::new(),
             failed_accounts: BTreeSet::new(),
-            pause: previous.map_or(Seconds(0), |at| age(at, now)),
             turns: quiet::Turns::default(),
             failure: None,
             since: window.from,
@@ -321,7 +322,7 @@ impl<'r> ReconciliationRound<'r> {
             return Err(ReconciliationFailure::Calibration { why });
         }
         self.state.store_calibration_unless_failed(report);
-        self.stage = Stage::Groups;
+        self.stage = Stage::Sellers;
         Ok(())
     }
 
@@ -329,7 +330,8 @@ impl<'r> ReconciliationRound<'r> {
     pub fn apply_method_groups(&mut self, databases: Vec<Option<Vec<PaymentMethodGroup>>>) {
         self.refund_databases = (0..databases.len()).collect();
         self.store_groups(databases);
-        self.expire_sales();
+        let from = self.state.wanted_period(self.scope, self.now).from;
+        self.state.connected.expire_sales(from, self.now);
         self.choose_accounts();
         self.hand_over_positions();
         self.since = self.state.wanted_period(self.scope, self.now).from;

@@ -93,9 +93,26 @@ async fn find_refused_objects(provider: &HttpProvider) -> Vec<RefusedObjects> {
             )),
         });
     }
-    if provider.account_source() == AccountSource::Provider
-        && let Err(AccountListFailure::Refused(why)) = provider.list_accounts(None).await
+    if provider.account_source() == AccountSource::Rows {
+        return refused;
+    }
+    let accounts = provider.list_accounts(None).await;
+    if accounts
+        .as_ref()
+        .is_ok_and(|page| !page.accounts.is_empty())
+        && let Err(why) = provider.list_newest_sellers().await
     {
+        refused.push(RefusedObjects {
+            request: "GET /v1/application_fees",
+            finding: DoctorFinding::check_failed(
+                format!(
+                    "provider {name}: cannot list application fees, so check is NOT KNOWN: {why}"
+                ),
+                "let the API key read application fees",
+            ),
+        });
+    }
+    if let Err(AccountListFailure::Refused(why)) = accounts {
         refused.push(RefusedObjects {
             request: "GET /v1/accounts",
             finding: DoctorFinding::check_failed(

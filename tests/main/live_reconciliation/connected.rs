@@ -202,8 +202,8 @@ async fn an_account_that_fails_is_not_known_until_it_answers_and_hides_no_other(
 }
 
 #[tokio::test]
-async fn a_large_platform_is_compared_over_several_runs_and_then_in_turns() {
-    let shop = Shop::platform(250).await;
+async fn a_platform_is_compared_over_several_runs() {
+    let shop = Shop::platform(120).await;
     shop.pay_on("acct_99", "lost", None, HOUR);
     let limit = Duration::from_millis(300);
     let mut reconciler = shop.unmapped_reconciler().with_round_time_limit(limit);
@@ -219,32 +219,53 @@ async fn a_large_platform_is_compared_over_several_runs_and_then_in_turns() {
     assert_eq!(findings(&summary), ["pi_lost not_recorded"]);
     let lists = shop.stripe.take_requests_to("/v1/charges");
     let lists = u64::try_from(lists).unwrap();
-    assert!((250..300 + 8 * runs).contains(&lists), "{lists}");
-
-    let mut reconciler = reconciler.with_round_time_limit(Duration::from_mins(5));
-    shop.pay_on("acct_7", "later", None, 600);
-    let mut last = summary;
-    for run in 1..=12 {
-        last = one_run(&mut reconciler, runs + run * 300).await;
-        assert_eq!(last.status, LiveReconciliationStatus::Compared);
-        assert!(shop.stripe.take_requests() < 80);
-    }
-    assert!(findings(&last).contains(&"pi_later not_recorded".to_owned()));
-    assert!(matches!(
-        last.not_covered[..],
-        [ReconciliationBlindSpot::QuietAccounts { count: 200.., .. }]
-    ));
+    assert!((120..170 + 8 * runs).contains(&lists), "{lists}");
 }
 
 #[tokio::test]
-async fn a_platform_of_forty_quiet_accounts_is_compared_whole_in_every_run() {
-    let shop = Shop::platform(40).await;
-    let mut reconciler = shop.unmapped_reconciler();
+async fn turns_stay_within_the_allowance_and_find_a_sale_without_a_fee() {
+    let shop = Shop::platform(10).await;
+    let mut reconciler = shop.reconciler();
     assert_eq!(found(&mut reconciler, 0).await, NONE);
-    shop.pay_on("acct_9", "lost", None, HOUR);
-    let summary = one_run(&mut reconciler, 400).await;
-    assert_eq!(findings(&summary), ["pi_lost not_recorded"]);
-    assert_eq!(summary.not_covered, []);
+    shop.stripe.take_requests();
+    let mut last = one_run(&mut reconciler, 1_800).await;
+    assert_eq!(last.status, LiveReconciliationStatus::Compared);
+    assert!(matches!(
+        last.not_covered[..],
+        [ReconciliationBlindSpot::QuietAccounts { count: 10, .. }]
+    ));
+
+    shop.pay_on("acct_7", "lost", None, 0);
+    for half_hours in 2..=24 {
+        last = one_run(&mut reconciler, half_hours * 1_800).await;
+    }
+    assert_eq!(findings(&last), ["pi_lost not_recorded"]);
+    let reads_in_a_month = shop.stripe.take_requests_on_connected_accounts() * 60;
+    assert!(reads_in_a_month < 10_000, "{reads_in_a_month}");
+}
+
+#[tokio::test]
+async fn an_application_fee_has_its_seller_read_before_the_turn() {
+    let mut shop = Shop::platform(10).await;
+    shop.sell(10, 5 * HOUR).await;
+    shop.set(10, "account = 'acct_1'").await;
+    shop.stripe.change_both("10", &json!({"account": "acct_1"}));
+    let mut reconciler = shop.reconciler();
+    assert_eq!(found(&mut reconciler, 0).await, NONE);
+    for (account, name) in [("acct_1", "resting"), ("acct_9", "quiet")] {
+        shop.pay_on(account, name, None, 0);
+        let fee =
+            json!({"id": format!("fee_{name}"), "account": account, "created": seconds_ago(0)});
+        shop.stripe.add(fee);
+    }
+    let mut lost = found(&mut reconciler, 1_800).await;
+    lost.sort();
+    assert_eq!(lost, ["pi_quiet not_recorded", "pi_resting not_recorded"]);
+
+    shop.stripe
+        .set_fault(Some(Fault::Forbidden("/application_fees")));
+    let summary = one_run(&mut reconciler, 2_400).await;
+    assert!(why_not_known(&summary).contains("application fees cannot be listed"));
 }
 
 #[tokio::test]
@@ -273,7 +294,7 @@ async fn a_lookup_of_a_row_without_an_account_reads_every_account_up_to_now() {
 
 #[tokio::test]
 async fn an_audit_gives_every_account_its_turn() {
-    let shop = Shop::platform(100).await;
+    let shop = Shop::platform(20).await;
     let databases = vec![("shop".to_owned(), shop.store())];
     let context = ProviderAccountContext::new(setup(&shop.stripe, databases));
     let mut plain = Reconciler::new(Arc::clone(&context), ReconciliationRunMode::Once);
@@ -331,6 +352,7 @@ async fn doctor_says_what_the_key_may_not_read() {
     for (path, line) in [
         ("/v1/customers", "may not read customers"),
         ("/v1/accounts", "cannot list connected accounts"),
+        ("/v1/application_fees", "cannot list application fees"),
     ] {
         shop.stripe.set_fault(Some(Fault::Forbidden(path)));
         let place = shop.machine("");

@@ -9,8 +9,9 @@ use super::{Fault, error, not_found, seconds_ago};
 use crate::support::http::{Parameters, Request, Response};
 
 /// The path of each kind of object, and the prefix of its ids.
-const RESOURCES: [(&str, &str); 11] = [
+const RESOURCES: [(&str, &str); 12] = [
     ("/v1/accounts", "acct_"),
+    ("/v1/application_fees", "fee_"),
     ("/v1/charges", "ch_"),
     ("/v1/checkout/sessions", "cs_"),
     ("/v1/customers", "cus_"),
@@ -52,7 +53,8 @@ pub fn respond(account: &Account, request: &Request) -> Response {
     }
     let mut objects = account
         .with_prefix(prefix)
-        .filter(|object| object["account"].as_str() == connected);
+        // An application fee names the seller's account, and is the platform's own object.
+        .filter(|object| prefix == "fee_" || object["account"].as_str() == connected);
     match rest.trim_start_matches('/') {
         "" => {
             let found = objects.filter(|object| matches_filters(object, query));

@@ -77,6 +77,9 @@ impl ReconciliationWorker<'_> {
             ReconciliationStep::Calibrate => {
                 Box::pin(self.test_api_key_on_paid_payments(round)).await?;
             }
+            ReconciliationStep::ListSellers => {
+                round.add_sellers(Box::pin(self.provider.list_newest_sellers()).await);
+            }
             ReconciliationStep::ReadGroups(since) => {
                 self.read_payment_methods_and_accounts(since, round).await;
             }

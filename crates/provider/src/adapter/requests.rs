@@ -51,6 +51,7 @@ impl Adapter {
         if self.is_stripe() {
             let paths = [
                 crate::accounts::STRIPE_ACCOUNTS_PATH,
+                crate::accounts::STRIPE_FEES_PATH,
                 crate::events::STRIPE_ENDPOINTS_PATH,
                 crate::customer::STRIPE_CUSTOMER_SEARCH_PATH,
                 crate::customer::STRIPE_CUSTOMER_LIST_PATH,

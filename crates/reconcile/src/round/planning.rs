@@ -3,7 +3,7 @@
 //! Where the window takes more than two requests, a round lists only the newest minutes, with the new refunds and
 //! disputes. Without a usable list of those, the window is listed again every hour, or less often in a large shop. At most
 //! 1,000 periods before the window are watched. At Square and Razorpay, disputes are read once for every six pages of
-//! charges. With more than five accounts in use, one without a payment in the last hour is listed once an hour.
+//! charges.
 
 use chrono::TimeDelta;
 
@@ -41,6 +41,13 @@ impl ReconciliationRound<'_> {
     pub fn next_step(&mut self) -> Option<ReconciliationStep> {
         if self.stage == Stage::Calibration {
             return Some(ReconciliationStep::Calibrate);
+        }
+        if self.stage == Stage::Sellers {
+            self.stage = Stage::Groups;
+            self.state.connected.fee_failure = None;
+            if !self.state.connected.accounts.is_empty() {
+                return Some(ReconciliationStep::ListSellers);
+            }
         }
         if self.stage == Stage::Groups {
             let from = self.comparison_window().from;
@@ -126,9 +133,8 @@ impl ReconciliationRound<'_> {
         let (window, now) = (self.comparison_window(), self.now);
         let (state, capabilities) = (&mut *self.state, self.scope.capabilities);
         let charges = state.periods.recent_charges(self.scope.back);
-        self.lists_whole_window = charges
-            <= MAX_PAGES_TO_ALWAYS_LIST * CHARGES_PER_PAGE * self.accounts.len().max(1)
-            && self.resting.is_empty();
+        self.lists_whole_window =
+            charges <= MAX_PAGES_TO_ALWAYS_LIST * CHARGES_PER_PAGE * self.accounts.len().max(1);
         state.periods.mark_later_listings_due(now);
         (state.periods).mark_due(|one| state.list_check.misses_charge_in(one.window));
 
@@ -254,7 +260,7 @@ impl ReconciliationRound<'_> {
                 .map(|one| one.to - one.from)
                 .sum::<TimeDelta>(),
             unread_ids: state.unread.len() + state.changed.len() + self.due_rows.len(),
-            overdue_accounts: self.count_overdue_accounts(),
+            overdue_accounts: self.due_accounts().len(),
         }
     }
 }

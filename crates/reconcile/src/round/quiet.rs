@@ -1,7 +1,7 @@
 //! Gives the quiet accounts of a platform their turns, after the accounts in use have been compared.
 //!
-//! A turn lists the account's whole window, which mostly takes one request. A round takes every account that is overdue,
-//! and then its share of the others, so that they do not all fall due at once.
+//! A turn lists the account's whole window, which mostly takes one request. A round takes the accounts that are due,
+//! the oldest first.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::tracked::{ChargeId, TrackedCharge};
 use payments::evidence::{ChargeOrigin, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
-use payments::time::Seconds;
+use payments::time::Instant;
 
 /// The number of turns of one request each after which the time is checked and the progress is saved.
 pub const TURNS_PER_STEP: usize = 40;
@@ -20,17 +20,8 @@ pub const TURNS_PER_STEP: usize = 40;
 /// The number of accounts that have failed before and are tried in one step.
 const RETRIES_PER_STEP: usize = 8;
 
-/// A platform with at most this many quiet accounts has all of them compared in every round.
-const MIN_TURNS_PER_ROUND: usize = TURNS_PER_STEP;
-
-/// How often a turn includes the refunds and disputes of older payments.
-const CHANGE_INTERVAL: Seconds = Seconds(86_400);
-const FEW_ACCOUNTS_CHANGE_INTERVAL: Seconds = Seconds(3_600);
-
-/// Five connected accounts and the key's own.
-const FEW_ACCOUNTS: usize = 6;
-
-const MAX_ACCOUNTS_TO_BEGIN_WITH_CHANGES: usize = 100;
+/// One of so many turns includes the refunds and disputes of older payments.
+const TURNS_PER_CHANGE_LISTING: u64 = 3;
 
 /// What has to be read of one quiet account.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,20 +49,17 @@ pub(super) struct Turns {
     have_failed: bool,
 }
 
-/// The quiet accounts that have had no turn in this round, with their names.
-struct WaitingAccounts<'s> {
-    overdue: Vec<(&'s String, &'s ConnectedAccount)>,
-    failed: Vec<(&'s String, &'s ConnectedAccount)>,
-    fresh: Vec<(&'s String, &'s ConnectedAccount)>,
-}
-
 impl ReconciliationRound<'_> {
-    /// Lets the accounts without a recent sale become quiet. This precedes the choice of the accounts in use.
-    pub(super) fn expire_sales(&mut self) {
-        let from = self.state.wanted_period(self.scope, self.now).from;
-        let accounts = &mut self.state.connected.accounts;
-        for account in accounts.values_mut() {
-            account.sold_at.take_if(|at| *at < from);
+    /// Takes the accounts and times of the newest application fees. That has those accounts listed in this round.
+    pub fn add_sellers(&mut self, fees: Result<Vec<(ProviderAccount, Instant)>, String>) {
+        self.add_to_request_count(1);
+        match fees {
+            Ok(fees) => {
+                for (account, at) in fees {
+                    self.state.connected.note_sale(&account, at);
+                }
+            }
+            Err(why) => self.state.connected.fee_failure = Some(why),
         }
     }
 
@@ -118,21 +106,14 @@ impl ReconciliationRound<'_> {
         if self.turns.have_failed {
             return None;
         }
-        let WaitingAccounts {
-            overdue,
-            mut failed,
-            mut fresh,
-        } = self.accounts_without_turn();
-        let (chosen, most) = if !overdue.is_empty() {
-            (overdue, TURNS_PER_STEP)
-        } else if self.turns.taken.len() < self.share_of_turns() && !fresh.is_empty() {
-            fresh.sort_by_key(|(_, account)| account.compared.to);
-            let left = self.share_of_turns() - self.turns.taken.len();
-            (fresh, left.min(TURNS_PER_STEP))
-        } else {
-            failed.sort_by_key(|(_, account)| account.failed_at);
-            (failed, RETRIES_PER_STEP)
-        };
+        let (mut chosen, mut most) = (self.due_accounts(), TURNS_PER_STEP);
+        if chosen.is_empty() {
+            let failed = self
+                .accounts_without_turn()
+                .filter(|(_, account)| account.failed_at.is_some());
+            (chosen, most) = (failed.collect(), RETRIES_PER_STEP);
+        }
+        chosen.sort_by_key(|(_, account)| (account.failed_at, account.compared.to));
         let (mut turns, mut requests) = (Vec::new(), 0);
         for (name, account) in chosen.into_iter().take(most) {
             let turn = self.turn_of(name, account);
@@ -145,39 +126,16 @@ impl ReconciliationRound<'_> {
         (!turns.is_empty()).then_some(ReconciliationStep::TakeTurns(turns))
     }
 
-    fn accounts_without_turn(&self) -> WaitingAccounts<'_> {
-        let wanted = self.state.period_of_quiet_accounts(self.scope, self.now);
-        let (mut overdue, mut failed, mut fresh) = (Vec::new(), Vec::new(), Vec::new());
-        for (name, account) in self.state.quiet_accounts(self.scope) {
-            if self.turns.taken.contains(name) {
-                continue;
-            }
-            if account.failed_at.is_some() {
-                failed.push((name, account));
-            } else if account.covers(wanted) {
-                fresh.push((name, account));
-            } else {
-                overdue.push((name, account));
-            }
-        }
-        overdue.sort_by_key(|(_, account)| account.compared.to);
-        WaitingAccounts {
-            overdue,
-            failed,
-            fresh,
-        }
+    fn accounts_without_turn(&self) -> impl Iterator<Item = (&String, &ConnectedAccount)> {
+        let quiet = self.state.quiet_accounts(self.scope);
+        quiet.filter(|(name, _)| !self.turns.taken.contains(*name))
     }
 
-    pub(super) fn count_overdue_accounts(&self) -> usize {
-        self.accounts_without_turn().overdue.len()
-    }
-
-    /// Returns the number of turns by which all accounts get theirs in three quarters of a cycle.
-    fn share_of_turns(&self) -> usize {
-        let connected = &self.state.connected;
-        let (accounts, cycle) = (connected.count(), connected.cycle().0);
-        let share = (accounts * self.pause.0.min(cycle) * 4).div_ceil(cycle * 3);
-        usize::try_from(share).map_or(usize::MAX, |share| share.max(MIN_TURNS_PER_ROUND))
+    pub(super) fn due_accounts(&self) -> Vec<(&String, &ConnectedAccount)> {
+        let wanted = self.state.window_before_cycles(1, self.scope, self.now);
+        self.accounts_without_turn()
+            .filter(|(_, account)| account.failed_at.is_none() && !account.covers(wanted))
+            .collect()
     }
 
     fn turn_of(&self, name: &str, quiet: &ConnectedAccount) -> AccountTurn {
@@ -186,7 +144,8 @@ impl ReconciliationRound<'_> {
             .state
             .period_since(Some(quiet.compared.to), self.scope, self.now);
         let mut changes = Vec::new();
-        if self.are_changes_due(quiet) {
+        let due = (self.state).window_before_cycles(TURNS_PER_CHANGE_LISTING, self.scope, self.now);
+        if quiet.changes_to < Some(due.to) {
             let from = quiet
                 .changes_to
                 .map_or(window.from, |at| self.overlap.before(at.min(window.to)));
@@ -205,23 +164,6 @@ impl ReconciliationRound<'_> {
             window,
             changes,
         }
-    }
-
-    fn are_changes_due(&self, quiet: &ConnectedAccount) -> bool {
-        if quiet.changes_to < self.scope.audited_to {
-            return true;
-        }
-        let accounts = self.state.connected.accounts.len();
-        let Some(listed_to) = quiet.changes_to else {
-            // A large platform first gets through the charges of all its accounts, which takes a quarter of the time.
-            return accounts <= MAX_ACCOUNTS_TO_BEGIN_WITH_CHANGES;
-        };
-        let interval = if accounts <= FEW_ACCOUNTS {
-            FEW_ACCOUNTS_CHANGE_INTERVAL
-        } else {
-            CHANGE_INTERVAL
-        };
-        interval.after(listed_to) <= self.now
     }
 
     /// Whether a charge on a connected account is no sale of the platform. The account's share of a destination charge
@@ -253,11 +195,11 @@ impl ReconciliationRound<'_> {
     }
 
     pub(super) fn note_sale(&mut self, charge: &TrackedCharge) {
-        let name = account_name(charge.account.as_ref());
-        if let Some(account) = self.state.connected.accounts.get_mut(name)
+        if let Some(account) = &charge.account
             && !charge.is_unpaid()
         {
-            account.sold_at = account.sold_at.max(Some(charge.made_at()));
+            self.state.connected.note_sale(account, charge.made_at());
+            self.state.connected.add_to_allowance(charge.made_at());
         }
     }
 
@@ -300,8 +242,6 @@ impl ReconciliationRound<'_> {
         }
         if !turn.changes.is_empty() {
             quiet.changes_to = Some(turn.window.to);
-        } else {
-            quiet.changes_to.get_or_insert(turn.window.from);
         }
         quiet.failed_at = None;
     }

@@ -2,16 +2,12 @@
 
 use super::{LiveReconciliationSettings, ReconciliationState};
 use crate::accounts::{AccountProgress, account_name};
+use crate::connected::HOUR;
 use crate::periods::{Archive, PaidRowChecksum};
 use crate::round::CHARGE_LISTING_OVERLAP;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
-use payments::time::{Instant, Seconds};
-
-/// With more connected accounts than this, one that has had no payment for the given time is listed only that often.
-/// Providers allow a platform a number of reads for each sale.
-const MAX_ACCOUNTS_TO_ALWAYS_LIST: usize = 5;
-const QUIET_ACCOUNT_INTERVAL: Seconds = Seconds(3_600);
+use payments::time::Instant;
 
 impl ReconciliationState {
     pub(crate) fn progress_of(
@@ -91,21 +87,23 @@ impl ReconciliationState {
         progress.map_or_else(|| vec![wanted], |one| one.covered.gaps(wanted))
     }
 
-    /// Whether an account is quiet and was listed recently enough.
+    /// Whether a connected account in use waits for its turn. It does once the hour after its last sale is compared.
     pub(crate) fn is_resting(
         &self,
         account: Option<&ProviderAccount>,
         scope: &LiveReconciliationSettings,
         now: Instant,
     ) -> bool {
-        let recently = QUIET_ACCOUNT_INTERVAL.before(scope.comparison_window(now).to);
-        let mut own = (self.groups.iter()).filter(|group| group.account.as_ref() == account);
-        let connected = self.connected.accounts.get(account_name(account));
-        account.is_some()
-            && connected.and_then(|account| account.sold_at) < Some(recently)
-            && self.accounts.len() > MAX_ACCOUNTS_TO_ALWAYS_LIST
-            && self.progress_of(account).and_then(|one| one.compared_to) > Some(recently)
-            && own.all(|group| group.newest < Some(recently))
+        let (Some(name), Some(progress)) = (account, self.progress_of(account)) else {
+            return false;
+        };
+        let wanted = self.window_before_cycles(1, scope, now);
+        let groups = (self.groups.iter()).filter(|group| group.account.as_ref() == account);
+        let connected = self.connected.accounts.get(name.as_str());
+        let sold_at = connected.and_then(|account| account.sold_at);
+        let newest = groups.filter_map(|group| group.newest).chain(sold_at).max();
+        progress.compared_to > newest.map(|at| HOUR.after(at)).max(Some(wanted.to))
+            && progress.covered.newest_gap(wanted).is_none()
     }
 
     /// Returns each account's newest unlisted period between its oldest open payment and the window. An open payment
