@@ -71,6 +71,13 @@ impl PaymentLookupSummary {
                 .flatten(),
         })
     }
+
+    /// Whether this result stays in place of a later lookup that the provider did not answer.
+    pub fn outlasts(&self, failed: &Self) -> bool {
+        self.version == failed.version
+            && self.state != PaymentState::NotKnown
+            && failed.state == PaymentState::NotKnown
+    }
 }
 
 /// The results of looking up the open payments at their providers in the background.
@@ -78,12 +85,18 @@ impl PaymentLookupSummary {
 pub struct BackgroundProviderLookups {
     /// The summary of the provider lookup of each open payment, sorted by id.
     results: Vec<PaymentLookupSummary>,
+    /// The time of the oldest result that was kept because the provider has not answered since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_since: Option<Instant>,
 }
 
 impl BackgroundProviderLookups {
     pub fn new(mut results: Vec<PaymentLookupSummary>) -> Self {
         results.sort_by(|one, other| one.id.cmp(&other.id));
-        Self { results }
+        Self {
+            results,
+            kept_since: None,
+        }
     }
 
     /// Returns the result of the background provider lookup for a record, unless the record has changed since.

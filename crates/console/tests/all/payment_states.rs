@@ -170,6 +170,23 @@ fn the_overview_counts_each_payment_once_from_the_saved_findings() {
 }
 
 #[test]
+fn an_answer_outlasts_an_outage_and_shows_its_age() {
+    let adopt = NextStep::Resume(ResumeKind::Adopt);
+    let charged = looked_up(1, PaymentState::Charged, adopt);
+    let failed = looked_up(1, PaymentState::NotKnown, NextStep::LookUp);
+    assert!(charged.outlasts(&failed));
+    assert!(!charged.outlasts(&looked_up(1, PaymentState::Refunded, NextStep::Wait)));
+    assert!(!failed.outlasts(&failed));
+
+    let mut lookups = BackgroundProviderLookups::new(vec![charged]);
+    lookups.kept_since = Some(ago(420));
+    let mut snapshot = bad_night();
+    snapshot.survey = Some(Arc::new(lookups));
+    let screen = small_screen(&Console::with(snapshot, "ascii", WriteMode::On));
+    assert!(screen.contains("are up to 7 min old"), "{screen}");
+}
+
+#[test]
 fn a_list_names_orders_and_has_no_scope_or_key() {
     let mut console = console();
     console.keys("<Enter>");

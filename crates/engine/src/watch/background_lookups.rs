@@ -68,6 +68,7 @@ impl LookupTask {
             published,
             known: BTreeMap::new(),
             passing_since: HashMap::new(),
+            kept: HashMap::new(),
         };
         tokio::spawn(surveyor.run(open));
         Self {
@@ -167,6 +168,8 @@ struct LookupWorker {
     known: BTreeMap<RecordId, (Target, Option<PaymentLookupSummary>, Instant)>,
     /// The first of each payment's passing answers in a row. Its age sets the delay, in place of the payment's.
     passing_since: HashMap<RecordId, Instant>,
+    /// The time of each result that was kept because the newest lookup has failed.
+    kept: HashMap<RecordId, Instant>,
 }
 
 impl LookupWorker {
@@ -179,6 +182,10 @@ impl LookupWorker {
             let listed: HashSet<&RecordId> = open.iter().map(|target| &target.id).collect();
             self.known.retain(|id, _| listed.contains(id));
             self.passing_since.retain(|id, _| listed.contains(id));
+            if self.kept.keys().any(|id| !listed.contains(id)) {
+                self.kept.retain(|id, _| listed.contains(id));
+                self.publish();
+            }
             let (mut new, old): (Vec<&Target>, Vec<&Target>) = open.iter().partition(|target| {
                 self.known
                     .get(&target.id)
@@ -240,13 +247,21 @@ impl LookupWorker {
         Box::pin(crate::lookup::other_purchases::search(&self.store, all)).await;
         let now = clock::now().0;
         let mut results = BTreeMap::new();
+        self.kept.retain(|id, _| !ids.contains(id));
         for record in records {
-            if let Some(result) =
+            if let Some(mut result) =
                 PaymentLookupSummary::from_newest_lookup(&record, &self.context, record.at)
             {
+                let is_unanswered = record.newest_provider_look_up().is_some_and(has_failed);
+                if is_unanswered
+                    && let Some((_, Some(earlier), _)) = self.known.get(&result.id)
+                    && earlier.outlasts(&result)
+                {
+                    self.kept.insert(earlier.id.clone(), earlier.at);
+                    result = earlier.clone();
+                }
                 // An old payment must not stay NOT KNOWN for hours after a short outage, or wait as long for its refund.
-                let is_passing = record.newest_provider_look_up().is_some_and(has_failed)
-                    || awaits_refund_or_outcome(&result);
+                let is_passing = is_unanswered || awaits_refund_or_outcome(&result);
                 let since = if is_passing {
                     *self.passing_since.entry(result.id.clone()).or_insert(now)
                 } else {
@@ -280,13 +295,18 @@ impl LookupWorker {
             self.known
                 .insert(target.id.clone(), (target.clone(), result, wait.after(now)));
         }
+        self.publish();
+        Some(())
+    }
+
+    fn publish(&self) {
         let all = self
             .known
             .values()
             .filter_map(|(_, result, _)| result.clone());
-        self.published
-            .send_replace(Arc::new(BackgroundProviderLookups::new(all.collect())));
-        Some(())
+        let mut lookups = BackgroundProviderLookups::new(all.collect());
+        lookups.kept_since = self.kept.values().min().copied();
+        self.published.send_replace(Arc::new(lookups));
     }
 }
 

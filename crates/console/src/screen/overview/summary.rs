@@ -115,6 +115,13 @@ pub fn rows(
         );
     }
     story.add_checklist(data, list);
+    if let Some(since) = (snapshot.survey.as_ref()).and_then(|lookups| lookups.kept_since) {
+        let text = format!(
+            "! The provider has failed to answer. Its states here are up to {} old.",
+            format_duration_for_prose(age(since, at))
+        );
+        story.add_wrapped_line(&Line::new(StyleRole::Caution, text), 2, None);
+    }
     let step = suggest_next_action(data, list).filter(|_| old.is_none());
     if let Some(old) = old {
         story.add_labelled_line("Next", Line::plain(old), None);
