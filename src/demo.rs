@@ -34,6 +34,7 @@ use engine::lookup::account;
 use engine::lookup::account::ProviderAccountContext;
 use engine::service_store::ServiceStore;
 use engine::watch::observer::Observer;
+use engine::watch::rule_checker::{RuleChecker, RunKind};
 use engine::watch::sources::ExternalDataSources;
 use monitor::alarm::{self, Level};
 use payments::environment::{Environment, EnvironmentKind};
@@ -239,15 +240,18 @@ impl Demo {
         } = &self.console;
         let store = observer.store();
         store.connect().await?;
+        let rules = RuleChecker::default();
         for _ in 0..MAX_STATUS_LINES {
             clock::sleep_for(STATUS_LINE_INTERVAL).await;
-            let snapshot = match store.poll().await {
+            let mut snapshot = match store.poll().await {
                 Ok(snapshot) => snapshot,
                 Err(error) => {
                     out.print_line(&format!("NOT KNOWN: {error}."));
                     continue;
                 }
             };
+            Box::pin(rules.run(store, &snapshot, RunKind::Command)).await;
+            rules.add_to_snapshot(store, &mut snapshot);
             let assessment = alarm::compute_alarms_for_snapshot(&snapshot, &setup.normals);
             out.print_line(&alarm::check_command_status_line(
                 &assessment,

@@ -21,6 +21,7 @@ use console::data::WriteMode;
 use document::Extent;
 use engine::clock;
 use engine::service_store::ServiceStore;
+use engine::watch::rule_checker::{RuleChecker, RunKind};
 use guard::server::{UNMAPPED_KEY_TABLE_ADVICE, UNMAPPED_KEY_TABLE_MESSAGE};
 use monitor::readiness::Readiness;
 use monitor::readiness::comparison::Occasion;
@@ -231,7 +232,12 @@ async fn check_database(store: &ServiceStore, settings: &Settings) -> Vec<Doctor
         )
     };
     match store.poll().await {
-        Ok(snapshot) => {
+        Ok(mut snapshot) => {
+            let checker = RuleChecker::default();
+            if !settings.rules.own.is_empty() {
+                Box::pin(checker.run(store, &snapshot, RunKind::Trial)).await;
+                checker.add_to_snapshot(store, &mut snapshot);
+            }
             findings.push(database::check_clock_skew(
                 snapshot.db_now,
                 clock::now(),

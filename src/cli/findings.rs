@@ -379,7 +379,7 @@ pub async fn acknowledge_finding(
         .iter()
         .all(|database| database.named_by(id).is_empty())
     {
-        // The console and `check --audit` also show the violations of older rows.
+        // `check --audit` also shows the violations of older rows.
         for database in &mut compared {
             let audited = database
                 .console

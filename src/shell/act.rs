@@ -255,8 +255,7 @@ async fn draft_report(
 ) -> Result<Box<ReportDraft>, ReportError> {
     let session = worker.session().await?;
     let scope = IncidentReportScope::Period(GivenPeriod::default());
-    let mut made = gather_incident_report(&session, scope, snapshot, thresholds, seen).await?;
-    made.add_unfinished_rule_checks(snapshot);
+    let made = gather_incident_report(&session, scope, snapshot, thresholds, seen).await?;
     Ok(Box::new(ReportDraft {
         status: if made.is_closed() {
             ReportStatus::Closed

@@ -18,7 +18,6 @@ use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection};
 use store::options::StoreOptions;
 use store::schema::install;
-use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::SearchTerm;
 
 use crate::support::acting::{act, arm, described, found_paid};
@@ -160,9 +159,7 @@ fn comparable(value: &impl Debug) -> String {
 /// What the console shows of the demo's tables, by name.
 async fn shown(store: &ServiceStore) -> Vec<(String, String)> {
     store.connect().await.unwrap();
-    store.poll().await.unwrap();
-    while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
-    let snapshot = store.poll().await.unwrap();
+    let snapshot = crate::support::store::audited(store).await;
     assert_eq!(snapshot.failed_queries(), []);
     let mut shown = vec![
         ("stuck".to_owned(), comparable(&snapshot.stuck)),

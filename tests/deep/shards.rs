@@ -23,7 +23,6 @@ use sqlx::{
 };
 use store::options::StoreOptions;
 use store::schema::install;
-use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::SearchTerm;
 
 use crate::support::acting::{act, arm, described, found_paid};
@@ -217,9 +216,7 @@ async fn work_on(options: &StoreOptions) -> RecordId {
     // The unpublished event must not become overdue just because the machine is slow.
     options.policy.rules.outbox_limit_s = Some(3_600);
     let store = ServiceStore::new(options.clone());
-    store.poll().await.unwrap();
-    while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
-    let snapshot = store.poll().await.unwrap();
+    let snapshot = crate::support::store::audited(&store).await;
     assert_eq!(snapshot.failed_queries(), []);
     assert_eq!(
         snapshot

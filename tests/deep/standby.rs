@@ -263,7 +263,7 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
     let pay = "INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency)
         SELECT id, id, 'acme', id, 'stripe', 'created', 500, 'EUR' FROM md5(random()::text) AS id";
     run_sql(&mut server, pay).await;
-    let back = store.poll().await.unwrap();
+    let back = crate::support::store::checked(&store).await;
     assert_eq!((back.behind, back.warnings), (Seconds(0), Vec::new()));
     // The console polls at its own pace, and the service goes on.
     for tries in 0.. {

@@ -22,13 +22,12 @@ use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::Money;
 use reconcile::rule::{RuleCheckCoverage, RuleState};
-use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::SearchTerm;
 
 use crate::support::acting::described;
 use crate::support::command::Place;
 use crate::support::model::alarms::{assess, line};
-use crate::support::store::{Ground, Tables};
+use crate::support::store::{Ground, Tables, audited, checked};
 
 /// A database with these tables, and the console on it with this description.
 async fn opened(tables: &str, described: &str) -> (Ground, ServiceStore) {
@@ -41,13 +40,6 @@ async fn opened(tables: &str, described: &str) -> (Ground, ServiceStore) {
     let mut options = ground.options();
     options.mapping = Some(Arc::new(self::described(described)));
     (ground, ServiceStore::new(options))
-}
-
-/// What a poll says once every rule has read the whole table.
-async fn audited(store: &ServiceStore) -> Snapshot {
-    store.poll().await.unwrap();
-    while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
-    store.poll().await.unwrap()
 }
 
 fn alarms(snapshot: &Snapshot) -> String {
@@ -96,7 +88,7 @@ const TRANSFERS_DESCRIBED: &str = r#"
 #[tokio::test]
 async fn a_payments_table_alone_shows_what_is_open_and_how_much() {
     let (mut ground, store) = opened(TRANSFERS, TRANSFERS_DESCRIBED).await;
-    let snapshot = store.poll().await.unwrap();
+    let snapshot = checked(&store).await;
     // The one of this minute is not late yet.
     assert_eq!(unknown(&snapshot), (2, "EUR 21.00".to_owned()));
     assert!(
@@ -108,7 +100,7 @@ async fn a_payments_table_alone_shows_what_is_open_and_how_much() {
     ground
         .run("UPDATE shop.transfers SET state = 'SETTLED' WHERE state = 'SENT'")
         .await;
-    let calm = store.poll().await.unwrap();
+    let calm = checked(&store).await;
     assert_eq!(assess(&calm).level, Level::Ok, "{:?}", assess(&calm).alarms);
 }
 
@@ -165,7 +157,7 @@ async fn a_word_that_no_state_names_is_not_known() {
     ground
         .run("UPDATE shop.transfers SET state = 'ON_HOLD', made = now() AT TIME ZONE 'Asia/Jakarta' WHERE invoice < 4")
         .await;
-    let snapshot = store.poll().await.unwrap();
+    let snapshot = checked(&store).await;
     assert_eq!(
         assess(&snapshot).level,
         Level::NotKnown,
@@ -219,7 +211,7 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
         created_at = "taken"
     "#;
     let (mut ground, store) = opened(tables, described).await;
-    let snapshot = store.poll().await.unwrap();
+    let snapshot = checked(&store).await;
     assert_eq!(
         snapshot
             .signal_count(Signal::Stuck)
@@ -251,7 +243,7 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
         .run("UPDATE shop.requests SET taken = taken - interval '3 days' WHERE token = 'k-2'")
         .await;
     assert!(
-        assess(&store.poll().await.unwrap())
+        assess(&checked(&store).await)
             .waiting
             .unwrap()
             .consequence
@@ -261,7 +253,7 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
             .ends_with("Some are older than a day.")
     );
     ground.run("UPDATE shop.requests SET answer = '{}'").await;
-    let calm = store.poll().await.unwrap();
+    let calm = checked(&store).await;
     assert_eq!(assess(&calm).level, Level::Ok, "{:?}", assess(&calm).alarms);
 }
 
@@ -332,7 +324,7 @@ async fn an_open_payment_from_the_future_or_without_a_time_is_never_good() {
                 "UPDATE shop.transfers SET made = {made} WHERE state = 'SENT'"
             ))
             .await;
-        let snapshot = store.poll().await.unwrap();
+        let snapshot = checked(&store).await;
         assert_eq!(assess(&snapshot).level, Level::NotKnown, "{made}");
         assert_eq!(
             snapshot
@@ -360,7 +352,7 @@ async fn only_an_index_that_refuses_every_breach_proves_a_rule() {
     ] {
         let tables = format!("{TRANSFERS}; CREATE UNIQUE INDEX ON transfers {index}");
         let (_ground, store) = opened(&tables, TRANSFERS_DESCRIBED).await;
-        let mut rules = store.poll().await.unwrap().rules;
+        let mut rules = checked(&store).await.rules;
         rules.retain(|report| {
             matches!(
                 report.state,
@@ -441,7 +433,7 @@ async fn a_distant_database_has_short_lists_and_whole_counts_until_somebody_open
         (OperatorAttentionLevel::Close, 100),
     ] {
         store.set_user_attention_level(attention);
-        let snapshot = store.poll().await.unwrap();
+        let snapshot = checked(&store).await;
         assert_eq!(
             (
                 unknown(&snapshot).0,

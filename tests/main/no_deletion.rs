@@ -15,7 +15,6 @@ use mapping::named_query::NamedQuery;
 use pgconnect::ConnectionPoolingMode;
 use sqlx::{AssertSqlSafe, ConnectOptions, Row};
 use store::options::CONSOLE_APPLICATION_NAME;
-use store::watch::background::BackgroundWorkOutcome;
 use triage::search_term::{SearchTerm, SearchTermQueue};
 
 use crate::support::cluster::shared;
@@ -46,8 +45,7 @@ async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
         Console::open("kim", pooled, shop.adapter()).await,
     ];
     for (nth, mut kim) in consoles.into_iter().enumerate() {
-        kim.store.poll().await.unwrap();
-        while kim.store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
+        crate::support::store::audited(&kim.store).await;
         kim.store
             .search_payments(&SearchTerm::Id("ord_1".to_owned()))
             .await

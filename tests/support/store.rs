@@ -3,13 +3,16 @@
 use demo::cluster::{Cluster, TemporaryDatabase};
 use demo::sql;
 use engine::service_store::ServiceStore;
+use engine::watch::rule_checker::{RuleChecker, RunKind};
 use mapping::library;
+use monitor::snapshot::Snapshot;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::policy::{Policy, RuleParameters};
 use payments::time::Seconds;
 use sqlx::{ConnectOptions as _, Connection, PgConnection};
 use store::options::StoreOptions;
 use store::schema::install;
+use store::watch::background::BackgroundWorkOutcome;
 use tokio::sync::OnceCell;
 
 use super::cluster::{prepared, shared};
@@ -213,6 +216,27 @@ impl Ground {
             .await
             .expect("a connection")
     }
+}
+
+/// Polls once the background work is done, and adds what a first run of the rules finds.
+async fn with_rules(store: &ServiceStore, kind: RunKind) -> Snapshot {
+    store.poll().await.expect("a poll");
+    while store.run_next_background_task().await.expect("a step") != BackgroundWorkOutcome::Idle {}
+    let mut snapshot = store.poll().await.expect("a poll");
+    let checker = RuleChecker::default();
+    Box::pin(checker.run(store, &snapshot, kind)).await;
+    checker.add_to_snapshot(store, &mut snapshot);
+    snapshot
+}
+
+/// The snapshot of a console whose rules have read their window.
+pub async fn checked(store: &ServiceStore) -> Snapshot {
+    with_rules(store, RunKind::Console).await
+}
+
+/// The snapshot once every rule has read all rows.
+pub async fn audited(store: &ServiceStore) -> Snapshot {
+    with_rules(store, RunKind::Audit).await
 }
 
 /// Where the tests are.

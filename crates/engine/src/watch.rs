@@ -8,5 +8,6 @@ pub mod observer;
 pub mod open_violations;
 pub mod poller;
 pub mod responses;
+pub mod rule_checker;
 pub(crate) mod screen_details;
 pub mod sources;

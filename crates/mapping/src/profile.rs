@@ -49,11 +49,21 @@ pub struct PreparedRule {
     pub unfit: Option<StoreError>,
 }
 
+impl PreparedRule {
+    /// Returns the keys of `[policy.rules]` that the rule needs and the policy lacks, as a configuration writes them.
+    pub fn missing_settings(&self, policy: &RuleParameters) -> Vec<&str> {
+        let values = serde_json::json!(policy);
+        (self.needs.iter())
+            .filter(|need| values.get(need).is_none_or(serde_json::Value::is_null))
+            .map(|need| need.strip_suffix("_s").unwrap_or(need))
+            .collect()
+    }
+}
+
 /// The rows that one run of a rule's query checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RowsCheckedPerRuleRun {
-    /// Each run of the rule's query checks the rows that changed between the times `$1` and `$2`. Older rows are
-    /// checked in the background.
+    /// Each run of the rule's query checks the rows that changed between the times `$1` and `$2`.
     Window,
     /// Each run of the rule's query checks all rows, because the query does not use the start time `$1`.
     AllRows,
@@ -65,7 +75,7 @@ pub enum RowsCheckedPerRuleRun {
 pub struct UniqueIndexEnforcingRule {
     pub table: String,
     pub columns: Vec<String>,
-    /// The WHERE condition of the partial index, in the form in which `proof.sql` compares it with the database's
+    /// The WHERE condition of the partial index, in the form in which `enforcing_index.sql` compares it with the database's
     /// indexes.
     pub only: String,
 }
@@ -229,16 +239,8 @@ impl QueryProfile {
 
     /// Turns off the rules that need a value which `[policy.rules]` does not set.
     pub fn disable_unconfigured_rules(&mut self, policy: &RuleParameters) {
-        let values = serde_json::json!(policy);
         self.rules.retain(|file| {
-            let unset = file
-                .needs
-                .iter()
-                .filter(|need| values.get(need).is_none_or(serde_json::Value::is_null));
-            // Named as they are written in the configuration.
-            let keys: Vec<&str> = unset
-                .map(|need| need.strip_suffix("_s").unwrap_or(need))
-                .collect();
+            let keys = file.missing_settings(policy);
             if !keys.is_empty() {
                 self.rules_off.push((
                     file.rule.clone(),

@@ -170,6 +170,15 @@ impl Schema {
         RELATIONS.iter().any(|table| self.may_be_large(*table))
     }
 
+    /// Whether the catalogue shows that no mapped relation has more than some thousand rows.
+    pub fn has_only_small_tables(&self) -> bool {
+        let is_small = |relation: &Relation| {
+            let table = self.catalog_entry_for_relation(*relation);
+            table.is_some_and(|table| table.is_table && !table.is_remote && !table.may_be_large)
+        };
+        !self.is_citus_coordinator() && self.mapping.tables.keys().all(is_small)
+    }
+
     /// Whether every mapped table is known to have at most some hundred rows.
     pub fn has_only_tiny_tables(&self) -> bool {
         self.mapping.tables.keys().all(|relation| {

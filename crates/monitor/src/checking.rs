@@ -7,9 +7,6 @@ use crate::snapshot::Snapshot;
 use reconcile::rule::{RuleReport, RuleState};
 use reconcile::{LiveReconciliationStatus, is_live_reconciliation_rule};
 
-/// Why a rule has no result during [`FirstRead::StoredViolations`].
-pub const CHECKING_STORED_VIOLATIONS: &str = "checking the violations that were found earlier";
-
 /// Why a count, a list or a rule has no result before the first scan has ended.
 pub const SCANNING_TABLES: &str = "checking: the tables are being scanned";
 
@@ -19,7 +16,8 @@ pub const SCANNING_TABLES: &str = "checking: the tables are being scanned";
 pub enum FirstRead {
     Scan,
     Responses,
-    StoredViolations,
+    #[serde(rename = "stored_violations")]
+    Rules,
     Outcomes,
 }
 
@@ -28,7 +26,7 @@ impl FirstRead {
         match self {
             Self::Scan => "the tables",
             Self::Responses => "the responses",
-            Self::StoredViolations => "earlier violations",
+            Self::Rules => "the rows for the rules",
             Self::Outcomes => "the latest payments",
         }
     }
@@ -55,7 +53,7 @@ impl Snapshot {
         if is_live_reconciliation_rule(&report.rule.id) {
             return self.awaits_first_comparison();
         }
-        self.checking.contains(&FirstRead::StoredViolations)
+        self.checking.contains(&FirstRead::Rules)
     }
 
     /// Whether an alarm only says that a first read has not ended.

@@ -1,4 +1,4 @@
-//! Remembers the violations of rules between runs of `check`, whose poll reads only recent rows.
+//! Remembers the violations of rules between runs, and how far each rule has read.
 //!
 //! Only the period of each violation is relied on. The next run has the rule check the rows of that period again, and
 //! the rows that have changed since the last run.
@@ -9,9 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::coverage::merge_touching_windows;
 use crate::open_items::OpenItems;
-use crate::rule::{
-    PAYMENT_VS_ORDER_RULE_IDS, RuleCheckCoverage, RuleReport, RuleState, RuleViolation,
-};
+use crate::rule::{PAYMENT_VS_ORDER_RULE_IDS, RuleReport, RuleState, RuleViolation};
 use payments::balance::ORDER_UPDATE_GRACE;
 use payments::finding::MoneyRule;
 use payments::fingerprint::join_length_prefixed;
@@ -19,8 +17,8 @@ use payments::ids::{Key, OrderId, PaymentId, Scope};
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
 
-/// A rule that compares a payment with its order opens an item only if the payment changed within this time, or since
-/// the last run. Old orders are archived and cancelled for ordinary reasons.
+/// A rule that compares a payment with its order opens an item only if the payment changed within this time, or in
+/// the window of an ordinary run. Old orders are archived and cancelled for ordinary reasons.
 pub const VIOLATION_OPENING_PERIOD: Seconds = Seconds(3 * 86_400);
 
 /// The position stays this far behind a run, because a row may be committed well after its time.
@@ -40,6 +38,14 @@ pub struct RuleCheck {
 pub struct FoundViolation {
     pub check: RuleCheck,
     pub violation: RuleViolation,
+}
+
+impl FoundViolation {
+    /// Leaves each violation only in the period where it was found first.
+    pub fn keep_first_of_each(found: &mut Vec<Self>) {
+        let mut seen = BTreeSet::new();
+        found.retain(|found| seen.insert(Identity::of(&found.check.rule, &found.violation)));
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -143,15 +149,10 @@ impl Identity {
     }
 }
 
-/// Returns a period for each item of a rule, in which all its violations were found. Each counts where it was found
-/// first.
+/// Returns a period for each item of a rule, in which all its violations were found.
 fn periods_by_item(rule: &str, found: &[FoundViolation]) -> BTreeMap<String, TimeWindow> {
-    let mut seen = BTreeSet::new();
     let mut periods = BTreeMap::new();
     for FoundViolation { check, violation } in found {
-        if check.rule != rule || !seen.insert(Identity::of(rule, violation)) {
-            continue;
-        }
         let period = periods
             .entry(item_id(rule, violation))
             .or_insert(check.period);
@@ -182,7 +183,13 @@ impl OpenViolations {
     }
 
     /// Records the violations that a rule has ended a run with, in which its remembered periods were checked.
-    pub fn record_rule(&mut self, report: &RuleReport, found: &[FoundViolation], now: Instant) {
+    pub fn record_rule(
+        &mut self,
+        report: &RuleReport,
+        found: &[FoundViolation],
+        window_start: Instant,
+        now: Instant,
+    ) {
         if matches!(
             report.state,
             RuleState::Off { .. } | RuleState::NotKnown { .. }
@@ -193,7 +200,7 @@ impl OpenViolations {
         let opens_from = if PAYMENT_VS_ORDER_RULE_IDS.contains(&rule) {
             VIOLATION_OPENING_PERIOD
                 .before(now)
-                .min(self.compared_to.unwrap_or(now))
+                .min(ORDER_UPDATE_GRACE.before(window_start))
         } else {
             Instant::MIN_UTC
         };
@@ -221,57 +228,33 @@ impl OpenViolations {
         }
     }
 
-    /// Records that every rule has checked the rows that changed up to `checked_to`.
-    pub fn advance(&mut self, checked_to: Instant, now: Instant) {
-        // A position that has hardly moved is not worth a write.
-        let position = POSITION_MARGIN.before(checked_to);
-        if self
-            .compared_to
-            .is_none_or(|at| POSITION_MARGIN.after(at) <= position)
-        {
-            self.compared_to = Some(position);
+    /// Returns the time from which this version of a rule has to read. Its first run reads from `beginning`, or from the
+    /// last run of any rule if that was earlier.
+    pub fn position(&self, version: &str, beginning: Instant) -> Instant {
+        let own = self.entries.get(&position_id(version));
+        let own = own.map_or(beginning, |entry| entry.read_at);
+        own.min(self.compared_to.unwrap_or(own))
+    }
+
+    /// Records that a version of a rule has read the rows that changed up to `checked_to`, in a run up to `end`.
+    pub fn advance(&mut self, version: &str, checked_to: Instant, end: Instant) {
+        let id = position_id(version);
+        let known = self.entries.get(&id).map(|entry| entry.read_at);
+        if let Some(position) = moved_position(known, checked_to) {
+            self.record(&id, position, None, end);
         }
-        self.forget_long_closed(now);
+        self.compared_to = moved_position(self.compared_to, end).or(self.compared_to);
     }
 }
 
-impl RuleReport {
-    /// Adds this rule's violations that were found in other rows than those of the report, and notes that all rows
-    /// since `checked_from` were read.
-    pub fn add_violations(
-        &mut self,
-        found: &[FoundViolation],
-        checked_from: Instant,
-        now: Instant,
-    ) {
-        let rule = self.rule.id.as_str();
-        let mut all = self.violations().to_vec();
-        let mut known: BTreeSet<Identity> = all
-            .iter()
-            .map(|violation| Identity::of(rule, violation))
-            .collect();
-        for FoundViolation { check, violation } in found {
-            if check.rule == rule && known.insert(Identity::of(rule, violation)) {
-                all.push(violation.clone());
-            }
-        }
-        if all.len() > self.violations().len() {
-            let since = all
-                .iter()
-                .filter_map(|violation| violation.at)
-                .min()
-                .unwrap_or(now);
-            self.state = RuleState::Violated {
-                checked_at: now,
-                breaches: all,
-                since,
-            };
-        } else if let RuleState::Holds {
-            reach: RuleCheckCoverage::Since(since),
-            ..
-        } = &mut self.state
-        {
-            *since = checked_from.min(*since);
-        }
-    }
+/// A rule's position is an entry without content, so that it is merged and stored together with the violations.
+fn position_id(version: &str) -> String {
+    format!("position {version}")
+}
+
+/// Returns `None` for a position that has hardly moved, which is not worth a write.
+fn moved_position(known: Option<Instant>, checked_to: Instant) -> Option<Instant> {
+    let position = POSITION_MARGIN.before(checked_to);
+    let least = POSITION_MARGIN.after(known.unwrap_or(Instant::UNIX_EPOCH));
+    (position >= least).then_some(position)
 }

@@ -47,6 +47,9 @@ pub const MONEY_RULE_IDS: [&str; 5] = ["I1", "I4", "I12", "I17", "I19"];
 /// The id of the built-in rule that no idempotency record is deleted early.
 pub const LOST_RECORD_RULE_ID: &str = "I5";
 
+/// The id of the built-in rule that every open row has a known status.
+pub const OPEN_ROWS_RULE_ID: &str = "I16";
+
 /// The id of the built-in rule that compares Adyen's events with the payments.
 pub const ADYEN_EVENT_RULE_ID: &str = "I19";
 
@@ -184,7 +187,7 @@ impl RuleReport {
     pub fn may_be_truncated(&self) -> bool {
         matches!(
             self.violations().len(),
-            LEGACY_VIOLATION_LIMIT | MAX_VIOLATIONS_PER_RULE
+            LEGACY_VIOLATION_LIMIT | MAX_VIOLATIONS_PER_RULE..
         )
     }
 

@@ -8,5 +8,6 @@ pub(crate) mod names;
 pub(crate) mod other_purchases;
 pub(crate) mod record_history;
 pub mod reported_charges;
+mod rules_of_record;
 pub(crate) mod search;
 mod statements;

@@ -78,7 +78,7 @@ pub struct StoreOptions {
     pub poll_within: Duration,
     /// The timeout for re-reading one record, or for a search.
     pub read_within: Duration,
-    /// The timeout for checking one rule against all rows.
+    /// The timeout for checking rules, and for other reads of many rows.
     pub audit_within: Duration,
     /// How long the console waits for a guarded call before it reports the outcome as Unknown. It never cancels the
     /// call.
@@ -90,8 +90,6 @@ pub struct StoreOptions {
     pub longest_page: i64,
     /// How far back the first poll reads the service's table of HTTP responses, in whole minutes.
     pub rates_back: payments::time::Seconds,
-    /// The interval at which a consistency rule without violations is checked against all rows again.
-    pub audit_every: Duration,
     /// The delay before the database schema is inspected again, after an inspection was cut short or a query no longer
     /// matched the tables. The delay is six times as long while the mismatch persists.
     pub look_again: Duration,
@@ -155,7 +153,6 @@ impl StoreOptions {
             page: 200,
             longest_page: 10_000,
             rates_back: crate::watch::poll::rates::INITIAL_REQUEST_RATE_LOOKBACK,
-            audit_every: Duration::from_mins(10),
             look_again: Duration::from_secs(10),
             own_choices: OnceLock::new(),
         }

@@ -22,7 +22,6 @@ use crate::sql::reading::{
     SqlFitsCurrentTables, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
 use crate::watch::poll;
-use crate::watch::poll::rules::RuleRound;
 use crate::watch::poll::{PollState, SharedPollingState};
 use crate::{lock_ignoring_poison, monotonic_now};
 use guard::server::DatabaseServerInfo;
@@ -300,15 +299,6 @@ impl PgStore {
         line.ensure_not_lost().is_ok().then_some(line)
     }
 
-    /// Polls the database once, in one read-only transaction.
-    pub async fn poll(&self) -> Result<Snapshot, StoreError> {
-        self.poll_with(match self.options.lifetime {
-            StoreClientKind::Console => RuleRound::Poll,
-            StoreClientKind::Command | StoreClientKind::Installer => RuleRound::All,
-        })
-        .await
-    }
-
     /// Inspects the database for a command that reads before its first poll. A failure counts as one of that poll.
     pub async fn inspect_before_poll(&self) -> Result<(), StoreError> {
         let inspected = self.complete_inspection().await.map(drop);
@@ -318,18 +308,9 @@ impl PgStore {
         inspected
     }
 
-    /// Polls again without checking any rule that has been tried already.
-    pub async fn recount(&self) -> Result<Snapshot, StoreError> {
-        self.poll_with(RuleRound::Untried).await
-    }
-
-    /// Polls without checking any rule, which may take several passes over a table that has no index.
-    pub async fn poll_without_rules(&self) -> Result<Snapshot, StoreError> {
-        self.poll_with(RuleRound::None).await
-    }
-
-    async fn poll_with(&self, rules: RuleRound) -> Result<Snapshot, StoreError> {
-        let polled = Box::pin(self.poll_on_dedicated_connection(rules)).await;
+    /// Polls the database once, in one read-only transaction. The snapshot's rules have no results yet.
+    pub async fn poll(&self) -> Result<Snapshot, StoreError> {
+        let polled = Box::pin(self.poll_on_dedicated_connection()).await;
         // Other work would compete with the first scan, and has no keys yet.
         if !matches!(&polled, Ok(snapshot) if snapshot.checking.contains(&FirstRead::Scan)) {
             self.polls
@@ -360,7 +341,7 @@ impl PgStore {
         }
     }
 
-    async fn poll_on_dedicated_connection(&self, rules: RuleRound) -> Result<Snapshot, StoreError> {
+    async fn poll_on_dedicated_connection(&self) -> Result<Snapshot, StoreError> {
         let mut polling = self.polling.lock().await;
         let (mut line, mut state, bound) = if let Some(((line, state), (_, bound))) =
             polling.take().zip(self.cached_database_inspection())
@@ -381,7 +362,7 @@ impl PgStore {
             let is_due = lock_ignoring_poison(&self.shared_state)
                 .scans
                 .is_due(&bound);
-            if is_due || (bound.is_scanned() && rules == RuleRound::All) {
+            if is_due {
                 let work = async |reading: &mut ReadOnlyConnection| {
                     self.scan_tables(&mut QueryTransaction {
                         bound: &bound,
@@ -400,7 +381,7 @@ impl PgStore {
                 self.keep_scan(Box::pin(scanning)).await;
             }
         }
-        let start = poll::PollInputs::new(&self.options, &self.shared_state, &bound, rules);
+        let start = poll::PollInputs::new(&self.options, &self.shared_state, &bound);
         let ahead = start.initial_poll_queries(&bound);
         let work = async |reading: &mut ReadOnlyConnection| {
             Ok(Box::pin(poll::run_poll_queries(

@@ -4,5 +4,6 @@ pub mod background;
 pub(crate) mod backlog;
 pub(crate) mod poll;
 pub(crate) mod recent_payments;
+pub mod rule_queries;
 pub(crate) mod set_aside;
 pub(crate) mod traffic;

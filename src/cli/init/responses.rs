@@ -184,7 +184,7 @@ pub async fn read_feed(
 
 async fn read_table(settings: &Settings) -> Result<ResponseCountsPerMinute, Failure> {
     let store = connect::build_store_for_command(settings)?;
-    let rates = Box::pin(store.poll_without_rules()).await?.rates;
+    let rates = Box::pin(store.poll()).await?.rates;
     let why = rates.missing_value_reason().unwrap_or_default();
     let counts = rates.value().cloned();
     counts.ok_or_else(|| Failure::with_not_known_exit_code(why))

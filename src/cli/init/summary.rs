@@ -80,7 +80,7 @@ async fn save_and_summarise(
     };
     out.show_activity("Counting the open payments");
     let store = connect::build_store_for_command(&settings)?;
-    let mut polled = Box::pin(store.poll_without_rules()).await;
+    let mut polled = Box::pin(store.poll()).await;
     if let Ok(snapshot) = &mut polled
         && let Some(counts) = responses::read_feed(&settings, setup.variable).await
     {

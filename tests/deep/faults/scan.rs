@@ -23,7 +23,7 @@ const WAY: &[&str] = &[
     "crates/engine/src/group/",
     "crates/engine/src/lookup/missed_event.rs",
     "crates/store/src/audit/history.rs",
-    "crates/store/src/watch/poll/rules/one_record.rs",
+    "crates/store/src/operations/rules_of_record.rs",
     "crates/engine/src/lookup.rs",
     "crates/engine/src/service_store.rs",
     "crates/engine/src/lookup/other_purchases.rs",
@@ -103,7 +103,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "reads the catalogue before any transaction begins",
     ),
     (
-        "crates/store/src/watch/poll/rules/one_record.rs",
+        "crates/store/src/operations/rules_of_record.rs",
         "find_keys",
         "reads keys by a query that is a step",
     ),

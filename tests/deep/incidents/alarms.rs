@@ -13,7 +13,6 @@ use payments::ids::RecordId;
 use reconcile::rule::RuleState;
 use sqlx::{ConnectOptions, Connection};
 use store::options::StoreOptions;
-use store::watch::background::BackgroundWorkOutcome;
 use unstuck::demo::demo_policy;
 
 /// Longer than any rule waits for its turn on a busy machine.
@@ -39,13 +38,9 @@ impl<'w> Console<'w> {
         Self { demo, story, store }
     }
 
-    /// One picture, and a piece of the work beside it: the full audits.
+    /// One picture, with the results of the rules.
     async fn look(&self) -> (Snapshot, AlarmAssessment) {
-        let snapshot = Box::pin(self.store.poll()).await.unwrap();
-        while !matches!(
-            Box::pin(self.store.run_next_background_task()).await,
-            Ok(BackgroundWorkOutcome::Idle) | Err(_)
-        ) {}
+        let snapshot = Box::pin(crate::support::store::checked(&self.store)).await;
         let assessment = alarm::compute_alarms_for_snapshot(&snapshot, &AlarmThresholds::new());
         (snapshot, assessment)
     }

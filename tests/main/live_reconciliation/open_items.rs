@@ -228,7 +228,6 @@ async fn an_order_that_was_paid_twice_stays_an_alarm_until_it_is_acknowledged() 
     let place = place.file("unstuck.toml", &configuration.replace(&provider, ""));
     run(&place, &["check", "--audit"], 2);
 
-    // An ordinary run reads only the rows of the last minute.
     let metrics = run(&place, &["check", "--format", "prometheus"], 2).output;
     assert!(
         metrics.contains("unstuck_alarm_items{alarm=\"I1\",level=\"critical\"} 1"),

@@ -83,9 +83,9 @@ async fn order_state(
 }
 
 #[tokio::test]
-async fn a_poll_finds_recent_unserved_orders_and_the_audit_finds_old_ones() {
+async fn a_console_finds_recent_unserved_orders_and_the_audit_finds_old_ones() {
     let (_ground, store) = opened(TABLES, MAPPING).await;
-    let first = store.poll().await.unwrap();
+    let first = crate::support::store::checked(&store).await;
     assert_eq!(violating_orders(&first, "I17"), [2, 3, 4, 8, 11]);
     let all = audited(&store).await;
     assert_eq!(violating_orders(&all, "I17"), [2, 3, 4, 8, 11, 14]);

@@ -7,6 +7,7 @@ use demo::sql::quote_identifier;
 use engine::service_store::ServiceStore;
 use monitor::snapshot::{OperatorAttentionLevel, Signal, Snapshot};
 use monitor::store_error::StoreError;
+use payments::time::Seconds;
 use pgconnect::ConnectionPoolingMode;
 use reconcile::rule::{RuleCheckCoverage, RuleState};
 use sqlx::Executor;
@@ -14,7 +15,7 @@ use store::options::QueryCheck;
 use store::watch::background::BackgroundWorkOutcome;
 
 use crate::support::cluster;
-use crate::support::store::{Ground, Tables, require_server_timeouts};
+use crate::support::store::{Ground, Tables, audited, checked, require_server_timeouts};
 
 fn count(snapshot: &Snapshot, signal: Signal) -> Option<u64> {
     snapshot
@@ -67,38 +68,42 @@ async fn a_poll_shows_the_clean_payment_rows_and_everything_is_known() {
     assert_eq!(snapshot.log.missing_value_reason(), None);
     assert_eq!(snapshot.escalated.missing_value_reason(), None);
     assert_eq!(snapshot.rules.len(), 17);
-    run_background_work(&store).await;
-    let snapshot = store.poll().await.unwrap();
-    for report in &snapshot.rules {
-        let audited = matches!(
+    for report in &audited(&store).await.rules {
+        let has_read_all = matches!(
             report.state,
             RuleState::Holds {
                 reach: RuleCheckCoverage::All(_) | RuleCheckCoverage::Index(_),
                 ..
             }
         );
-        assert!(audited, "{}: {:?}", report.rule.id, report.state);
+        assert!(has_read_all, "{}: {:?}", report.rule.id, report.state);
     }
     assert!(snapshot.cost.queries > 3);
 }
 
+fn violated(snapshot: &Snapshot) -> Vec<&str> {
+    let reports = snapshot.rules.iter();
+    reports
+        .filter(|report| !report.violations().is_empty())
+        .map(|report| report.rule.id.as_str())
+        .collect()
+}
+
 #[tokio::test]
-async fn a_fresh_breach_is_seen_by_the_window_of_a_poll_and_an_old_one_by_the_audit() {
+async fn the_rules_begin_at_compare_back_and_only_an_audit_reads_older_finished_rows() {
     let mut ground = Ground::new(Tables::Plain).await;
     ground
         .run(include_str!("../../fixtures/violations/i01.sql"))
         .await;
-    let store = ground.store();
-    let fresh = store.poll().await.unwrap();
-    let RuleState::Violated { breaches, .. } = state(&fresh, "I1") else {
-        panic!("{:?}", state(&fresh, "I1"))
-    };
-    assert_eq!(breaches.len(), 1);
     ground
         .run("UPDATE payments SET updated_at = now() - interval '50 minutes' WHERE id = 'P-900'")
         .await;
-    let late = ground.store();
-    let before = late.poll().await.unwrap();
+    assert_eq!(violated(&checked(&ground.store()).await), ["I1"]);
+
+    let mut options = ground.options();
+    options.policy.compare_back = Seconds(1);
+    let short_window = ServiceStore::new(options);
+    let before = checked(&short_window).await;
     assert!(
         matches!(
             state(&before, "I1"),
@@ -110,18 +115,7 @@ async fn a_fresh_breach_is_seen_by_the_window_of_a_poll_and_an_old_one_by_the_au
         "{:?}",
         state(&before, "I1")
     );
-    run_background_work(&late).await;
-    let after = late.poll().await.unwrap();
-    let violated = |snapshot: &Snapshot| {
-        let broken = snapshot
-            .rules
-            .iter()
-            .filter(|report| matches!(report.state, RuleState::Violated { .. }));
-        broken
-            .map(|report| report.rule.id.clone())
-            .collect::<Vec<_>>()
-    };
-    assert_eq!(violated(&after), ["I1"]);
+    assert_eq!(violated(&audited(&short_window).await), ["I1"]);
 }
 
 #[tokio::test]
@@ -272,16 +266,11 @@ async fn an_audit_that_does_not_finish_is_not_known() {
         .execute("BEGIN; LOCK TABLE saga_steps IN ACCESS EXCLUSIVE MODE")
         .await
         .unwrap();
-    run_background_work(&store).await;
-    locker.execute("ROLLBACK").await.unwrap();
-    let snapshot = store.poll().await.unwrap();
+    let snapshot = audited(&store).await;
     let RuleState::NotKnown { why } = state(&snapshot, "I13") else {
         panic!("{:?}", state(&snapshot, "I13"))
     };
-    assert!(
-        why.contains("could not be checked against rule I13"),
-        "{why}"
-    );
+    assert!(why.contains("holds a lock on the table"), "{why}");
     assert!(matches!(state(&snapshot, "I1"), RuleState::Holds { .. }));
 }
 
@@ -492,8 +481,7 @@ async fn a_distant_database_reads_its_past_on_the_connection_of_its_polls() {
         .and(store.run_next_background_task().await)
         .unwrap();
     store.set_user_attention_level(OperatorAttentionLevel::Distant);
-    while store.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
-    assert_eq!(store.poll().await.unwrap().rules[0].violations().len(), 1);
+    assert_eq!(checked(&store).await.rules[0].violations().len(), 1);
     let open = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
     // The server lists a closed connection for a moment.
     let one = async { while ground.number(open).await != 1 {} };

@@ -5,18 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::service_store::ServiceStore;
+use engine::watch::rule_checker::{RuleChecker, RunKind};
 use monitor::checking::FirstRead;
 use monitor::snapshot::{Signal, Snapshot};
-use payments::query::TimeWindow;
-use payments::time::Instant;
-use reconcile::RuleCheck;
 use reconcile::rule::{RuleState, RuleViolation};
 use sqlx::Executor as _;
-use store::options::StoreClientKind;
-use store::watch::background::BackgroundWorkOutcome;
 
 use super::{HISTORY, service};
 use crate::support::keyed_service::{KeyedService, SENT};
+use crate::support::store::{audited, checked};
 
 /// Views have no unique key, so nothing is read by key through them.
 async fn whole_table_reader(service: &KeyedService) -> ServiceStore {
@@ -92,11 +89,10 @@ fn random_change(random: &mut fastrand::Rng) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn counts_are_right_after_the_next_scan_and_violations_after_the_next_sweep() {
+async fn counts_are_right_after_the_next_scan_and_violations_after_an_audit() {
     let service = service().await;
     let whole = whole_table_reader(&service).await;
-    let mut options = service.store_options(str::to_owned);
-    let console = ServiceStore::new(options.clone());
+    let console = ServiceStore::new(service.store_options(str::to_owned));
     let mut late = service.connect_as_owner().await;
     for seed in 0..8 {
         let mut random = fastrand::Rng::with_seed(seed);
@@ -116,37 +112,20 @@ async fn counts_are_right_after_the_next_scan_and_violations_after_the_next_swee
     service
         .sql("UPDATE requests SET state = 'running' WHERE key = 'old1'")
         .await;
-    // A command makes the same sweep without its pauses.
-    options.lifetime = StoreClientKind::Command;
-    let sweeper = ServiceStore::new(options);
-    let to = sweeper.poll().await.unwrap().db_now;
-    while sweeper.run_next_background_task().await.unwrap() != BackgroundWorkOutcome::Idle {}
+    let expected = audited(&whole).await.rules;
     let mut violated = Vec::new();
-    for report in sweeper.recount().await.unwrap().rules {
+    for (report, expected) in audited(&console).await.rules.into_iter().zip(expected) {
         assert!(
             !matches!(report.state, RuleState::NotKnown { .. }),
             "{report:?}"
         );
-        let check = RuleCheck {
-            rule: report.rule.id.clone(),
-            period: TimeWindow {
-                from: Instant::UNIX_EPOCH,
-                to,
-            },
-        };
-        let expected = whole
-            .check_rules(&[check])
-            .await
-            .unwrap()
-            .remove(0)
-            .unwrap();
         assert_eq!(
             names(report.violations()),
-            names(&expected),
+            names(expected.violations()),
             "{}",
             report.rule.id
         );
-        if !expected.is_empty() {
+        if !report.violations().is_empty() {
             violated.push(report.rule.id);
         }
     }
@@ -172,7 +151,7 @@ async fn polls_say_checking_until_the_scan_and_then_follow_its_rows() {
             .any(|report| matches!(report.state, RuleState::Holds { .. }))
     );
 
-    let scanned = scan(&console).await;
+    let scanned = checked(&console).await;
     assert_eq!(scanned.stuck.value().unwrap().len(), 2);
     let shared_charge = scanned
         .rules
@@ -209,7 +188,7 @@ async fn what_a_poll_cannot_afford_is_counted_with_the_scan() {
     let full = whole_table_reader(&service).await.poll().await.unwrap();
     for change in ["SELECT 1", "DROP INDEX link"] {
         service.sql(change).await;
-        let by_key = scan(&ServiceStore::new(service.store_options(str::to_owned))).await;
+        let by_key = checked(&ServiceStore::new(service.store_options(str::to_owned))).await;
         assert_eq!(open_rows(&by_key), open_rows(&full), "{change}");
         assert_eq!(listed(&by_key), listed(&full), "{change}");
         for report in by_key.rules {
@@ -247,7 +226,10 @@ async fn a_slow_scan_gives_way_to_a_migration_and_leaves_nothing_ok() {
         .await;
     scanning.await.unwrap().unwrap();
 
-    let snapshot = console.poll().await.unwrap();
+    let mut snapshot = console.poll().await.unwrap();
+    let rules = RuleChecker::default();
+    rules.run(&console, &snapshot, RunKind::Console).await;
+    rules.add_to_snapshot(&console, &mut snapshot);
     let why = snapshot.signals.not_known_reason().unwrap();
     assert!(
         why.contains("another session waited to lock the table"),

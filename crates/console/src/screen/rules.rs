@@ -381,10 +381,7 @@ fn rules_header_lines(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec<
                 StyleRole::Good,
                 format!("ok No violations of the {all} invariants in recent rows."),
             )
-            .append_plain(format!(
-                " {} are still checking older rows (passed*).",
-                count_partly_checked_rules(snapshot)
-            )),
+            .append_plain(" Older rows are not checked (passed*)."),
         ),
         None if all == unjudged => {
             lines.push(
@@ -408,7 +405,7 @@ fn rules_header_lines(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Vec<
     lines
 }
 
-/// Counts the rules that have not read all rows yet.
+/// Counts the rules that have not read all rows.
 fn count_partly_checked_rules(snapshot: &Snapshot) -> usize {
     snapshot
         .rules
@@ -515,7 +512,7 @@ fn state_lines(data: &ConsoleData, report: &RuleReport, now: Now) -> Vec<Line> {
             let reach = match reach {
                 RuleCheckCoverage::Since(back_to) => {
                     format!(
-                        "No violations since {}. Older rows are still being checked.",
+                        "No violations since {}. Older finished rows are not checked. For them, run: unstuck check --audit",
                         format_hh_mm_dated_unless_today(*back_to, at)
                     )
                 }

@@ -84,7 +84,7 @@ pub async fn take_first_snapshot(session: &OperatorSession) -> Result<Snapshot, 
     Box::pin(observer.take_snapshot(SnapshotDetailLevel::Complete)).await
 }
 
-/// Checks the rules on all rows, as a console does in the background. Returns `None` where that is too much work.
+/// Checks the rules on all rows, as an audit does. Returns `None` where that is too much work.
 pub async fn check_rules_of_small_tables(
     session: &OperatorSession,
 ) -> Result<Option<Vec<RuleReport>>, StoreError> {

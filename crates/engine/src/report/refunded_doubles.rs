@@ -37,8 +37,9 @@ pub(super) async fn candidates(
         rule: "I1".to_owned(),
         period,
     };
-    for violations in store.check_rules(&[paid_twice]).await? {
-        for violation in violations? {
+    let rules = store.runnable_rules();
+    for (_, answer) in store.check_rules(&rules, vec![paid_twice]).await {
+        for violation in answer.rows? {
             if let (Some(scope), Some(key)) = (violation.scope, violation.key) {
                 ids.insert(RecordId { scope, key });
             }

@@ -11,15 +11,14 @@
 //! | signal counts, the newest responses | in every poll, in one read-only transaction | `store::watch::poll` |
 //! | the lists of stuck and unknown payments | when a count has changed, and otherwise every 10 s to 3 min | `store::watch::poll` |
 //! | the audit log, approvals, providers, locks, settlement breaks | every 5 s | `store::watch::poll` |
-//! | rules on recent rows | when a rule is due | `store::watch::poll` |
-//! | rules on old rows, the last hour of responses | in short transactions on another connection | `store::watch::background` |
+//! | the last hour of responses | in short transactions on another connection | `store::watch::background` |
+//! | the rules | once by a command, and beside the polls of a console when they are due | `rule_checker` |
 //! | live reconciliation, `[responses]`, `[changes]` | in background tasks | `sources` |
-//! | the newest outcomes, deleted records, remembered violations | once by a command, and beside the polls of a console | `side_reads` |
+//! | the newest outcomes, deleted records | once by a command, and beside the polls of a console | `recent_payments` |
 //! | order numbers, customers, the last day's work | in a background task of the console | `screen_details` |
 //! | the state of each open payment | by background lookups, and until then from the findings | `background_lookups` |
 
 mod recent_payments;
-mod side_reads;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -27,24 +26,19 @@ use tokio::sync::watch;
 
 use super::acknowledged_violations::AcknowledgedViolations;
 use super::background_lookups::LookupTask;
-use super::open_violations::Recalled;
+use super::rule_checker::{RuleChecker, RunKind};
 use super::screen_details::ScreenDetailsFeed;
 use super::sources::ExternalDataSources;
 use crate::live::{OpenPaymentsWithFindings, ReconciliationFeedWatcher};
 use crate::lookup::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
+use monitor::checking::FirstRead;
 use monitor::lookup_summary::BackgroundProviderLookups;
 use monitor::snapshot::{ConsoleOnlySnapshotData, Snapshot};
 use monitor::store_error::StoreError;
 use payments::policy::OperatorContext;
 use recent_payments::RecentPayments;
 use reconcile::PartialReconciliationPolicy;
-use side_reads::SideReads;
-use store::watch::background::BackgroundWorkOutcome;
-
-/// The maximum number of background steps for a [`SnapshotDetailLevel::Audited`] snapshot. It is enough to check
-/// every rule and to read one hour of requests.
-const MAX_FULL_RULE_CHECK_BACKGROUND_TASKS: usize = 400;
 
 /// Selects how much a snapshot contains, and therefore how long it may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,8 +51,7 @@ pub enum SnapshotDetailLevel {
     Reconciled,
     /// Polls the database, and waits for the first result of every configured background source.
     Complete,
-    /// The snapshot contains the same as with `Complete`, but the consistency rules are checked against all rows
-    /// instead of only recent ones.
+    /// The snapshot contains the same as with `Complete`, but the consistency rules are checked against all rows.
     Audited,
     /// The rules are checked against all rows. Unlike `Audited`, it does not wait for the first reads of the logs, and
     /// does not remember the violations for `check`.
@@ -82,7 +75,8 @@ type PollResult = Result<Snapshot, StoreError>;
 /// Notices when a background source has a result that should be shown at once.
 pub(crate) struct BackgroundSourceWatcher {
     live: ReconciliationFeedWatcher,
-    side_reads: watch::Receiver<SideReads>,
+    recent: watch::Receiver<Option<Arc<RecentPayments>>>,
+    rules: watch::Receiver<()>,
     scans: watch::Receiver<()>,
     lookups: Option<watch::Receiver<Arc<BackgroundProviderLookups>>>,
     details: Option<watch::Receiver<Arc<ConsoleOnlySnapshotData>>>,
@@ -94,7 +88,8 @@ impl BackgroundSourceWatcher {
         let details = async { self.details.as_mut()?.changed().await.ok() };
         tokio::select! {
             () = self.live.wait_for_change() => {}
-            Ok(()) = self.side_reads.changed() => {}
+            Ok(()) = self.recent.changed() => {}
+            Ok(()) = self.rules.changed() => {}
             Ok(()) = self.scans.changed() => {}
             Some(()) = lookups => {}
             Some(()) = details => {}
@@ -110,20 +105,25 @@ pub struct Observer {
     details: Option<ScreenDetailsFeed>,
     open_with_findings: OpenPaymentsWithFindings,
     acknowledged: AcknowledgedViolations,
-    side_reads: watch::Sender<SideReads>,
+    recent: watch::Sender<Option<Arc<RecentPayments>>>,
+    rules: RuleChecker,
+    /// Signals that the rules have caught up.
+    rules_checked: watch::Sender<()>,
     progress: Mutex<Option<(SnapshotStage, PollResult)>>,
 }
 
 impl Observer {
-    pub fn new(store: Arc<ServiceStore>, sources: ExternalDataSources) -> Self {
+    pub fn new(store: Arc<ServiceStore>, mut sources: ExternalDataSources) -> Self {
         Self {
             store,
+            rules: RuleChecker::new(sources.violations.take()),
             sources,
             lookups: None,
             details: None,
             open_with_findings: OpenPaymentsWithFindings::default(),
             acknowledged: AcknowledgedViolations::default(),
-            side_reads: watch::Sender::default(),
+            recent: watch::Sender::default(),
+            rules_checked: watch::Sender::default(),
             progress: Mutex::default(),
         }
     }
@@ -156,7 +156,8 @@ impl Observer {
     pub(crate) fn background_source_watcher(&self) -> BackgroundSourceWatcher {
         BackgroundSourceWatcher {
             live: self.sources.live.watch_for_updates(),
-            side_reads: self.side_reads.subscribe(),
+            recent: self.recent.subscribe(),
+            rules: self.rules_checked.subscribe(),
             scans: self.store.subscribe_to_scans(),
             lookups: self.lookups.as_ref().map(LookupTask::subscribe_to_results),
             details: self.details.as_ref().map(ScreenDetailsFeed::subscribe),
@@ -171,55 +172,91 @@ impl Observer {
     /// the call still succeeds.
     pub async fn take_snapshot(&self, level: SnapshotDetailLevel) -> PollResult {
         match level {
-            SnapshotDetailLevel::Latest => {
-                // The side reads queue the periods of the remembered violations to be checked again. They are taken
-                // first, because a poll knows only the periods that were queued before it.
-                let side_reads = self.side_reads.borrow().clone();
-                let mut snapshot = self.store.poll().await?;
-                side_reads.add_to_snapshot(&mut snapshot, self.sources.violations.as_ref());
-                Box::pin(self.acknowledged.remove_from(&mut snapshot, &self.store)).await;
-                self.open_with_findings
-                    .recheck_if_any_closed(&snapshot, &self.store, &self.sources.live)
-                    .await;
-                self.sources.live.offer_rule_candidates(&snapshot);
-                self.sources
-                    .add_to_snapshot(&mut snapshot, PartialReconciliationPolicy::HoldsSoFar);
-                self.open_with_findings.remember_from_snapshot(&snapshot);
-                if let Some(details) = &self.details {
-                    details.add_to_snapshot(&mut snapshot);
-                }
-                if let Some(lookups) = &self.lookups {
-                    lookups.add_to_snapshot(&mut snapshot);
-                }
-                Ok(snapshot)
-            }
+            SnapshotDetailLevel::Latest => self.latest_snapshot().await,
             SnapshotDetailLevel::Reconciled => {
-                let mut snapshot = self.poll().await?;
+                let mut snapshot = self.poll_and_run_rules(RunKind::Command).await?;
                 self.sources.live.wait_for_first_results().await;
                 let recent =
                     Box::pin(RecentPayments::read_deleted_records(&self.store, &snapshot)).await;
                 recent.add_to_snapshot(&mut snapshot);
-                self.recall_violations(&mut snapshot).await;
+                Box::pin(self.acknowledged.remove_from(&mut snapshot, &self.store)).await;
                 self.sources.live.wait_for_rule_candidates(&snapshot).await;
-                self.sources.live.add_results_to_snapshot(
-                    &mut snapshot,
-                    PartialReconciliationPolicy::IsNotKnown,
-                );
+                let unfinished = PartialReconciliationPolicy::IsNotKnown;
+                self.sources
+                    .live
+                    .add_results_to_snapshot(&mut snapshot, unfinished);
+                self.rules.remember(&self.store, &mut snapshot).await;
+                self.rules.withhold_unfinished(&mut snapshot);
                 Ok(snapshot)
             }
-            SnapshotDetailLevel::Complete => {
-                let first = self.poll().await;
-                Box::pin(self.wait_for_background_sources(first)).await
-            }
-            SnapshotDetailLevel::Audited => {
-                let first = Box::pin(self.poll_after_full_rule_check()).await;
-                Box::pin(self.wait_for_background_sources(first)).await
-            }
+            SnapshotDetailLevel::Complete => Box::pin(self.judge_all(RunKind::Command)).await,
+            SnapshotDetailLevel::Audited => Box::pin(self.judge_all(RunKind::Audit)).await,
             SnapshotDetailLevel::AllViolations => {
-                let first = Box::pin(self.poll_after_full_rule_check()).await?;
-                let (snapshot, _) = Box::pin(self.await_reconciliation_then_poll(first)).await?;
+                let first = self.poll_and_run_rules(RunKind::Audit).await?;
+                let snapshot = Box::pin(self.await_reconciliation_then_poll(first)).await?;
                 Ok(self.add_background_results(snapshot))
             }
+        }
+    }
+
+    async fn latest_snapshot(&self) -> PollResult {
+        let mut snapshot = self.store.poll().await?;
+        match self.recent.borrow().as_ref() {
+            Some(recent) => recent.add_to_snapshot(&mut snapshot),
+            None => snapshot.checking.extend([FirstRead::Outcomes]),
+        }
+        self.add_violations(&mut snapshot).await;
+        self.open_with_findings
+            .recheck_if_any_closed(&snapshot, &self.store, &self.sources.live)
+            .await;
+        self.sources.live.offer_rule_candidates(&snapshot);
+        self.sources
+            .add_to_snapshot(&mut snapshot, PartialReconciliationPolicy::HoldsSoFar);
+        self.rules.withhold_unfinished(&mut snapshot);
+        self.open_with_findings.remember_from_snapshot(&snapshot);
+        if let Some(details) = &self.details {
+            details.add_to_snapshot(&mut snapshot);
+        }
+        if let Some(lookups) = &self.lookups {
+            lookups.add_to_snapshot(&mut snapshot);
+        }
+        Ok(snapshot)
+    }
+
+    /// Reads what a console's polls do not wait for. It runs until the sender of their snapshots is dropped.
+    pub(crate) async fn read_beside_polls(&self, snapshots: watch::Receiver<Arc<Snapshot>>) {
+        self.store.wait_for_successful_poll().await;
+        tokio::join!(
+            Box::pin(RecentPayments::follow(
+                &self.store,
+                snapshots.clone(),
+                &self.recent
+            )),
+            Box::pin(self.follow_rules(snapshots))
+        );
+    }
+
+    async fn follow_rules(&self, mut snapshots: watch::Receiver<Arc<Snapshot>>) {
+        while snapshots.changed().await.is_ok() {
+            // The inspection finds the rules that do not fit the tables.
+            drop(self.store.get_or_load_server_info().await);
+            let polled = Arc::clone(&snapshots.borrow_and_update());
+            if !self.rules.run(&self.store, &polled, RunKind::Console).await {
+                continue;
+            }
+            if polled.checking.contains(&FirstRead::Rules) {
+                self.rules_checked.send_replace(());
+            }
+            let mut judged = Snapshot {
+                db_now: polled.db_now,
+                log: polled.log.clone(),
+                rules: polled.rules.clone(),
+                ..Snapshot::default()
+            };
+            self.add_violations(&mut judged).await;
+            self.sources
+                .add_to_snapshot(&mut judged, PartialReconciliationPolicy::HoldsSoFar);
+            self.rules.remember(&self.store, &mut judged).await;
         }
     }
 
@@ -238,94 +275,74 @@ impl Observer {
         Some(polled.map(|snapshot| self.add_background_results(snapshot)))
     }
 
-    async fn recount(&self) -> PollResult {
-        let mut snapshot = self.store.recount().await?;
-        Box::pin(self.acknowledged.remove_from(&mut snapshot, &self.store)).await;
+    /// Adds the results of the rules, without the violations that a person has acknowledged.
+    async fn add_violations(&self, snapshot: &mut Snapshot) {
+        self.rules.add_to_snapshot(&self.store, snapshot);
+        Box::pin(self.acknowledged.remove_from(snapshot, &self.store)).await;
+    }
+
+    async fn poll_and_run_rules(&self, kind: RunKind) -> PollResult {
+        let polled = match self.store.inspect_before_poll().await {
+            Ok(()) => self.store.poll().await,
+            Err(error) => Err(error),
+        };
+        // A caller that cannot wait for the rules still gets the stuck payments.
+        *self.lock_progress() = Some((SnapshotStage::Polled, polled.clone()));
+        let mut snapshot = polled?;
+        Box::pin(self.rules.run(&self.store, &snapshot, kind)).await;
+        self.add_violations(&mut snapshot).await;
+        *self.lock_progress() = Some((SnapshotStage::Polled, Ok(snapshot.clone())));
         Ok(snapshot)
     }
 
-    async fn poll(&self) -> PollResult {
-        if let Some(memory) = &self.sources.violations {
-            Box::pin(memory.prepare_poll()).await?;
-        }
-        let mut snapshot = self.store.poll().await?;
-        Box::pin(self.acknowledged.remove_from(&mut snapshot, &self.store)).await;
-        Ok(snapshot)
-    }
-
-    async fn poll_after_full_rule_check(&self) -> PollResult {
-        self.poll().await?;
-        for _ in 0..MAX_FULL_RULE_CHECK_BACKGROUND_TASKS {
-            // A step that fails is NOT KNOWN in the snapshot. The other steps are still useful.
-            if matches!(
-                self.store.run_next_background_task().await,
-                Ok(BackgroundWorkOutcome::Idle)
-            ) {
-                break;
-            }
-        }
-        self.recount().await
-    }
-
-    async fn wait_for_background_sources(&self, first: PollResult) -> PollResult {
-        *self.lock_progress() = Some((SnapshotStage::Polled, first.clone()));
-        let first = first?;
+    async fn judge_all(&self, kind: RunKind) -> PollResult {
+        let first = self.poll_and_run_rules(kind).await?;
         let (reconciled, ()) = tokio::join!(
             self.await_reconciliation_then_poll(first),
             self.sources.wait_for_first_log_reads()
         );
-        let (reconciled, recalled) = reconciled?;
-        let mut snapshot = self.add_background_results(reconciled);
-        if let Some((memory, recalled)) = self.sources.violations.as_ref().zip(recalled) {
-            let earlier = snapshot.remarks.len();
-            Box::pin(memory.remember(recalled, &mut snapshot)).await;
-            // `partial_snapshot` returns an earlier copy, which also has to show what remembering has reported.
-            if let Some((_, Ok(partial))) = &mut *self.lock_progress() {
-                partial.storage.is_unsaved = snapshot.storage.is_unsaved;
-                partial
-                    .remarks
-                    .extend(snapshot.remarks.iter().skip(earlier).cloned());
-            }
+        let mut snapshot = reconciled?;
+        self.sources
+            .add_to_snapshot(&mut snapshot, PartialReconciliationPolicy::IsNotKnown);
+        let earlier = snapshot.remarks.len();
+        self.rules.remember(&self.store, &mut snapshot).await;
+        self.rules.withhold_unfinished(&mut snapshot);
+        // `partial_snapshot` returns an earlier copy, which also has to show what remembering has reported.
+        if let Some((_, Ok(partial))) = &mut *self.lock_progress() {
+            partial.storage.is_unsaved = snapshot.storage.is_unsaved;
+            partial
+                .remarks
+                .extend(snapshot.remarks.iter().skip(earlier).cloned());
         }
         Ok(snapshot)
     }
 
-    /// Adds the violations of rules that `check` remembers to a snapshot.
-    async fn recall_violations(&self, snapshot: &mut Snapshot) -> Option<Recalled> {
-        let recalled = Box::pin(self.sources.violations.as_ref()?.recall(snapshot)).await;
-        Box::pin(self.acknowledged.remove_from(snapshot, &self.store)).await;
-        recalled
-    }
-
     /// Waits for live reconciliation and then counts again, because only reconciliation shows which
     /// open payments were abandoned by the customer.
-    async fn await_reconciliation_then_poll(
-        &self,
-        first: Snapshot,
-    ) -> Result<(Snapshot, Option<Recalled>), StoreError> {
+    async fn await_reconciliation_then_poll(&self, first: Snapshot) -> PollResult {
         self.sources.live.wait_for_first_results().await;
-        let mut polled = if self.sources.live.subscriptions.is_empty() {
-            Ok(first)
-        } else {
-            self.recount().await
-        };
-        let recalled = match &mut polled {
-            Ok(snapshot) => {
-                let recent = Box::pin(RecentPayments::read(&self.store, snapshot)).await;
-                recent.add_to_snapshot(snapshot);
-                self.recall_violations(snapshot).await
+        let mut polled = Ok(first);
+        if !self.sources.live.subscriptions.is_empty() {
+            polled = self.store.poll().await;
+            if let Ok(snapshot) = &mut polled {
+                self.rules.add_to_snapshot(&self.store, snapshot);
             }
-            Err(_) => None,
-        };
+        }
+        if let Ok(snapshot) = &mut polled {
+            let recent = Box::pin(RecentPayments::read(&self.store, snapshot)).await;
+            recent.add_to_snapshot(snapshot);
+            Box::pin(self.acknowledged.remove_from(snapshot, &self.store)).await;
+        }
         *self.lock_progress() = Some((SnapshotStage::Reconciled, polled.clone()));
         let snapshot = polled?;
         self.sources.live.wait_for_rule_candidates(&snapshot).await;
-        Ok((snapshot, recalled))
+        Ok(snapshot)
     }
 
     fn add_background_results(&self, mut snapshot: Snapshot) -> Snapshot {
         self.sources
             .add_to_snapshot(&mut snapshot, PartialReconciliationPolicy::IsNotKnown);
+        self.rules.withhold_unfinished(&mut snapshot);
         snapshot
     }
 

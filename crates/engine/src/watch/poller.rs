@@ -79,7 +79,7 @@ async fn supervise_poller(poller: Arc<DatabasePoller>, events: mpsc::Sender<Poll
     }
 }
 
-/// Runs slow database work, such as checking the rules against old rows, one step at a time.
+/// Runs slow database work, such as scanning the tables, one step at a time.
 ///
 /// The results appear in the next snapshot, where work that cannot be finished is marked NOT KNOWN.
 async fn run_background_work(

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use payments::command_line::CommandLine;
-use payments::finding::{FindingKind, MoneyRule};
+use payments::finding::FindingKind;
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::record::Record;
 use payments::resume::ResumeKind;
@@ -14,7 +14,7 @@ use payments::time::{Instant, format_timestamp};
 use reconcile::rule::{LOOK_ALIKE_RULE_ID, RuleReport};
 use reconcile::{
     LiveReconciliationStatus, LiveReconciliationSummary, PurchaseName, ReconciliationFinding,
-    VIOLATION_OPENING_PERIOD, is_live_reconciliation_rule,
+    is_live_reconciliation_rule,
 };
 
 use super::{AffectedPaymentOutcome, IncidentReport, ListedAs};
@@ -122,19 +122,6 @@ impl IncidentReport {
                 && payment.outcome == AffectedPaymentOutcome::NotPaid
             {
                 payment.listed_as = ListedAs::DeclinedAndMarkedFailed;
-            }
-        }
-    }
-
-    /// Keeps a console's report open until the rules about money have read the rows whose violations `check` would
-    /// remember.
-    pub fn add_unfinished_rule_checks(&mut self, snapshot: &Snapshot) {
-        let needed = VIOLATION_OPENING_PERIOD.before(snapshot.db_now);
-        for report in &snapshot.rules {
-            if MoneyRule::with_id(&report.rule.id).is_some()
-                && report.checked_back_to() > Some(needed)
-            {
-                self.problems.push(format!("Rule {} has not read the older rows yet. Write the report again in a moment, or run unstuck report.", report.rule.id));
             }
         }
     }

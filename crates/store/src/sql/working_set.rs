@@ -4,7 +4,7 @@
 //! whole table. No write relies on any of this: its checks run in its own transaction.
 //!
 //! Views, tables without a unique key, Citus, a team's own rules and replaced queries do not use these keys. A finished
-//! row that changes without getting a new time is found only when the older rows are checked.
+//! row that changes without getting a new time is found only by an audit.
 
 pub(crate) mod scan;
 mod table;

@@ -1,57 +1,24 @@
-//! Background work, one task at a time: scanning for the working set, loading the hour of requests
-//! before startup, and checking older rows against the rules.
+//! Background work, one task at a time: scanning for the working set, completing the inspection, and
+//! loading the hour of requests before startup.
 //!
-//! It has its own connection, so polls never wait for it. All consoles of a database together spend
-//! one hundredth of the time on older rows. Each rule reports how far back it has been checked.
+//! It has its own connection, so polls never wait for it. A console's rules use that connection too.
 
 use std::time::Duration;
 
 use super::poll::rates::{
     abandon_request_rate_back_fill, back_fill_request_count_batch, needs_request_rate_back_fill,
 };
-use super::poll::rules::{self, OlderRowsRangeToCheck, RuleRound};
 use crate::inspect::connect::{DatabaseInspection, InspectionStatus, QueryTransaction};
 use crate::options::StoreClientKind;
 use crate::postgres::PgStore;
 use crate::rows::Field;
-use crate::sql::reading::{
-    PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, SqlParameter, expect_single_row,
-};
+use crate::sql::reading::{PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, SqlParameter};
 use crate::{lock_ignoring_poison, monotonic_now};
 use mapping::named_query::NamedQuery;
 use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
-use payments::time::Seconds;
-
-/// On Citus, checking a rule on one time range of older rows may take this many times as long. Even an empty range
-/// takes longer there than the target for one server, so the ranges would otherwise never grow.
-const CITUS_RULE_CHECK_TIME_FACTOR: f64 = 20.0;
-
-/// The time allotted to one batch of background rule checks on older rows. `RULE_CHECK_BATCH_TIMEOUT` limits how long the SQL
-/// statements of a batch may run.
-const RULE_BATCH_DURATION: Duration = Duration::from_millis(50);
-const RULE_CHECK_BATCH_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// After each batch, checks of older rows pause this many times as long, which limits them to one
-/// per cent of one processor.
-const RULE_CHECK_PAUSE_TO_WORK_RATIO: u32 = 100;
-
-/// After connecting, older rows are checked for this long in longer batches without a pause,
-/// because a user who opens a console wants to see recent violations.
-const STARTUP_RULE_CHECK_DURATION: Duration = Duration::from_millis(500);
-const STARTUP_RULE_BATCH_DURATION: Duration = Duration::from_millis(250);
-
-/// The shortest pause between two checks of older rows that scan a table.
-const SHORTEST_SWEEP_PAUSE: Seconds = Seconds(2);
 
 const SHORT_BACKGROUND_PAUSE: Duration = Duration::from_millis(50);
-
-/// The SQL that counts the consoles connected to the database. Each console has one session for polls and one for
-/// background work, but one that is not showing this database has only one session and counts as half. Opening many
-/// sessions can slow other consoles down, but cannot stop them.
-const COUNT_CONSOLES_SQL: &str = "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity \
-    WHERE application_name = 'unstuck' AND datname = pg_catalog.current_database()";
-const MAX_COUNTED_CONSOLES: u32 = 20;
 
 /// Says whether a background task was run, and when the next one may start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,11 +42,7 @@ impl PgStore {
             return true;
         }
         let shared = lock_ignoring_poison(&self.shared_state);
-        shared.scans.is_due(&bound)
-            || needs_request_rate_back_fill(&shared)
-            || shared
-                .rules
-                .has_urgent_check(&bound.profile.rules, &self.options)
+        shared.scans.is_due(&bound) || needs_request_rate_back_fill(&shared)
     }
 
     /// Runs the next background step that is due. One task should call this in a loop.
@@ -103,7 +66,7 @@ impl PgStore {
                 .scans
                 .is_due(&bound)
         {
-            Box::pin(self.scan_and_check_rules(&mut line, &bound)).await?;
+            Box::pin(self.scan_in_background(&mut line, &bound)).await;
             return Ok(BackgroundWorkOutcome::Worked {
                 rest: SHORT_BACKGROUND_PAUSE,
             });
@@ -132,14 +95,14 @@ impl PgStore {
         if needs_request_rate_back_fill(&lock_ignoring_poison(&self.shared_state)) {
             return self.back_fill_request_rates(&mut line, &bound).await;
         }
-        self.check_rules_on_older_rows(&mut line, &bound).await
+        Ok(BackgroundWorkOutcome::Idle)
     }
 
-    async fn scan_and_check_rules(
+    async fn scan_in_background(
         &self,
         kept: &mut Option<ReadOnlyConnection>,
         bound: &DatabaseInspection,
-    ) -> Result<(), StoreError> {
+    ) {
         let time = self.options.audit_within;
         let scan = async |reading: &mut ReadOnlyConnection| {
             self.scan_tables(&mut QueryTransaction { bound, reading })
@@ -152,27 +115,6 @@ impl PgStore {
             scan,
         )))
         .await;
-        let check = async |reading: &mut ReadOnlyConnection| {
-            let before = reading.spent;
-            let asking = &mut QueryTransaction { bound, reading };
-            let policy = &self.options.policy.rules;
-            rules::check_rules_on_newest_rows(
-                policy,
-                asking,
-                &self.shared_state,
-                RuleRound::AfterScan,
-            )
-            .await;
-            Ok(asking.reading.spent.saturating_sub(before))
-        };
-        let took = self
-            .read_in_background(kept, time, "checking the rules", check)
-            .await?;
-        lock_ignoring_poison(&self.shared_state)
-            .scans
-            .add_cost(took);
-        self.scan_results.send_replace(());
-        Ok(())
     }
 
     /// Runs a read on the background connection. A database that is not on the screen is polled so seldom that its
@@ -233,8 +175,23 @@ impl PgStore {
         what: &str,
         work: impl AsyncFnOnce(&mut QueryTransaction<'_>) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
+        self.run_background_queries_within(self.options.read_within, what, work)
+            .await
+    }
+
+    pub(super) async fn run_background_queries_within<T>(
+        &self,
+        time: Duration,
+        what: &str,
+        work: impl AsyncFnOnce(&mut QueryTransaction<'_>) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
         let bound = self.get_or_inspect_database().await?;
         let mut line = self.background_connection.lock().await;
+        if let Some(kept) = line.as_mut()
+            && !kept.is_alive().await
+        {
+            *line = None;
+        }
         let work = async |reading: &mut ReadOnlyConnection| {
             work(&mut QueryTransaction {
                 bound: &bound,
@@ -242,8 +199,7 @@ impl PgStore {
             })
             .await
         };
-        self.read_in_background(&mut line, self.options.read_within, what, work)
-            .await
+        self.read_in_background(&mut line, time, what, work).await
     }
 
     async fn back_fill_request_rates(
@@ -278,90 +234,5 @@ impl PgStore {
                 Err(error)
             }
         }
-    }
-
-    /// Checks a few time ranges of older rows against the rules whose turn it is, in one transaction.
-    async fn check_rules_on_older_rows(
-        &self,
-        kept: &mut Option<ReadOnlyConnection>,
-        bound: &DatabaseInspection,
-    ) -> Result<BackgroundWorkOutcome, StoreError> {
-        let next = || {
-            lock_ignoring_poison(&self.shared_state)
-                .rules
-                .next_rule_check_on_older_rows(&bound.profile.rules, &self.options)
-        };
-        if next().is_none() {
-            return Ok(BackgroundWorkOutcome::Idle);
-        }
-        let time = self.options.audit_within.min(RULE_CHECK_BATCH_TIMEOUT);
-        let at_once = STARTUP_RULE_CHECK_DURATION
-            .saturating_sub(lock_ignoring_poison(&self.shared_state).rules.spent);
-        let work = async |reading: &mut ReadOnlyConnection| {
-            let began = monotonic_now();
-            let spent_before = reading.spent;
-            let consoles: i64 =
-                expect_single_row(reading.query_catalogue(COUNT_CONSOLES_SQL, &[]).await?)?;
-            let mut spent = reading.spent.saturating_sub(spent_before);
-            let shares = u32::try_from(consoles)
-                .unwrap_or(u32::MAX)
-                .clamp(1, MAX_COUNTED_CONSOLES)
-                * RULE_CHECK_PAUSE_TO_WORK_RATIO;
-            while monotonic_now().duration_since(began)
-                < at_once.clamp(RULE_BATCH_DURATION, STARTUP_RULE_BATCH_DURATION)
-            {
-                let Some((file, slice)) = next() else { break };
-                let before = reading.spent;
-                let asked = monotonic_now();
-                let now = reading.now;
-                let found = rules::fetch_rule_violations(
-                    file,
-                    slice.time_range(),
-                    &self.options.policy.rules,
-                    reading,
-                )
-                .await;
-                reading.ensure_not_lost()?;
-                let found = found.map_err(|why| {
-                    format!(
-                        "older rows could not be checked against rule {}: {why}",
-                        file.rule.id
-                    )
-                });
-                // The server's own time leaves out the network. A query that failed has none.
-                let mut took = match found {
-                    Ok(_) => reading.spent.saturating_sub(before),
-                    Err(_) => monotonic_now().duration_since(asked),
-                };
-                let cache = &mut lock_ignoring_poison(&self.shared_state).rules;
-                let is_sweep = file.checked.can_read_by_key()
-                    && matches!(slice, OlderRowsRangeToCheck::Further(_));
-                if is_sweep && self.options.lifetime == StoreClientKind::Console {
-                    // Its long pause must not hold up the checks that show a repair.
-                    let pause = Seconds((took * shares).as_secs()).max(SHORTEST_SWEEP_PAUSE);
-                    cache.pause_sweeps(pause.after(now));
-                } else {
-                    spent += took;
-                }
-                if found.is_ok() && bound.schema.is_citus_coordinator() {
-                    took = took.div_f64(CITUS_RULE_CHECK_TIME_FACTOR);
-                }
-                cache.record_recheck_time(file, took);
-                cache
-                    .rule_state_mut(file)
-                    .record_older_rows_result(slice, found, now, took);
-            }
-            Ok((shares, spent))
-        };
-        let (shares, took) = self
-            .read_in_background(kept, time, "checking older rows", work)
-            .await?;
-        lock_ignoring_poison(&self.shared_state).rules.spent += took;
-        Ok(BackgroundWorkOutcome::Worked {
-            rest: took
-                .saturating_sub(at_once)
-                .saturating_mul(shares)
-                .max(SHORT_BACKGROUND_PAUSE),
-        })
     }
 }

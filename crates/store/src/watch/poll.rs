@@ -1,8 +1,8 @@
 //! One poll: runs the queries of the main screens and returns a snapshot.
 //!
 //! A failed query makes only its own panel NOT KNOWN. Signal counts and lists are read every time,
-//! the rest every few seconds, and rules when they are due. A poll never waits for a full audit or
-//! for the hour of requests before startup, which `background` reads.
+//! and the rest every few seconds. A poll runs no rule, and never waits for the hour of requests
+//! before startup, which `background` reads.
 
 mod counts;
 pub(crate) mod data_warning;
@@ -10,7 +10,6 @@ mod lists;
 mod locks;
 mod open_rows;
 pub(crate) mod rates;
-pub(crate) mod rules;
 mod settlement;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +24,7 @@ use crate::sql::reading::{
     PrefetchRequests, SqlParameter, StatementRequest, TransactionAfterPrefetch, expect_single_row,
 };
 use crate::sql::working_set::scan::{Scan, Scans};
+use crate::watch::rule_queries::unchecked_reports;
 use crate::{lock_ignoring_poison, monotonic_now, rows};
 use guard::approval::MAX_DECISIONS_PER_POLL;
 use mapping::named_query::NamedQuery;
@@ -40,7 +40,6 @@ use payments::ids::ProviderName;
 use payments::time::Seconds;
 use rates::RequestRateCache;
 use reconcile::HarmlessOpenPaymentCriteria;
-use rules::{RuleCheckTracker, RuleRound};
 
 pub use data_warning::MAX_REPLICA_LAG;
 pub(crate) use open_rows::OpenRows;
@@ -78,7 +77,6 @@ pub(crate) struct PollState {
 #[derive(Default)]
 pub(crate) struct SharedPollingState {
     pub(crate) rates: RequestRateCache,
-    pub(crate) rules: RuleCheckTracker,
     pub(crate) scans: Scans,
     pub(crate) attention: OperatorAttentionLevel,
     /// The criteria by which open payments put no money at risk, as each provider's live reconciliation has determined
@@ -101,7 +99,6 @@ impl SharedPollingState {
     /// Clears the state that is specific to one server: watermarks and cached results.
     pub(crate) fn clear_server_specific_state(&mut self) {
         self.rates = RequestRateCache::default();
-        self.rules.restart_all_checks();
         self.scans = Scans::default();
         self.server.clocks = None;
     }
@@ -115,7 +112,6 @@ pub(crate) struct PollInputs {
     awaits_scan: bool,
     /// The counts and lists, if this poll does not read them itself.
     open_rows: Option<OpenRows>,
-    rules: RuleRound,
 }
 
 impl PollInputs {
@@ -123,7 +119,6 @@ impl PollInputs {
         options: &StoreOptions,
         shared_state: &Mutex<SharedPollingState>,
         bound: &DatabaseInspection,
-        rules: RuleRound,
     ) -> Self {
         let mut shared_state = lock_ignoring_poison(shared_state);
         let mut open_payments = shared_state.no_risk_payment_criteria();
@@ -147,7 +142,6 @@ impl PollInputs {
             scan: if bound.is_scanned() { scan.ok() } else { None },
             awaits_scan: shared_state.scans.awaits_first(bound),
             open_rows,
-            rules,
         }
     }
 
@@ -176,7 +170,6 @@ pub(crate) async fn run_poll_queries(
         scan,
         awaits_scan,
         open_rows,
-        rules: round,
     } = start;
     if std::mem::take(&mut lock_ignoring_poison(shared_state).has_written) {
         state.slow = None;
@@ -298,7 +291,6 @@ pub(crate) async fn run_poll_queries(
     }
     let rates = asking.query_result_to_panel_value(rates);
     state.slow = Some((due, slow.clone()));
-    rules::check_rules_on_newest_rows(&options.policy.rules, asking, shared_state, round).await;
     let shared = lock_ignoring_poison(shared_state);
     let mut checking = BTreeSet::new();
     if awaits_scan {
@@ -307,13 +299,7 @@ pub(crate) async fn run_poll_queries(
     if rates.value().is_some() && rates::is_still_reading(&shared, db_now) {
         checking.insert(FirstRead::Responses);
     }
-    if shared.rules.is_recalling() {
-        checking.insert(FirstRead::StoredViolations);
-    }
-    let rules =
-        shared
-            .rules
-            .rule_reports(&profile.rules, &profile.rules_off, &options.policy.rules);
+    let rules = unchecked_reports(profile, &options.policy.rules);
     let spent = asking.reading.spent.saturating_sub(spent_before);
     let millis = u64::try_from(spent.as_millis()).unwrap_or(u64::MAX);
     let (cost, signals_off) = (

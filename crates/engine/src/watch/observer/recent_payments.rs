@@ -1,13 +1,24 @@
 //! Adds to a snapshot what the newest payments show: that all of them fail, or that their keys are being deleted.
 
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+use crate::clock;
 use crate::service_store::ServiceStore;
 use monitor::outcomes::RecentOutcomes;
 use monitor::remark::Remark;
-use monitor::snapshot::Snapshot;
+use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::store_error::StoreError;
 use payments::record::Record;
 use payments::time::Instant;
 use reconcile::rule::{LOST_RECORD_RULE_ID, RuleState, RuleViolation};
+
+const PAUSE: Duration = Duration::from_secs(10);
+const IDLE_PAUSE: Duration = Duration::from_secs(30);
+/// A slow read is followed by a pause of this many times its duration.
+const PAUSE_TO_READ_RATIO: u32 = 50;
 
 #[derive(Debug, Default)]
 pub(super) struct RecentPayments {
@@ -18,6 +29,29 @@ pub(super) struct RecentPayments {
 }
 
 impl RecentPayments {
+    /// Keeps `newest` current beside the polls of a console.
+    pub async fn follow(
+        store: &ServiceStore,
+        mut snapshots: watch::Receiver<Arc<Snapshot>>,
+        newest: &watch::Sender<Option<Arc<Self>>>,
+    ) {
+        while snapshots.changed().await.is_ok() {
+            // The inspection is no part of the read's cost.
+            drop(store.get_or_load_server_info().await);
+            let snapshot = Arc::clone(&snapshots.borrow_and_update());
+            let took = clock::stopwatch();
+            let recent = Arc::new(Self::read(store, &snapshot).await);
+            drop(snapshot);
+            // Only the first result is worth a poll of its own.
+            newest.send_if_modified(|newest| newest.replace(recent).is_none());
+            let least = match store.current_operator_attention() {
+                OperatorAttentionLevel::Close => PAUSE,
+                OperatorAttentionLevel::Unattended | OperatorAttentionLevel::Distant => IDLE_PAUSE,
+            };
+            clock::sleep_for(least.max(took() * PAUSE_TO_READ_RATIO)).await;
+        }
+    }
+
     pub async fn read(store: &ServiceStore, snapshot: &Snapshot) -> Self {
         let mut recent = Self::read_deleted_records(store, snapshot).await;
         match store.recent_outcomes().await {

@@ -1,6 +1,6 @@
 //! Scans the tables for the working set, and decides when that is repeated.
 //!
-//! A console scans beside its polls, and then checks the rules that read by key. A command scans before its poll.
+//! A console scans beside its polls, and a command before its poll.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::sql::reading::{LONG_READ_TIMEOUT, SqlParameter};
 use crate::watch::poll::OpenRows;
 use crate::{lock_ignoring_poison, monotonic_now};
 
-/// A scan and its rules are followed by a pause of this many times their duration.
+/// A scan is followed by a pause of this many times its duration.
 const PAUSE_TO_WORK_RATIO: u32 = 50;
 const SHORTEST_PAUSE: Duration = Duration::from_secs(20);
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(2);
@@ -39,8 +39,6 @@ const MAX_POLLED_ROWS: usize = 800;
 pub(crate) struct Scan {
     /// The database's clock when the scan began.
     pub at: Instant,
-    /// How far back the changes of all tables are known.
-    pub reach: Seconds,
     pub keys: Arc<WorkingSet>,
     /// The counts and lists, if a poll cannot afford them: there are too many open rows, or no index finds a record's payments.
     pub open_rows: Option<OpenRows>,
@@ -93,13 +91,6 @@ impl Scans {
         Ok(Arc::clone(scan))
     }
 
-    /// Puts the next scan off by what further work on the last one has cost.
-    pub fn add_cost(&mut self, took: Duration) {
-        if let Some(schedule) = &mut self.schedule {
-            schedule.due += took * PAUSE_TO_WORK_RATIO;
-        }
-    }
-
     fn record(&mut self, scan: Result<Scan, StoreError>, began: Moment, stuck_after: Seconds) {
         let now = monotonic_now();
         let took = now.duration_since(began);
@@ -134,7 +125,7 @@ impl PgStore {
         lock_ignoring_poison(&self.shared_state).scans.request();
     }
 
-    /// Returns a receiver that is notified when a scan or its rules have a result for the next poll.
+    /// Returns a receiver that is notified when a scan has a result for the next poll.
     pub fn subscribe_to_scans(&self) -> watch::Receiver<()> {
         self.scan_results.subscribe()
     }
@@ -149,6 +140,25 @@ impl PgStore {
     pub fn may_have_large_table(&self) -> bool {
         self.cached_database_inspection()
             .is_none_or(|(_, bound)| bound.schema.has_large_table())
+    }
+
+    pub fn has_only_small_tables(&self) -> bool {
+        self.cached_database_inspection()
+            .is_some_and(|(_, bound)| bound.schema.has_only_small_tables())
+    }
+
+    /// Whether the recently changed rows are found by scans, for lack of an index.
+    pub fn is_scanned(&self) -> bool {
+        self.cached_database_inspection()
+            .is_some_and(|(_, bound)| bound.is_scanned())
+    }
+
+    /// Returns the time up to which changed rows can be found after a poll at `polled_at`, or why none can.
+    pub fn rows_seen_until(&self, polled_at: Instant) -> Result<Instant, String> {
+        if !self.is_scanned() {
+            return Ok(polled_at);
+        }
+        Ok(lock_ignoring_poison(&self.shared_state).scans.current()?.at)
     }
 
     pub(crate) fn working_set(&self) -> Option<Arc<WorkingSet>> {
@@ -181,7 +191,6 @@ impl PgStore {
     ) -> Result<Scan, StoreError> {
         let at = asking.reading.now;
         let mut tables = BTreeMap::new();
-        let mut reach = MARGIN;
         let schema = &asking.bound.schema;
         let mut is_too_slow_for_polls = schema.reads_by_key(Relation::Payments, Search::Link);
         for (relation, statement) in &asking.bound.profile.keys.scans {
@@ -202,7 +211,6 @@ impl PgStore {
             } else {
                 table.has_all_open = false;
             }
-            reach = reach.min(table.reach());
             tables.insert(*relation, table);
         }
         let keys = Arc::new(WorkingSet::Scanned(tables));
@@ -214,7 +222,6 @@ impl PgStore {
         }
         Ok(Scan {
             at,
-            reach,
             keys,
             open_rows,
         })

@@ -69,11 +69,6 @@ impl ScannedTable {
         }
     }
 
-    /// Returns how far back every change is known.
-    pub(super) fn reach(&self) -> Seconds {
-        Seconds(u64::try_from(self.at.timestamp() - self.complete_after - 1).unwrap_or(0))
-    }
-
     pub(super) fn keys(&self, rows: Rows, period: Option<TimeWindow>) -> Option<Vec<&Key>> {
         match rows {
             Rows::Open if self.has_all_open => Some(self.select(|row| row.state == State::Open)),

@@ -197,8 +197,8 @@ async fn fetch_and_check_server_status(
     }
 }
 
-/// Detects a jump of the database's clock. Rule windows and request rates follow that clock and would skip rows after a
-/// jump, so they are restarted.
+/// Detects a jump of the database's clock. The request rates follow that clock and would skip rows after a jump, so they
+/// are restarted.
 fn detect_clock_jump(shared_state: &mut SharedPollingState, now: Instant) {
     let expected = shared_state
         .server
