@@ -3,13 +3,17 @@
 -- severity: critical
 -- cadence: 10s
 -- next: Open the record. The response that the client got does not match our database. Look the payment up at the provider before you do anything else.
+-- if not payments.updated_at
 -- needs: retention_s
+-- end
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
 -- A record is finished by the worker that created it or took its lease. Both leave a timestamp
 -- (creation or attempt), so the record's updated_at needs no index. Rule I5 covers payments whose
 -- record is missing. A 202 response promises no outcome and is not checked.
 -- Most keys have one successful record and one succeeded payment in the same time range, so only
 -- the other keys are looked up. A second payment is found when its own time range is checked.
+-- Without a retention, only a success response whose payment had already failed is reported. A payment
+-- that is still open or has failed later may belong to a response with a payment link.
 -- roles: payments.record, payments.succeeded, idempotency_keys.done, idempotency_keys.response_code
 WITH odd AS MATERIALIZED (
   SELECT t.scope, t.key
@@ -51,13 +55,18 @@ told AS (
   SELECT k.scope, k.key, k.order_id, k.provider_ref, k.response_code, k.updated_at, paid.n, paid.id, paid.amount, paid.currency
   FROM worked_on k
   LEFT JOIN LATERAL (
-    SELECT count(*) AS n, min(p.id) AS id, min(p.amount) AS amount, min(p.currency) AS currency
-    FROM near_payments p
-    WHERE {payments p of k.scope, k.key} AND p.status IN ('succeeded', 'refunded')
+    SELECT count(*) FILTER (WHERE p.is_paid) AS n, min(p.id) FILTER (WHERE p.is_paid) AS id,
+      min(p.amount) FILTER (WHERE p.is_paid) AS amount, min(p.currency) FILTER (WHERE p.is_paid) AS currency,
+      bool_and((p.is_failed AND p.changed_at <= k.updated_at + interval '10 seconds') IS TRUE) AS had_failed
+    FROM (
+      SELECT p.id, p.amount, p.currency, p.is_failed, p.changed_at, p.status IN ('succeeded', 'refunded') AS is_paid
+      FROM near_payments p
+      WHERE {payments p of k.scope, k.key}
+    ) p
   ) paid ON true
   WHERE k.is_done AND k.response_code BETWEEN 200 AND 299 AND k.response_code <> 202 AND paid.n <> 1
     AND k.updated_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
-    AND k.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
+    AND coalesce(k.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint), paid.had_failed)
 ),
 paid AS (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at AS updated_at, k.recovery_point

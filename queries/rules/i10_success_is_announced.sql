@@ -3,11 +3,13 @@
 -- severity: caution
 -- cadence: 10s
 -- next: An order is not shipped without its event. Check the outbox relay. If it is running and the event is still unpublished, escalate it.
--- needs: outbox_limit_s
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
 -- Published events may have been pruned, so payments older than the oldest remaining event are not
 -- checked, unless the policy has `just_finished`, which the check of a run's first change adds. Every
 -- unpublished event counts, whatever its age, because waiting does not change its row.
+-- Without a limit, an event has 60 seconds, as in the count of unpublished events. The outbox may then be
+-- one that deletes each event once it is published, so a payment is checked only if a published event
+-- that is a minute older is still there.
 -- roles: payments.succeeded, outbox.payment_id, outbox.succeeded
 WITH
 -- if distributed
@@ -20,7 +22,7 @@ near_outbox AS MATERIALIZED (
 -- end
 -- This is joined, because with a scalar subquery in its place Citus 13.2.0 only warns, and finds no silent payment.
 oldest_event AS MATERIALIZED (
-  SELECT b.created_at FROM outbox b WHERE $3::jsonb -> 'just_finished' IS NULL ORDER BY b.place LIMIT 1
+  SELECT b.created_at, b.is_unsent IS NOT TRUE AS is_sent FROM outbox b WHERE $3::jsonb -> 'just_finished' IS NULL ORDER BY b.place LIMIT 1
 ),
 silent AS (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at AS at
@@ -32,12 +34,13 @@ silent AS (
   LEFT JOIN oldest_event e ON true
   WHERE p.is_succeeded AND {$1 touched payments.changed_at}
     AND p.changed_at >= coalesce(e.created_at, '-infinity'::timestamptz)
+    AND ($3::jsonb ->> 'outbox_limit_s' IS NOT NULL OR (e.is_sent AND p.created_at >= e.created_at + interval '60 seconds'))
     AND NOT EXISTS (SELECT 1 FROM near_outbox b WHERE b.payment_id_raw = {p.id as outbox.payment_id} AND b.is_succeeded)
 ),
 late AS (
   SELECT b.id, b.payment_id, b.type, b.created_at
   FROM outbox b
-  WHERE b.is_unsent AND b.created_at_raw < {($3::jsonb ->> 'outbox_limit_s') seconds before outbox.created_at}
+  WHERE b.is_unsent AND b.created_at_raw < {(coalesce($3::jsonb ->> 'outbox_limit_s', '60')) seconds before outbox.created_at}
   ORDER BY b.created_at_raw
   LIMIT 10000
 )

@@ -3,9 +3,9 @@
 -- severity: caution
 -- cadence: 10s
 -- next: The order is paid, but the checkout did not finish. Do not roll it back. Find out what its next step is waiting for, and retry that step.
--- needs: saga_limit_s
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
--- A stalled saga's rows do not change, so every open saga is checked each time.
+-- A stalled saga's rows do not change, so every open saga is checked each time. Without a limit,
+-- only a rollback is reported, because a healthy step may wait for days.
 -- roles: saga_steps
 WITH past AS (
   SELECT s.saga_id_raw, min(s.position) AS pivot_at

@@ -33,6 +33,8 @@ use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::money::{MoneyAtRisk, Totals};
 use payments::time::{self};
+use reconcile::is_live_reconciliation_rule;
+use reconcile::rule::{RuleReport, RuleState};
 use safetext::safe_text;
 
 mod asking;
@@ -181,6 +183,9 @@ impl DatabaseCheckResult {
         let more = more.chain(live::describe_comparison_gaps(&snapshot));
         let more = more.chain(live::describe_unfinished_reconciliations(&snapshot, &worst));
         let more = more.chain(is_unasked.then(|| live::NO_PROVIDER_MESSAGE.to_owned()));
+        let off = rules_off(&snapshot);
+        let is_off_named = assessment.alarms.is_empty() && !off.is_empty();
+        let more = more.chain(is_off_named.then(|| format!("Rules off: {}", off.join(", "))));
         let more = more.chain(snapshot.remarks.iter().map(ToString::to_string));
         let line = more.fold(worst, |line, more| format!("{line} {more}."));
         Self {
@@ -249,6 +254,8 @@ impl DatabaseCheckResult {
             "line": self.line,
             "environment": self.environment,
             "as_of": self.snapshot().map(|snapshot| snapshot.db_now),
+            "rules_off": self.snapshot().map(rules_off),
+            "rules_as_of": self.snapshot().and_then(rules_checked_until),
             "waiting_for_approval": self.plans_awaiting_approval(),
             "waiting_for_service": self.count_pending_resume_decisions(),
             "responses": self.snapshot().map(responses::response_counts_json),
@@ -259,6 +266,34 @@ impl DatabaseCheckResult {
             "causes": part.assessment.map(|_| self.causes.iter().map(cause).collect::<Value>()),
         })
     }
+}
+
+/// Returns the rules on the database's rows. The comparison with a provider reports on itself.
+fn database_rules(snapshot: &Snapshot) -> impl Iterator<Item = &RuleReport> {
+    let reports = snapshot.rules.iter();
+    reports.filter(|report| !is_live_reconciliation_rule(&report.rule.id))
+}
+
+fn rules_off(snapshot: &Snapshot) -> Vec<&str> {
+    database_rules(snapshot)
+        .filter(|report| matches!(report.state, RuleState::Off { .. }))
+        .map(|report| report.rule.id.as_str())
+        .collect()
+}
+
+/// Returns the time up to which every rule has judged the rows, or `None` if one is NOT KNOWN.
+fn rules_checked_until(snapshot: &Snapshot) -> Option<time::Instant> {
+    let mut times = Vec::new();
+    for report in database_rules(snapshot) {
+        match report.state {
+            RuleState::Holds { checked_at, .. } | RuleState::Violated { checked_at, .. } => {
+                times.push(checked_at);
+            }
+            RuleState::NotKnown { .. } => return None,
+            RuleState::Off { .. } => {}
+        }
+    }
+    times.into_iter().min()
 }
 
 fn print_check_results(

@@ -8,6 +8,7 @@ mod mistakes;
 mod orders;
 mod others;
 mod records;
+mod rule_defaults;
 mod service;
 mod settlement;
 mod triage_answers;

@@ -193,13 +193,13 @@ impl QueryProfile {
         let mut rules = Vec::new();
         let mut rules_off = Vec::new();
         for (file, text) in library::built_in_rule_files() {
-            let Some((rule, needs, proof)) = header::parse_built_in_rule_header(file, text) else {
+            let Some((rule, _, proof)) = header::parse_built_in_rule_header(file, text) else {
                 continue;
             };
             match fill(file) {
                 Ok(checked) => rules.push(PreparedRule {
                     rule,
-                    needs,
+                    needs: header::needed_settings(checked.sql()),
                     checked,
                     proof,
                     coverage: RowsCheckedPerRuleRun::Window,

@@ -54,10 +54,15 @@ fn describe(query: &str) -> (String, String) {
         ("mapping", needed.collect::<Vec<_>>().join("; ")),
     ];
     if let Some(key) = header("needs") {
-        facts.push((
-            "`[policy.rules]`",
-            format!("`{}`", key.trim_end_matches("_s")),
-        ));
+        let mut needed = format!("`{}`", key.trim_end_matches("_s"));
+        let above = query
+            .lines()
+            .take_while(|line| !line.starts_with("-- needs"))
+            .last();
+        if let Some(role) = above.and_then(|line| line.strip_prefix("-- if not ")) {
+            needed = format!("{needed}, unless `{role}` is mapped");
+        }
+        facts.push(("`[policy.rules]`", needed));
     }
     facts.extend(header("proof").map(|index| ("unique index", format!("`{index}`"))));
     facts.push(("what to do", header("next").unwrap().to_owned()));

@@ -29,14 +29,22 @@ pub(crate) fn parse_built_in_rule_header(file: &str, text: &str) -> Option<Built
         next,
         file: file.to_owned(),
     };
-    let needs = describe("needs")
-        .map(|needs| needs.split(", ").map(str::to_owned).collect())
-        .unwrap_or_default();
     let proof = match describe("proof") {
         Some(proof) => Some(parse_enforcing_index(proof)?),
         None => None,
     };
-    Some((rule, needs, proof))
+    Some((rule, needed_settings(text), proof))
+}
+
+/// Returns the settings in a rule's line `needs`. That line may stand under a condition on the mapping.
+pub(crate) fn needed_settings(sql: &str) -> Vec<String> {
+    let needs = sql
+        .lines()
+        .filter_map(|line| line.strip_prefix("-- needs: "));
+    needs
+        .flat_map(|needs| needs.split(", "))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Parses an index that is written as `table (column, …) WHERE condition`.

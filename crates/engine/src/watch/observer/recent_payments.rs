@@ -25,7 +25,8 @@ pub(super) struct RecentPayments {
     read_at: Instant,
     outcomes: Option<RecentOutcomes>,
     deleted_records: Vec<RuleViolation>,
-    failures: Vec<Remark>,
+    why_records_not_known: Option<String>,
+    why_outcomes_not_known: Option<String>,
 }
 
 impl RecentPayments {
@@ -56,7 +57,8 @@ impl RecentPayments {
         let mut recent = Self::read_deleted_records(store, snapshot).await;
         match store.recent_outcomes().await {
             Ok(outcomes) => recent.outcomes = Some(outcomes),
-            Err(error) => recent.note_failure("Whether payments succeed", &error),
+            Err(StoreError::CannotAnswer { .. }) => {}
+            Err(error) => recent.why_outcomes_not_known = Some(error.to_string()),
         }
         recent
     }
@@ -71,43 +73,35 @@ impl RecentPayments {
         }
         match store.deleted_records().await {
             Ok(violations) => recent.deleted_records = violations,
-            Err(error) => recent.note_failure("Whether open payments have their records", &error),
+            Err(StoreError::CannotAnswer { .. }) => {}
+            Err(error) => recent.why_records_not_known = Some(error.to_string()),
         }
         recent
-    }
-
-    fn note_failure(&mut self, question: &str, error: &StoreError) {
-        if !matches!(error, StoreError::CannotAnswer { .. }) {
-            self.failures.push(Remark::Unjudged(format!(
-                "{question} is NOT KNOWN: {error}"
-            )));
-        }
     }
 
     pub fn add_to_snapshot(&self, snapshot: &mut Snapshot) {
         snapshot.outcomes = self.outcomes;
         // A database that cannot even be counted has an alarm with the same reason.
-        if snapshot.signals.value().is_some() {
-            snapshot.remarks.extend_from_slice(&self.failures);
+        if let (Some(why), Some(_)) = (&self.why_outcomes_not_known, snapshot.signals.value()) {
+            let remark = format!("Whether payments succeed is NOT KNOWN: {why}");
+            snapshot.remarks.push(Remark::Unjudged(remark));
         }
-        let Some(since) = self
-            .deleted_records
-            .iter()
-            .filter_map(|violation| violation.at)
-            .min()
-        else {
+        let mut reports = snapshot.rules.iter_mut();
+        let Some(report) = reports.find(|report| report.rule.id == LOST_RECORD_RULE_ID) else {
             return;
         };
-        for report in &mut snapshot.rules {
-            if report.rule.id == LOST_RECORD_RULE_ID
-                && matches!(report.state, RuleState::Off { .. })
-            {
-                report.state = RuleState::Violated {
-                    checked_at: self.read_at,
-                    breaches: self.deleted_records.clone(),
-                    since,
-                };
-            }
+        if !matches!(report.state, RuleState::Off { .. }) {
+            return;
+        }
+        let times = self.deleted_records.iter().filter_map(|lost| lost.at);
+        if let Some(why) = &self.why_records_not_known {
+            report.state = RuleState::NotKnown { why: why.clone() };
+        } else if let Some(since) = times.min() {
+            report.state = RuleState::Violated {
+                checked_at: self.read_at,
+                breaches: self.deleted_records.clone(),
+                since,
+            };
         }
     }
 }
