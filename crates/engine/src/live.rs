@@ -89,7 +89,7 @@ pub enum ReconciliationRunMode {
     Once,
     /// Like `Once`, but the charges are fetched however recent the last round is.
     UpToNow,
-    /// Like `Once`, but one reconciliation round follows another until the whole time window is compared.
+    /// Like `UpToNow`, but one reconciliation round follows another until the whole time window is compared.
     UntilComplete,
     /// Reconciliation keeps running until the console is closed.
     Continuous,
@@ -258,6 +258,7 @@ impl Reconciler {
         let has_candidates = self.queue_rule_candidates(now).await;
         let is_due = has_candidates
             || self.cadence == ReconciliationRunMode::UpToNow
+            || self.cadence == ReconciliationRunMode::UntilComplete
             || self.next_round_time(now).is_none();
         self.reconcile_or_recheck(now, is_due).await;
         if self.databases.any_slow() {

@@ -164,6 +164,16 @@ async fn an_old_paid_row_that_is_set_back_and_loses_its_id_is_not_abandoned() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_audit_compares_again_however_recent_the_last_comparison_is() {
+    let mut shop = Shop::open().await;
+    let place = shop.operators_machine().await;
+    check(&place, 0);
+    shop.pay("new", None, 60);
+    let audit = run(&place, &["check", "--audit"], 2).output;
+    assert!(audit.contains("1 charge is not recorded"), "{audit}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_laptop_with_its_own_key_sees_the_items_of_the_monitor() {
     let mut shop = Shop::open().await;
     shop.pay("old", None, 30 * HOUR);
