@@ -2,7 +2,7 @@
 -- sentence: No response contains a record or payment of another scope.
 -- severity: critical
 -- cadence: 10s
--- next: Treat this as a data leak, because one tenant saw another's response. The service looks keys up without their scope. Escalate it to the service's team.
+-- next: Escalate this data leak to the service's team. One tenant saw another's response, because the service looks keys up without their scope.
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
 -- roles: api_requests.scope, api_requests.answered_scope or api_requests.answered_payment
 -- if distributed

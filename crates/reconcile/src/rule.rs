@@ -47,6 +47,9 @@ pub const MONEY_RULE_IDS: [&str; 5] = ["I1", "I4", "I12", "I17", "I19"];
 /// The id of the built-in rule that no idempotency record is deleted early.
 pub const LOST_RECORD_RULE_ID: &str = "I5";
 
+/// The id of the built-in rule that no tenant gets another's response.
+pub const LEAK_RULE_ID: &str = "I8";
+
 /// The id of the built-in rule that every open row has a known status.
 pub const OPEN_ROWS_RULE_ID: &str = "I16";
 

@@ -16,13 +16,18 @@ use guard::action::RequestedAction;
 use payments::ids::RecordId;
 use payments::time::Now;
 use reconcile::LiveReconciliationStatus;
-use reconcile::rule::{MONEY_RULE_IDS, Severity};
+use reconcile::rule::{LEAK_RULE_ID, LOOK_ALIKE_RULE_ID, MONEY_RULE_IDS, Severity};
 
 const ACKNOWLEDGE_FORM_FIELDS: &[LabelledField] = &[
     (
         FieldName::Reason,
         "Reason (why it needs no further action):",
     ),
+    TICKET_FIELD,
+];
+
+const LEAK_FORM_FIELDS: &[LabelledField] = &[
+    (FieldName::Reason, "Reason (who has taken the leak on):"),
     TICKET_FIELD,
 ];
 
@@ -55,7 +60,8 @@ pub(crate) fn leftover_violations(data: &ConsoleData) -> Vec<FindingToAcknowledg
         return Vec::new();
     }
     let mut rules = snapshot.rules.iter().filter(|report| {
-        report.rule.severity == Severity::Critical
+        report.rule.severity != Severity::Unclear
+            && report.rule.id != LOOK_ALIKE_RULE_ID
             && !report.violations().is_empty()
             && !MONEY_RULE_IDS.contains(&report.rule.id.as_str())
     });
@@ -77,10 +83,20 @@ pub(crate) fn rowless_finding(data: &ConsoleData, id: &RecordId) -> Option<Findi
         .map(FindingToAcknowledge::from)
 }
 
+/// Whether a subject is a leak between tenants. No change of a row ends that, so it has to be escalated first.
+pub(crate) fn has_leak(subjects: &[FindingToAcknowledge]) -> bool {
+    let prefix = format!("{LEAK_RULE_ID}:");
+    (subjects.iter()).any(|subject| subject.key.as_str().starts_with(&prefix))
+}
+
 impl AcknowledgeDialog {
     pub fn new(subjects: Vec<FindingToAcknowledge>) -> Self {
         let mut form = Form::default();
-        form.show_fields(ACKNOWLEDGE_FORM_FIELDS);
+        form.show_fields(if has_leak(&subjects) {
+            LEAK_FORM_FIELDS
+        } else {
+            ACKNOWLEDGE_FORM_FIELDS
+        });
         Self { subjects, form }
     }
 
@@ -157,6 +173,10 @@ impl AcknowledgeDialog {
             .collect();
         if let more @ 1.. = self.subjects.len().saturating_sub(QUOTED_SUBJECTS) {
             lines.push(Line::plain(format!("Tab 5 lists the other {more}.")));
+        }
+        if has_leak(&self.subjects) {
+            let first = "Escalate this data leak to the service's team first.";
+            lines.push(Line::new(StyleRole::Critical, first));
         }
         lines.push(Line::new(
             StyleRole::Dim,

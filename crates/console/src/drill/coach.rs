@@ -3,7 +3,7 @@
 use super::{Drill, IncidentProgress, OpenEscalation};
 use crate::data::ConsoleData;
 use crate::data::lesson::Escalation;
-use crate::dialog::acknowledge::{leftover_violations, rowless_finding};
+use crate::dialog::acknowledge::{has_leak, leftover_violations, rowless_finding};
 use crate::model::Model;
 use crate::msg::ReportStatus;
 use crate::navigation::{ConsolePage, ScreenId};
@@ -121,6 +121,9 @@ fn needs_approver(list: &Incident) -> bool {
 fn conclude(drill: &Drill, data: &ConsoleData) -> &'static str {
     match (drill.progress, data.report) {
         (IncidentProgress::Unfolding | IncidentProgress::Played(_), _) => UNFOLDING_HINT,
+        _ if has_leak(&leftover_violations(data)) => {
+            "Type :acknowledge once you have escalated the data leak, and name who has taken it on."
+        }
         _ if !leftover_violations(data).is_empty() => {
             "Type :acknowledge to log why the rows that still violate a rule need nothing more."
         }

@@ -7,7 +7,7 @@ use super::OverviewLinkTarget;
 use super::headline::ranked_alarms;
 use super::summary::{beyond_checklist, link_target_for_alarm};
 use crate::data::{ConsoleData, WriteMode};
-use crate::dialog::acknowledge::leftover_violations;
+use crate::dialog::acknowledge::{has_leak, leftover_violations};
 use crate::ui::{Line, StyleRole};
 use guard::approval::ApprovalRequest;
 use monitor::alarm::Alarm;
@@ -346,7 +346,13 @@ fn write_report(
     if !has_news || list.unescalated() > 0 {
         return None;
     }
-    if !leftover_violations(data).is_empty() {
+    let leftover = leftover_violations(data);
+    if has_leak(&leftover) {
+        return Some(SuggestedAction::elsewhere(
+            "escalate the data leak to the service's team, then type :acknowledge".to_owned(),
+        ));
+    }
+    if !leftover.is_empty() {
         return Some(SuggestedAction::elsewhere(
             "correct the rows that violate a rule (tab 5), or type :acknowledge".to_owned(),
         ));
