@@ -42,6 +42,7 @@ mod live;
 mod metrics;
 mod responses;
 
+pub(super) use asking::add_readiness;
 pub use live::MAX_FINDINGS_IN_JSON;
 pub(super) use live::summary_json;
 pub use metrics::declared_metrics;

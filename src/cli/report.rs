@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::args::values::{TimeRangeStart, since};
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::connect;
+use crate::cli::{check, connect};
 use crate::shell::{document, export, report};
 use config::Config;
 use config::settings::{CommandLineOverrides, Settings};
@@ -18,6 +18,7 @@ use engine::live::ReconciliationRunMode;
 use engine::report::{IncidentReportScope, gather_incident_report};
 use engine::watch::observer::SnapshotDetailLevel;
 use monitor::document::Document;
+use monitor::readiness::comparison::Occasion;
 use monitor::report::{GivenPeriod, SeenCauses};
 use payments::time;
 use pgconnect::EnvVarReader;
@@ -75,7 +76,10 @@ pub async fn run(
             .take_snapshot(SnapshotDetailLevel::Complete),
     )
     .await;
-    let snapshot = snapshot.map_err(Failure::for_undetermined_result)?;
+    let mut snapshot = snapshot.map_err(Failure::for_undetermined_result)?;
+    let readiness = connect::readiness_check(settings, console.observer.store(), variable);
+    readiness.run(Occasion::Check).await;
+    check::add_readiness(&mut snapshot, &readiness);
     let subject = match &args.ticket {
         Some(ticket) => IncidentReportScope::Ticket(ticket.trim().to_owned()),
         None => IncidentReportScope::Period(given_period(args, snapshot.db_now)?),

@@ -16,7 +16,7 @@ use payments::names::PaymentDisplayInfo;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::resume::ResumeKind;
-use payments::time::Instant;
+use payments::time::{Instant, Seconds};
 use reconcile::ReconciliationFinding;
 
 use crate::alarm::{Alarm, RecoveringRate};
@@ -252,11 +252,9 @@ pub struct IncidentReport {
     pub statements: Vec<String>,
     /// The purchases that have an open finding, whatever their time.
     pub open_purchases: Incident,
-    /// The alarms of the rules whose violations are among the problems.
-    pub rule_alarms: Vec<Alarm>,
-    /// The alarms that keep no incident open, such as those about the service's responses.
-    pub warnings: Vec<Alarm>,
-    /// The rates among the warnings that are only falling back after the incident.
+    /// The alarms that are still on, and that no payment of the report stands for.
+    pub alarms: Vec<Alarm>,
+    /// The rates among the alarms that are only falling back after the incident. They do not keep it open.
     pub recovering: Vec<RecoveringRate>,
     /// The alarms that the console has shown, and that have ended since.
     pub ended_alarms: Vec<Alarm>,
@@ -284,8 +282,7 @@ impl IncidentReport {
             limits: Vec::new(),
             statements: Vec::new(),
             open_purchases: Incident::default(),
-            rule_alarms: Vec::new(),
-            warnings: Vec::new(),
+            alarms: Vec::new(),
             recovering: Vec::new(),
             ended_alarms: Vec::new(),
         }
@@ -320,6 +317,27 @@ impl IncidentReport {
             times(|payment| !payment.outcome.is_open_and_uncharged()),
             &times(|_| true),
         )
+    }
+
+    /// Returns when the incident began: with its first payment, or without one with the oldest case of an alarm.
+    pub fn began_at(&self) -> Option<Instant> {
+        if let Some(period) = self.incident_period() {
+            return Some(period.from);
+        }
+        let starts = self.all_alarms().filter_map(|alarm| {
+            // The start of a high rate is known only to the minute.
+            let margin = Seconds(if alarm.error_status().is_some() {
+                60
+            } else {
+                1
+            });
+            Some(margin.after(alarm.since?))
+        });
+        starts.min()
+    }
+
+    fn all_alarms(&self) -> impl Iterator<Item = &Alarm> {
+        self.alarms.iter().chain(&self.ended_alarms)
     }
 
     /// Returns the time at which the last affected payment was finished, once the incident is closed.

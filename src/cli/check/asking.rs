@@ -160,19 +160,8 @@ impl DatabaseToCheck<'_> {
     }
 
     fn with_readiness(&self, mut snapshot: Snapshot) -> Snapshot {
-        match self.readiness.as_ref().and_then(ReadinessCheck::latest) {
-            Some(Ok(mut readiness)) => {
-                readiness.obstacles.extend(endpoint_problem(&snapshot));
-                snapshot
-                    .remarks
-                    .extend(readiness.remarks.iter().cloned().map(Remark::Other));
-                snapshot.readiness = Some(readiness);
-            }
-            Some(Err(error)) => snapshot.warnings.push(DataWarning {
-                what: format!("Whether a resume would work is NOT KNOWN: {error}"),
-                next: "Run: unstuck doctor".to_owned(),
-            }),
-            None => {}
+        if let Some(readiness) = &self.readiness {
+            add_readiness(&mut snapshot, readiness);
         }
         snapshot
     }
@@ -216,6 +205,24 @@ impl DatabaseToCheck<'_> {
     fn environment_name(&self) -> Option<String> {
         let environment = self.settings.environment.as_ref();
         environment.map(|environment| environment.name.clone())
+    }
+}
+
+/// Adds what is known so far about whether a resume would work.
+pub(in crate::cli) fn add_readiness(snapshot: &mut Snapshot, check: &ReadinessCheck) {
+    match check.latest() {
+        Some(Ok(mut readiness)) => {
+            readiness.obstacles.extend(endpoint_problem(snapshot));
+            snapshot
+                .remarks
+                .extend(readiness.remarks.iter().cloned().map(Remark::Other));
+            snapshot.readiness = Some(readiness);
+        }
+        Some(Err(error)) => snapshot.warnings.push(DataWarning {
+            what: format!("Whether a resume would work is NOT KNOWN: {error}"),
+            next: "Run: unstuck doctor".to_owned(),
+        }),
+        None => {}
     }
 }
 

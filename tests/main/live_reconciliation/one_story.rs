@@ -214,10 +214,10 @@ async fn a_violation_is_in_the_summary_while_it_lasts_and_after_it_has_ended() {
     assert!(run(&place, &["report"], 0).output.contains(NOTHING));
 
     shop.row(11, "", "failed", 60).await;
-    let report = run(&place, &["report"], 0).output;
+    let report = run(&place, &["report"], 1).output;
     assert!(
         report.contains("What happened: This alarm is still on: ")
-            && report.contains("Status: Closed. Not counted as open: 1 warning still on."),
+            && report.contains("Status: NOT CLOSED: 1 other problem."),
         "{report}"
     );
     let mut console = open_console(&place);

@@ -1,7 +1,7 @@
 //! Takes what keeps an incident open from the snapshot that `check` judges.
 //!
-//! Every alarm about money, every critical rule and every gap in the comparison ends up in the report: as an open
-//! payment, as a refund, or else as a problem. Only a period that the user gave sets anything aside.
+//! Every alarm ends up in the report: as an open payment, as a refund, or else as a problem. The only exception is a rate
+//! that is recovering, and only a period that the user gave sets anything aside.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use reconcile::{
 };
 
 use super::{AffectedPaymentOutcome, IncidentReport, ListedAs};
-use crate::alarm::{Alarm, AlarmThresholds, Level, compute_alarms_for_snapshot};
+use crate::alarm::{Alarm, AlarmThresholds, Level, RecoveringRate, compute_alarms_for_snapshot};
 use crate::incident::Incident;
 use crate::snapshot::{Signal, Snapshot};
 use guard::acknowledgement::{FindingToAcknowledge, violation_name};
@@ -36,19 +36,6 @@ impl GivenPeriod {
     }
 }
 
-impl Alarm {
-    /// Whether the alarm is about money, about a critical rule, or about something that may hide either.
-    pub(crate) fn keeps_incident_open(&self) -> bool {
-        if let Some(rule) = &self.rule {
-            return self.level > Level::Caution
-                || is_live_reconciliation_rule(rule)
-                || rule == LOOK_ALIKE_RULE_ID;
-        }
-        self.error_status().is_none()
-            && !matches!(self.signal, Some(Signal::Outbox | Signal::Webhooks))
-    }
-}
-
 impl IncidentReport {
     /// Adds whatever the snapshot has open and the report's payments do not show. `unresolved` has all payments that
     /// are stuck or have an unknown outcome, whatever their time.
@@ -63,35 +50,24 @@ impl IncidentReport {
         self.add_findings(snapshot, unresolved);
         self.mark_declined_checkouts(snapshot);
         let assessment = compute_alarms_for_snapshot(snapshot, thresholds);
-        for alarm in assessment.alarms.clone() {
-            if !alarm.keeps_incident_open() {
-                if alarm.since.is_none_or(|since| since <= self.range.to) {
-                    self.warnings.push(alarm);
-                }
-                continue;
-            }
-            let rule = snapshot
-                .rules
-                .iter()
-                .find(|report| Some(&report.rule.id) == alarm.rule.as_ref());
+        let (rates, others): (Vec<Alarm>, Vec<Alarm>) =
+            (assessment.alarms.iter().cloned()).partition(|alarm| alarm.error_status().is_some());
+        for alarm in others {
+            let mut rules = snapshot.rules.iter();
             let counts_payments = matches!(
                 alarm.signal,
                 Some(Signal::Stuck | Signal::Unknown | Signal::Pending)
             );
-            if let Some(rule) = rule {
+            if let Some(rule) = rules.find(|report| Some(&report.rule.id) == alarm.rule.as_ref()) {
                 let known = self.problems.len();
                 self.add_violations(rule, snapshot);
                 if self.problems.len() > known {
-                    self.rule_alarms.push(alarm);
+                    self.alarms.push(alarm);
                 }
             } else if alarm.is_about_settlement_breaks() {
                 self.add_settlement_breaks(snapshot);
             } else if !counts_payments || unresolved.is_empty() {
-                self.problems.push(format!(
-                    "{}. {}",
-                    alarm.what.trim_end_matches('.'),
-                    alarm.next
-                ));
+                self.add_alarm(alarm);
             }
         }
         for summary in &snapshot.live {
@@ -103,6 +79,35 @@ impl IncidentReport {
         }
         let shown = assessment.for_console(snapshot, thresholds, self.closed_at());
         self.recovering = shown.recovering;
+        for alarm in rates {
+            if self.recovering_rate(&alarm).is_some() {
+                self.alarms.push(alarm);
+            } else {
+                self.add_alarm(alarm);
+            }
+        }
+    }
+
+    pub(super) fn recovering_rate(&self, alarm: &Alarm) -> Option<&RecoveringRate> {
+        let mut rates = self.recovering.iter();
+        rates.find(|rate| Some(rate.status) == alarm.error_status())
+    }
+
+    /// An alarm is still on, so it lies outside the given period only if it began afterwards.
+    fn add_alarm(&mut self, alarm: Alarm) {
+        let sentence = format!("{}. {}", alarm.what.trim_end_matches('.'), alarm.next);
+        if alarm
+            .since
+            .zip(self.given.until)
+            .is_some_and(|(since, until)| since > until)
+        {
+            self.outside.push(sentence);
+            return;
+        }
+        self.problems.push(sentence);
+        if alarm.level != Level::NotKnown {
+            self.alarms.push(alarm);
+        }
     }
 
     /// A declined payment without a record blocks nobody, and raises no alarm once charges are compared. So it did not
@@ -203,7 +208,8 @@ impl IncidentReport {
             }
             let next = match violation_name(violation) {
                 Some(name) => format!(
-                    "Correct it, or run {}.",
+                    "{} If the row stays as it is after that, run {}.",
+                    report.rule.next,
                     CommandLine::new("acknowledge").operand(name)
                 ),
                 None => report.rule.next.clone(),

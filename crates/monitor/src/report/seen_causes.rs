@@ -10,6 +10,7 @@ use reconcile::is_live_reconciliation_rule;
 use super::IncidentReport;
 use crate::alarm::{Alarm, Level};
 use crate::cause::{Cause, ONE_DAY, RecordsWithSameCause};
+use crate::snapshot::Signal;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SeenCauses {
@@ -55,7 +56,11 @@ impl SeenCauses {
         for alarm in alarms {
             let leaves_no_trace = match &alarm.rule {
                 Some(rule) => !is_live_reconciliation_rule(rule),
-                None => !alarm.keeps_incident_open() || alarm.is_about_settlement_breaks(),
+                None => {
+                    alarm.error_status().is_some()
+                        || matches!(alarm.signal, Some(Signal::Outbox | Signal::Webhooks))
+                        || alarm.is_about_settlement_breaks()
+                }
             };
             let is_raised = matches!(alarm.level, Level::Caution | Level::Critical);
             // An alarm that has become NOT KNOWN has not ended.

@@ -14,7 +14,6 @@ use super::{
     AffectedPaymentOutcome, AffectedPurchase, IncidentReport, is_resume_attempt,
     widen_period_by_margin,
 };
-use crate::alarm::Alarm;
 use crate::cause::{Cause, is_worker_exit};
 
 /// The most causes that the summary names.
@@ -107,17 +106,25 @@ fn needing_attention(report: &IncidentReport) -> Vec<AffectedPurchase<'_>> {
 
 fn what_happened(report: &IncidentReport) -> String {
     let purchases = needing_attention(report);
+    let alarms = report
+        .alarms
+        .iter()
+        .map(|alarm| match report.recovering_rate(alarm) {
+            Some(rate) => rate.sentence.clone(),
+            None => format!("This alarm is still on: {}.", alarm.what),
+        });
     let mut sentences = Vec::new();
+    if !purchases.is_empty() {
+        sentences.push(describe_fates(&purchases));
+    }
+    sentences.extend(alarms);
     if purchases.is_empty() {
-        sentences.extend(report.rule_alarms.iter().map(describe_open_alarm));
         let others = other_trouble(report);
         if !others.is_empty() {
             sentences.push(format!("The report lists {others}."));
         }
         let ended = report.ended_alarms.iter();
         sentences.extend(ended.map(|alarm| format!("This alarm has ended: {}.", alarm.what)));
-    } else {
-        sentences.push(describe_fates(&purchases));
     }
     let refunded = purchases_with(report, Attention::OverWhenFound).len();
     if refunded > 0 {
@@ -142,23 +149,10 @@ fn what_happened(report: &IncidentReport) -> String {
             if marked_failed == 1 { "was" } else { "were" }
         ));
     }
-    for alarm in &report.warnings {
-        let mut rates = report.recovering.iter();
-        sentences.push(
-            match rates.find(|rate| Some(rate.status) == alarm.error_status()) {
-                Some(rate) => rate.sentence.clone(),
-                None => describe_open_alarm(alarm),
-            },
-        );
-    }
     if sentences.is_empty() {
         return "No affected payment was found.".to_owned();
     }
     sentences.join(" ")
-}
-
-fn describe_open_alarm(alarm: &Alarm) -> String {
-    format!("This alarm is still on: {}.", alarm.what)
 }
 
 fn describe_fates(purchases: &[AffectedPurchase<'_>]) -> String {
@@ -204,7 +198,7 @@ fn other_trouble(report: &IncidentReport) -> String {
 
 fn when(report: &IncidentReport) -> String {
     let Some(period) = report.incident_period() else {
-        let first = alarms(report).filter_map(|alarm| alarm.since).min();
+        let first = report.all_alarms().filter_map(|alarm| alarm.since).min();
         return first.map_or_else(
             || "No payment shows when it began.".to_owned(),
             |at| {
@@ -242,14 +236,10 @@ fn when(report: &IncidentReport) -> String {
     sentences.join(" ")
 }
 
-fn alarms(report: &IncidentReport) -> impl Iterator<Item = &Alarm> {
-    let open = report.rule_alarms.iter().chain(&report.warnings);
-    open.chain(&report.ended_alarms)
-}
-
 /// Several alarms may count the same money, so their sums are not added.
 fn describe_reach_of_alarms(report: &IncidentReport) -> String {
-    let mut sums = alarms(report)
+    let mut sums = report
+        .all_alarms()
         .map(|alarm| &alarm.money)
         .filter(|sum| !sum.is_empty());
     let money = match (sums.next(), sums.next()) {
@@ -267,7 +257,7 @@ fn customers_and_money(report: &IncidentReport) -> String {
         }
         purchases = purchases_with(report, Attention::OverWhenFound);
         purchases.extend(purchases_with(report, Attention::DeclinedAndMarkedFailed));
-        if purchases.is_empty() && alarms(report).next().is_some() {
+        if purchases.is_empty() && report.all_alarms().next().is_some() {
             return describe_reach_of_alarms(report);
         }
         if purchases.is_empty() {
@@ -364,7 +354,7 @@ fn cause(report: &IncidentReport) -> String {
     for exit in exits.take(MAX_CAUSES) {
         sentences.push(format!("At {}, {}.", format_timestamp(exit.at), exit.what));
     }
-    let start = report.incident_period().map(|period| period.from);
+    let start = report.began_at();
     let before = report
         .changes
         .iter()
@@ -401,12 +391,7 @@ fn still_open(report: &IncidentReport) -> String {
         .acknowledged
         .iter()
         .map(|finding| finding.money.as_ref());
-    let warnings = report.warnings.iter().filter(|alarm| {
-        let mut rates = report.recovering.iter();
-        !rates.any(|rate| Some(rate.status) == alarm.error_status())
-    });
     let apart = join_present([
-        tally(warnings.map(|_| None), "warning", "still on"),
         tally(acknowledged, "acknowledged finding", ""),
         tally(
             not_final.map(|payment| payment.record.money.as_ref()),
@@ -471,6 +456,7 @@ mod tests {
     use payments::answer::DatabaseQueryOutcome;
     use payments::balance::Basis;
     use payments::ids::{LogId, OrderId, ProviderRef, RecordId};
+    use payments::money::ExactOrCappedCount;
     use payments::names::PaymentDisplayInfo;
     use payments::query::TimeWindow;
     use payments::record::{Record, RecordStatus};
@@ -482,7 +468,7 @@ mod tests {
         AffectedPayment, ListedAs, PurchaseId, RefundOwed, RefundedCharge, SeenCauses,
         group_operator_actions,
     };
-    use crate::snapshot::{ChangeEvent, Snapshot};
+    use crate::snapshot::{ChangeEvent, Signal, SignalCount, Snapshot};
 
     /// Returns a payment that is charged but not recorded.
     fn stuck(name: &str, seconds_ago: u64, money: Money) -> AffectedPayment {
@@ -676,6 +662,32 @@ mod tests {
         let mut after_resume = resumed();
         after_resume.add_seen_causes(&seen);
         assert_eq!(after_resume.summary().cause, cause);
+    }
+
+    #[test]
+    fn a_report_without_payments_names_the_change_before_its_alarm() {
+        let mut report = incident();
+        report.payments.clear();
+        report.changes = vec![change("deploy", "shop 2.1", 700)];
+        let stuck_outbox = SignalCount {
+            signal: Signal::Outbox,
+            count: ExactOrCappedCount::Exactly(3),
+            money: Totals::default(),
+            oldest: Some(seconds_before_sample_now(600)),
+        };
+        let snapshot = Snapshot {
+            db_now: sample_now(),
+            signals: DatabaseQueryOutcome::known(vec![stuck_outbox], sample_now()),
+            ..Snapshot::default()
+        };
+        report.add_open_items(&snapshot, &BTreeMap::new(), &[]);
+        let summary = report.summary();
+        assert!(
+            summary.cause.contains("\"shop 2.1\" (deploy)"),
+            "{summary:?}"
+        );
+        let is_about_outbox = |problem: &String| problem.starts_with("3 events not published");
+        assert!(report.problems.iter().any(is_about_outbox), "{summary:?}");
     }
 
     #[test]
