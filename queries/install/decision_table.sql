@@ -33,7 +33,8 @@ CREATE TABLE IF NOT EXISTS unstuck.decision (
   detail         text,
   attempt        bigint      NOT NULL DEFAULT -1,      -- -1 if the schema does not count attempts
   carried_out_by text        NOT NULL DEFAULT 'service' CHECK (carried_out_by IN ('service', 'function')),
-  correction     text        CHECK (correction IN ('failed_row', 'waiting_order', 'refunded_row', 'refunded_double'))
+  correction     text        CHECK (correction IN ('failed_row', 'waiting_order', 'refunded_row', 'refunded_double')),
+  is_further_record boolean  NOT NULL DEFAULT false    -- an earlier decision has finished another record of this payment with this charge
 );
 COMMENT ON TABLE unstuck.decision IS 'Operators'' decisions about payments. Rows are never deleted. Only their state changes, and the audit log records every change.';
 CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_payment ON unstuck.decision (payment_id) WHERE state IN ('open', 'taken');
@@ -42,7 +43,7 @@ CREATE INDEX IF NOT EXISTS ix_decision_operation ON unstuck.decision (scope, key
 CREATE INDEX IF NOT EXISTS ix_decision_at ON unstuck.decision (at) WHERE carried_out_by = 'service';
 -- A correction may name the charge of an earlier decision about the same operation. `finish` refuses that of another operation.
 CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_ref ON unstuck.decision (provider, provider_ref)
-  WHERE action = 'adopt' AND state IN ('open', 'taken', 'finished') AND correction IS NULL;
+  WHERE action = 'adopt' AND state IN ('open', 'taken', 'finished') AND correction IS NULL AND NOT is_further_record;
 CREATE INDEX IF NOT EXISTS ix_decision_ref ON unstuck.decision (provider_ref) WHERE action = 'adopt';
 -- Where an order may be paid several times, `give_back` leaves the order out.
 CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_order ON unstuck.decision (order_id) WHERE action = 'hand_back' AND state IN ('open', 'taken');

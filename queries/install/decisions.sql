@@ -63,12 +63,16 @@ DECLARE
   given bigint;
 BEGIN
   INSERT INTO unstuck.decision (at, action, scope, key, payment_id, order_id, provider, provider_ref, amount, currency, version, words, approval, plan_hash,
-      evidence_id, proof_id, operator, session_role, reason, ticket, not_after, intent_id, state, state_at, attempt, carried_out_by, correction)
+      evidence_id, proof_id, operator, session_role, reason, ticket, not_after, intent_id, state, state_at, attempt, carried_out_by, correction,
+      is_further_record)
     VALUES (p_at, p_action, t.scope, t.key, t.payment_id, CASE WHEN t.paid_once OR p_action <> 'hand_back' THEN t.order_id END, t.provider, p_ref,
       t.amount, t.currency, t.version, p_words, p_approval, o ->> 'plan_hash',
       unstuck.number(o ->> 'evidence_id'), unstuck.number(o ->> 'proof_id'), o ->> 'operator', session_user, coalesce(o ->> 'reason', ''),
       nullif(o ->> 'ticket', ''), p_until, unstuck.number(o ->> 'intent'), CASE p_by WHEN 'service' THEN 'open' ELSE 'finished' END, p_at, t.attempt, p_by,
-      unstuck.correction(o))
+      unstuck.correction(o), (t.payment_status = 'succeeded' AND t.record_state = 'open') IS TRUE AND EXISTS (
+        SELECT 1 FROM unstuck.decision d
+        WHERE d.action = 'adopt' AND d.state = 'finished' AND d.provider_ref = p_ref AND d.provider = t.provider
+          AND d.payment_id = t.payment_id AND (d.scope, d.key) <> (t.scope, t.key)))
     RETURNING id INTO given;
   IF p_by = 'service' AND unstuck.correction(o) IS NULL AND NOT (p_action = 'hand_back' AND o ? 'command') THEN
     PERFORM pg_catalog.pg_notify('unstuck_resume', given::text);

@@ -4,6 +4,7 @@
 -- roles: payments.succeeded
 SELECT
 {compared_columns}
+  , {has payments.own_provider} AS has_own_method
 FROM {payments: created} p
 WHERE p.created_at_raw >= {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at} AND p.created_at < $2::timestamptz
   -- The planner expects a bare IN to keep 1 % of the rows, and would then sort the whole period and not follow the index.

@@ -8,8 +8,8 @@
 -- zero.
 -- unknown: payments and records whose outcome is stored as unknown. If payments have no such state,
 -- every late unfinished payment counts.
--- stuck_only: the stuck records that `unknown` does not count. Together, the two cover every
--- operation at risk once. If unfinished payments are not linked to their records, stuck records add
+-- stuck_only: the stuck records that `unknown` does not count. Together, the two cover every payment at risk
+-- once, which is needed where the lists are too short to have them all. If unfinished payments are not linked to their records, stuck records add
 -- nothing, because they may be the same operations. The same holds for as many records without a
 -- payment as there are payments without a record, where the link may be written only at the finish.
 -- Counts and sums are exact up to 20,000 rows. Beyond that, `more` is set, and only the amounts of
@@ -135,10 +135,17 @@ operations AS (SELECT s.scope, s.key FROM keyed s WHERE s.n <> 1),
 priced AS MATERIALIZED (
   SELECT s.at, CASE WHEN s.n = 1 THEN s.is_unknown WHEN best.is_unfinished THEN best.is_unknown OR s.is_unknown ELSE s.says_unknown END AS is_unknown,
     CASE s.n WHEN 1 THEN s.currency ELSE best.currency END AS currency, CASE s.n WHEN 1 THEN s.amount ELSE best.amount END AS amount,
-    s.n = 1 OR best.is_found IS TRUE AS has_payment
+    s.n = 1 OR best.is_found IS TRUE AS has_payment,
+-- if payments.record_key
+    false
+-- else
+    -- A payment is counted with its first record.
+    ((best.scope, best.key) <> (s.scope, s.key) AND (best.scope, best.key) IN (SELECT f.scope, f.key FROM keyed f)) IS TRUE
+-- end
+    AS is_further
   FROM keyed s
   LEFT JOIN LATERAL (
-    SELECT true AS is_found, p.is_unfinished, p.is_unknown, p.currency, p.amount
+    SELECT true AS is_found, p.scope, p.key, p.is_unfinished, p.is_unknown, p.currency, p.amount
     FROM near_payments p
     WHERE s.n <> 1 AND {payments p of s.scope, s.key}
     ORDER BY p.urgency, p.created_at DESC, p.id_raw
@@ -147,7 +154,7 @@ priced AS MATERIALIZED (
 ),
 -- else
 priced AS MATERIALIZED (
-  SELECT s.at, s.is_unknown, s.currency, s.amount FROM stuck s
+  SELECT s.at, s.is_unknown, s.currency, s.amount, false AS is_further FROM stuck s
 ),
 -- end
 seen AS (
@@ -157,8 +164,8 @@ seen AS (
   UNION ALL
   SELECT 'stuck_only', s.currency, s.amount, s.at
   FROM priced s
-  WHERE s.is_unknown IS NOT TRUE
-  -- if payments.record_late, payments.unfinished, not payments.unknown
+  WHERE s.is_unknown IS NOT TRUE AND NOT s.is_further
+  -- if payments.record_late, payments.unfinished
     AND s.has_payment
   UNION ALL
   (SELECT 'stuck_only', s.currency, s.amount, s.at
@@ -168,7 +175,7 @@ seen AS (
   -- A payment is not made before its record, but two servers' clocks may differ.
   OFFSET (
     SELECT count(*) FROM open_payments o
-    WHERE o.scope = 'payment' AND o.at > (SELECT min(k.at) - interval '1 minute' FROM priced k WHERE NOT k.has_payment)
+    WHERE o.is_unknown AND o.scope = 'payment' AND o.at > (SELECT min(k.at) - interval '1 minute' FROM priced k WHERE NOT k.has_payment)
   ))
   -- end
 -- end
@@ -218,7 +225,7 @@ SELECT names.signal, g.currency, coalesce(g.n, 0) AS count, g.amount, g.largest,
 FROM counted c
 CROSS JOIN (
   VALUES (NULL)
--- if idempotency_keys.in_progress
+-- if idempotency_keys.unfinished
   , ('stuck')
 -- end
 -- if payments.unfinished or idempotency_keys.unknown

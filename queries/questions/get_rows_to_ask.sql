@@ -4,6 +4,7 @@
 -- roles: payments.succeeded
 (SELECT
 {compared_columns}
+  , {has payments.own_provider} AS has_own_method
 FROM {payments: open} p
 WHERE $1::text = 'unfinished' AND p.is_unfinished
   AND p.created_at_raw >= {$2 as payments.created_at} AND p.created_at_raw <= {$3 as payments.created_at}
@@ -13,6 +14,7 @@ LIMIT $5::bigint)
 UNION ALL
 (SELECT
 {compared_columns}
+  , {has payments.own_provider} AS has_own_method
 FROM payments p
 WHERE CASE $1::text WHEN 'paid' THEN p.status = 'succeeded' ELSE coalesce(p.status, '') NOT IN ('succeeded', 'refunded') END
   AND $1::text <> 'unfinished'

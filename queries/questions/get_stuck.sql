@@ -2,7 +2,7 @@
 -- payment.
 -- $1 bigint: seconds past the end of the lease; $2 bigint: the row limit.
 -- The limit is applied to the records first, so that the joins run only for the rows shown.
--- roles: idempotency_keys.in_progress
+-- roles: idempotency_keys.unfinished
 -- if distributed or payments.scanned_for_link
 WITH operations AS MATERIALIZED (
   SELECT k.scope, k.key FROM {idempotency_keys: open} k WHERE

@@ -25,7 +25,7 @@ WITH odd AS (
   WHERE (k.is_in_progress OR k.is_done OR k.is_failed OR k.is_unknown) IS NOT TRUE
     AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
 -- end
--- if idempotency_keys.in_progress
+-- if idempotency_keys.unfinished
   UNION ALL
   SELECT k.scope, k.key, k.order_id, NULL, NULL, NULL, k.created_at,
     CASE WHEN k.created_at > now() + interval '2 minutes' THEN 'idempotency_keys.created_at is in the future'

@@ -6,6 +6,7 @@ mod catching_up;
 mod check;
 mod closing;
 mod connected;
+mod counting;
 mod databases;
 mod failed_calls;
 mod findings;

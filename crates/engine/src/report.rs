@@ -19,7 +19,7 @@ use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::balance::{Balance, OwedRefund, State};
-use payments::ids::{PaymentId, RecordId};
+use payments::ids::{PaymentId, RecordId, SharedPayment};
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::time::{Instant, Seconds};
@@ -88,7 +88,7 @@ pub async fn gather_incident_report(
         )
     };
     Box::pin(add_work_of_operators(session, &mut report)).await?;
-    let unresolved = read_unresolved_payments(session, &mut report).await?;
+    let unresolved = read_unresolved_payments(session, snapshot, &mut report).await?;
     let listed = unresolved
         .iter()
         .map(|record| (record.id.clone(), record.created_at));
@@ -222,6 +222,7 @@ fn time_window_contains(range: TimeWindow, at: Instant) -> bool {
 /// Returns every payment that is stuck or has an unknown outcome. A snapshot lists only the oldest.
 async fn read_unresolved_payments(
     session: &OperatorSession,
+    snapshot: &Snapshot,
     report: &mut IncidentReport,
 ) -> Result<Vec<Record>, StoreError> {
     let backlog = session.store.read_backlog().await?;
@@ -245,6 +246,11 @@ async fn read_unresolved_payments(
             DatabaseQueryOutcome::Off { .. } => {}
         }
     }
+    for record in snapshot.records_counted_as_other_payments() {
+        records.remove(&record.id);
+    }
+    let mut payments = BTreeSet::new();
+    records.retain(|_, record| is_first_record(record, &mut payments));
     Ok(records.into_values().collect())
 }
 
@@ -420,6 +426,10 @@ async fn add_looked_up_payments(
         .iter()
         .filter_map(|known| Some((known.record.payment.clone()?, known.record.id.clone())))
         .collect();
+    let known = report.payments.iter();
+    let mut payments = known
+        .filter_map(|known| known.record.shared_payment())
+        .collect();
     let ids = Vec::from_iter(ids);
     for ids in ids.chunks(LOOK_UP_BATCH_SIZE) {
         let mut records = Vec::new();
@@ -428,7 +438,10 @@ async fn add_looked_up_payments(
             .zip(Box::pin(session.read_back(ids, RecordUse::Decision)).await)
         {
             match read {
-                Ok(history) if is_new_payment(&history.detail.record, &mut names) => {
+                Ok(history)
+                    if is_new_payment(&history.detail.record, &mut names)
+                        && is_first_record(&history.detail.record, &mut payments) =>
+                {
                     records.push(history);
                 }
                 Err(RecordProcessingError::Store(error)) => return Err(error),
@@ -468,11 +481,6 @@ async fn add_looked_up_payments(
                 add_refunds_owed(&record.id, balance, report);
                 add_refunds_made(&record.id, balance, report);
             }
-            let has_no_row = record.id.as_charge().is_some() && record.payment.is_none();
-            // Scripts expect a number in every line where orders have one, so its finding lists this charge.
-            if has_no_row && names.order_code.is_none() && session.store.knows_order_numbers() {
-                continue;
-            }
             report.payments.push(AffectedPayment {
                 outcome: AffectedPaymentOutcome::from_balance(&record, balance.as_ref()),
                 state: (balance.as_ref()).map_or(State::NotKnown, |balance| balance.state),
@@ -489,6 +497,11 @@ async fn add_looked_up_payments(
         }
     }
     Ok(())
+}
+
+fn is_first_record(record: &Record, payments: &mut BTreeSet<SharedPayment>) -> bool {
+    let payment = record.shared_payment();
+    payment.is_none_or(|payment| payments.insert(payment))
 }
 
 /// A charge stays the same purchase when its row arrives, although the row has another name.

@@ -173,7 +173,9 @@ impl UsefulIndex<'static> {
         need: IndexNeed,
     ) -> Option<Self> {
         let table = schema.table(relation)?;
-        if !states.is_empty() && !states.iter().any(|state| table.has_column_role(state)) {
+        let mapped = schema.mapped_relation(relation);
+        let is_known = |state: &&str| table.has_column_role(state) || mapped.implies_state(state);
+        if !states.is_empty() && !states.iter().any(is_known) {
             return None;
         }
         let mut over = Vec::new();

@@ -571,10 +571,8 @@ impl<'s> MappedRelation<'s> {
     /// because an index is most likely defined that way.
     pub(super) fn any_state_condition(&self, states: &[&str]) -> String {
         let is_word = |state: &&str| {
-            !matches!(
-                self.column_role_source(state),
-                Some(ColumnRoleSource::Where(_))
-            )
+            let source = self.column_role_source(state);
+            !matches!(source, Some(ColumnRoleSource::Where(_))) && !self.implies_state(state)
         };
         if states.iter().all(is_word) {
             return self.status_in_list_condition(states);
@@ -586,8 +584,21 @@ impl<'s> MappedRelation<'s> {
             .join(" OR ")
     }
 
-    /// Returns the SQL condition that a row is in a state. The condition of an unmapped state is never true.
+    /// Whether a state that is not mapped follows from the others. A record that is neither done nor failed is in
+    /// progress. Where `in_progress` is mapped, it stays as it is so that its index is used, and rule I16 reports the rest.
+    pub(super) fn implies_state(&self, role: &str) -> bool {
+        role == "in_progress"
+            && self.table.has_column_role("done")
+            && !self.table.has_column_role(role)
+    }
+
+    /// Returns the SQL condition that a row is in a state. The condition of an unmapped state is never true, unless the
+    /// state is implied.
     fn row_in_state_condition_sql(&self, role: &str) -> String {
+        if self.implies_state(role) {
+            let named = self.any_state_condition(&["done", "failed", "unknown", "not_named"]);
+            return format!("({named}) IS NOT TRUE");
+        }
         match self.column_role_source(role) {
             Some(ColumnRoleSource::Where(condition)) => condition.clone(),
             _ => self.status_in_list_condition(&[role]),

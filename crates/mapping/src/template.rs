@@ -342,7 +342,7 @@ impl Schema {
             .is_some_and(|payments| payments.has_column_role(PAYMENT_IDEMPOTENCY_KEY_ROLE));
         let Some(table) = self.table(relation) else {
             // Without records, it is the payments' own state that shows what is stuck.
-            if role == "in_progress" && self.table(Relation::Payments).is_some() {
+            if wanted == "idempotency_keys.unfinished" && self.table(Relation::Payments).is_some() {
                 self.require_mapped("payments.unfinished")?;
             }
             if relation == Relation::IdempotencyKeys && has_own_key {
@@ -359,6 +359,10 @@ impl Schema {
         };
         let (is_mapped, to_add) = match (relation, role) {
             (_, "") => return Ok(()),
+            (Relation::IdempotencyKeys, "unfinished") => (
+                table.has_column_role("in_progress") || table.has_column_role("done"),
+                "in_progress".to_owned(),
+            ),
             (_, "unfinished") => (
                 table.has_unfinished_state_mapping(),
                 UNFINISHED_PAYMENT_STATES.join(", "),
@@ -419,6 +423,13 @@ impl Schema {
                     }
                 ),
                 "record = { payment_id = … }".to_owned(),
+            ),
+            (Relation::Payments, "own_provider") => (
+                matches!(
+                    table.column_role_source("provider"),
+                    Some(ColumnRoleSource::One(_) | ColumnRoleSource::Sql(_))
+                ),
+                "provider".to_owned(),
             ),
             (Relation::Payments, "keyed") => (
                 table.has_column_role("order_id")

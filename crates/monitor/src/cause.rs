@@ -423,34 +423,47 @@ fn lock_as_cause(locks: &Locks, record: &Record, other: &Cause) -> Option<Cause>
     Some(Cause::LockedRow(lock.holder.clone()))
 }
 
-/// Returns the list positions of the records that are stuck or have an unknown outcome, with each
-/// record only once.
-///
-/// If the mapped tables have no status for an unknown outcome, every overdue open payment is
-/// included. Stuck idempotency records are then included only if there is no such payment, because
-/// they may belong to those same payments.
+/// Returns the list positions of the payments that are stuck or have an unknown outcome, each only once however many
+/// records it has. If the mapped tables have no status for an unknown outcome, every overdue open payment is included.
 pub fn unresolved_record_list_indexes(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
-    let is_mapped = snapshot.signals_off.contains_key(&Signal::Pending);
-    let open = |record: &Record| {
+    let lacks_unknown = snapshot.signals_off.contains_key(&Signal::Pending);
+    let stuck_count = snapshot.stuck.value().map_or(0, Vec::len);
+    let (stuck, mut open): (Vec<_>, Vec<_>) = enumerate_stuck_and_unknown_records(snapshot)
+        .partition(|(position, _)| *position < stuck_count);
+    open.retain(|(_, record)| {
         record.payment_status == Some(PaymentStatus::Unknown)
-            || (is_mapped && late.after(record.created_at) < snapshot.db_now)
-    };
-    let takes_keys = !(is_mapped && snapshot.unknown.value().into_iter().flatten().any(open));
-    let (stuck, mut seen) = (
-        snapshot.stuck.value().map_or(0, Vec::len),
-        HashSet::with_capacity(400),
-    );
-    let waiting = enumerate_stuck_and_unknown_records(snapshot).filter(|(position, record)| {
-        if *position < stuck {
-            takes_keys
-        } else {
-            open(record)
-        }
+            || (lacks_unknown && late.after(record.created_at) < snapshot.db_now)
     });
-    waiting
-        .filter(|(_, record)| seen.insert(&record.id))
-        .map(|(position, _)| position)
-        .collect()
+    let keyless = (open
+        .iter()
+        .filter(|(_, record)| record.id.is_keyless_payment()))
+    .count();
+    let (first, second) = if lacks_unknown {
+        (open, stuck)
+    } else {
+        (stuck, open)
+    };
+    let (mut ids, mut payments) = (HashSet::new(), HashSet::new());
+    let (mut positions, mut unlinked) = (Vec::new(), Vec::new());
+    for (position, record) in first.into_iter().chain(second) {
+        let payment = record.shared_payment();
+        if !ids.insert(&record.id) || payment.is_some_and(|payment| !payments.insert(payment)) {
+            continue;
+        }
+        match record.payment_status {
+            Some(_) => positions.push(position),
+            None => unlinked.push(position),
+        }
+    }
+    // A record without a payment may be that of a payment without a record, unless the database has counted it apart.
+    let counted = snapshot.at_risk.as_ref().and_then(|at_risk| at_risk.count);
+    let counted = counted.map_or(0, |count| {
+        usize::try_from(count.lower_bound()).unwrap_or(usize::MAX)
+    });
+    let surplus = (positions.len() + unlinked.len()).saturating_sub(counted);
+    positions.extend(unlinked.into_iter().skip(surplus.min(keyless)));
+    positions.sort_unstable();
+    positions
 }
 
 pub fn unresolved_records_by_index<'s>(

@@ -3,6 +3,7 @@
 //! The Overview's checklist, the lists that it opens, `findings`, `check`, the report and what a plan leaves out all read
 //! this list. States and money come from the findings. A console and a plan add their lookups through [`NextSteps`].
 
+mod at_risk;
 mod findings;
 mod left_out;
 
@@ -281,7 +282,7 @@ impl Incident {
         for (key, line) in &self.lines {
             let total = totals.entry(key.subject).or_default();
             total.count += line.count;
-            line.money.iter().for_each(|sum| total.money.add(&sum));
+            total.money.merge(&line.money);
         }
         totals
     }
@@ -358,8 +359,7 @@ impl Incident {
             let line = self.lines.entry(LineKey { step, ..key }).or_default();
             line.count += all.count;
             line.ids.extend(all.ids);
-
-            all.money.iter().for_each(|sum| line.money.add(&sum));
+            line.money.merge(&all.money);
         }
     }
 
@@ -391,6 +391,10 @@ impl Incident {
         let line = self.lines.entry(key).or_default();
         line.count += 1;
         line.ids.push(record.id.clone());
-        money.into_iter().for_each(|sum| line.money.add(sum));
+        let mut sums = money.into_iter().peekable();
+        if sums.peek().is_none() {
+            line.money.mark_as_lower_bound();
+        }
+        sums.for_each(|sum| line.money.add(sum));
     }
 }

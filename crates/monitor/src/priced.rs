@@ -2,7 +2,7 @@
 //!
 //! This is only for showing and adding up. A plan reads its rows again, and needs what they store.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use crate::snapshot::{Signal, Snapshot};
@@ -25,20 +25,10 @@ impl Snapshot {
         if priced.is_empty() {
             return;
         }
-        let mut at_risk = HashSet::new();
-        for Priced { id, signal, money } in &priced {
+        for Priced { signal, money, .. } in &priced {
             let mut counts = self.signals.value_mut().into_iter().flatten();
             if let Some(counted) = counts.find(|counted| counted.signal == *signal) {
                 counted.money.add(money);
-            }
-            // A payment can be both stuck and unknown.
-            if *signal != Signal::Pending
-                && at_risk.insert(id)
-                && let Some(total) = &mut self.at_risk
-                && total.unpriced > 0
-            {
-                total.unpriced -= 1;
-                total.money.add(money);
             }
         }
         let prices: HashMap<&RecordId, &Money> = priced

@@ -294,8 +294,11 @@ pub struct Snapshot {
     /// Says whether the payments of one order are one purchase.
     #[serde(default)]
     pub order_model: OrderPaymentModel,
-    /// The total amount of all payments that are stuck or have an unknown outcome, counting each
-    /// payment once. If it is `None`, only the separate sums in `signals` are known.
+    /// The setting with which the signals were counted.
+    #[serde(default)]
+    pub stuck_after: Seconds,
+    /// The money of the purchases that are stuck or have an unknown outcome.
+    /// If it is `None`, only the separate sums in `signals` are known.
     #[serde(default)]
     pub at_risk: Option<MoneyAtRisk>,
     /// The overdue open payments that put no money at risk, such as abandoned checkouts. It is

@@ -38,7 +38,7 @@ pub enum FindingKind {
     NotRefunded,
     /// The order was paid once, but by a different charge than the one whose id its payment row stores.
     OtherCharge,
-    /// A paid payment row stores a charge id that the provider does not know.
+    /// A paid payment row stores a charge id that the provider does not know, or stores none and has no charge there.
     UnknownId,
     /// A placed order has an uncaptured hold that expires within a day.
     HoldExpiring,
@@ -69,7 +69,7 @@ impl FindingKind {
             Self::ChargedBack => "charged back",
             Self::NotRefunded => "marked refunded and not refunded",
             Self::OtherCharge => "paid by another charge",
-            Self::UnknownId => "with an unknown id",
+            Self::UnknownId => "paid and not found at the provider",
             Self::HoldExpiring => "with a hold that expires soon",
             Self::HoldLapsed => "with a lapsed hold",
             Self::HoldLeftBehind => "with a hold left behind",

@@ -72,6 +72,19 @@ fn short_hash_prefix(hash: &str) -> String {
     hash.chars().take(6).collect()
 }
 
+impl ProviderRef {
+    const STAND_IN_PREFIX: &str = "payment/";
+
+    /// Returns what a finding has in place of a charge's id if a paid payment has no charge, and stores no id either.
+    pub fn stand_in_for(payment: &PaymentId) -> Self {
+        Self::new(format!("{}{payment}", Self::STAND_IN_PREFIX))
+    }
+
+    pub fn is_stand_in(&self) -> bool {
+        self.0.starts_with(Self::STAND_IN_PREFIX)
+    }
+}
+
 impl Version {
     pub fn short_version_hash(&self) -> String {
         short_hash_prefix(&self.0)
@@ -157,6 +170,9 @@ impl fmt::Display for RecordId {
         write!(f, "{}/{}", self.scope, self.key)
     }
 }
+
+/// What the idempotency records of one payment have in common. Tenants may number their payments alike.
+pub type SharedPayment = (Scope, PaymentId, Option<OrderId>);
 
 /// A record at a specific version, as referenced by cursors, plans and actions.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]

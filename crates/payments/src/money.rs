@@ -205,6 +205,14 @@ impl Totals {
         *sum = sum.saturating_add(money.minor);
     }
 
+    /// Adds other totals. The result is a lower bound if either is.
+    pub fn merge(&mut self, other: &Self) {
+        other.iter().for_each(|sum| self.add(&sum));
+        if other.over == ExactOrLowerBound::AtLeast {
+            self.mark_as_lower_bound();
+        }
+    }
+
     /// One sum per currency, in alphabetical order of the code.
     pub fn iter(&self) -> impl Iterator<Item = Money> + '_ {
         self.sums.iter().map(|(currency, minor)| Money {
@@ -267,7 +275,7 @@ impl fmt::Display for Totals {
     }
 }
 
-/// Money that may be charged twice or not at all, each payment counted once.
+/// Money that may be charged twice or not at all.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoneyAtRisk {
     /// The known amounts, by currency.
@@ -278,6 +286,9 @@ pub struct MoneyAtRisk {
     /// The number of distinct payments or records, or `None` if they were not counted.
     #[serde(default)]
     pub count: Option<ExactOrCappedCount>,
+    /// The number of their purchases, if all of them are listed.
+    #[serde(default)]
+    pub purchases: Option<u64>,
 }
 
 /// Whether a sum is exact or a lower bound.

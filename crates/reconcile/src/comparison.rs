@@ -100,11 +100,21 @@ impl ChargeComparer<'_> {
         let mut without_rows: BTreeMap<PurchaseKey, Vec<ChargeWithoutRow<'_>>> = BTreeMap::new();
         let owners = match_to_purchases(charges.len(), databases);
         for (index, (charge, owner)) in charges.iter().zip(owners).enumerate() {
+            let is_stand_in = charge.id().is_stand_in();
             let outcome = match owner {
                 ChargeAttribution::NotKnown | ChargeAttribution::Unreadable(_) => {
                     ChargeComparisonOutcome::Unchanged
                 }
                 ChargeAttribution::SomePaidRow => ChargeComparisonOutcome::Agrees,
+                // Its row may not have been looked up yet.
+                _ if is_stand_in && self.unread_ids > 0 && charge.finding.is_none() => {
+                    ChargeComparisonOutcome::Unchanged
+                }
+                ChargeAttribution::Purchase(owned)
+                    if is_stand_in && !owned.best.row.is_paid_without_id() =>
+                {
+                    ChargeComparisonOutcome::Agrees
+                }
                 ChargeAttribution::Nobody if charge.is_filtered => ChargeComparisonOutcome::Agrees,
                 ChargeAttribution::Purchase(owned)
                     if charge.is_filtered && owned.best.tie != RowMatchStrength::Stored =>
@@ -217,6 +227,8 @@ impl ChargeComparer<'_> {
                     // The order with that id would name another customer as the payer.
                     found.order = None;
                     found.detail = format!("it {REUSED_ID}");
+                } else if found.may_be_foreign() {
+                    found.detail += ", so it may also be a renewal or another application's";
                 }
                 finding = Some(charge.share(found));
             }
@@ -390,7 +402,9 @@ impl ChargeComparer<'_> {
         let Some(entry) = at.and_then(|at| balance.entries.get(at)) else {
             let payment = |what: &Discrepancy| balance.rows.get(what.row?)?.payment.as_ref();
             return all.find(|what| {
-                what.kind == FindingKind::UnknownId && payment(what) == Some(&one.best.row.payment)
+                let is_missing = what.kind == FindingKind::UnknownId
+                    || (what.kind == FindingKind::NotCharged && one.charge.id().is_stand_in());
+                is_missing && payment(what) == Some(&one.best.row.payment)
             });
         };
         let charge = one.charge;
@@ -437,7 +451,11 @@ impl ChargeComparer<'_> {
         what: &Discrepancy,
     ) -> ReconciliationFinding {
         ReconciliationFinding {
-            kind: what.kind,
+            kind: match charge.presence {
+                ChargePresenceAtProvider::Found => what.kind,
+                // Only a ticket proves that there is no charge on any account.
+                ChargePresenceAtProvider::UnknownId => FindingKind::UnknownId,
+            },
             provider: self.provider.clone(),
             charge: charge.id().clone(),
             dashboard: charge.charge.details.dashboard.clone(),

@@ -62,7 +62,15 @@ impl ReconciliationFinding {
         }
     }
 
+    /// Whether this is a charge that names nothing in our databases, so that no fact makes it this service's.
+    pub fn may_be_foreign(&self) -> bool {
+        self.kind == FindingKind::NotRecorded && self.database.is_none()
+    }
+
     pub fn sentence(&self) -> String {
+        if self.charge.is_stand_in() {
+            return format!("At {}: {}.", self.provider, self.detail);
+        }
         format!(
             "Charge {} at {}: {}.",
             self.charge, self.provider, self.detail
@@ -81,7 +89,7 @@ impl ReconciliationFinding {
             lease: Lease::default(),
             attempt: None,
             provider: Some(self.provider.clone()),
-            provider_ref: Some(self.charge.clone()),
+            provider_ref: (!self.charge.is_stand_in()).then(|| self.charge.clone()),
             money: self.money.clone(),
             first_key_use: None,
             service_error: None,

@@ -106,9 +106,14 @@ fn attribute_one_charge<'m>(
             ChargeAttribution::Nobody
         };
     }
+    let is_further_line = |hit: &ChargeRowMatch| {
+        hit.tie == RowMatchStrength::Stored
+            && hit.row.order.is_some()
+            && hit.row.order == best.row.order
+    };
     let belongs = |hit: &ChargeRowMatch| match order {
         Some(order) => hit.row.order.as_ref() == Some(order),
-        None => hit.row.payment == best.row.payment,
+        None => hit.row.payment == best.row.payment || is_further_line(hit),
     };
     ChargeAttribution::Purchase(MatchedPurchase {
         purchase: match order {

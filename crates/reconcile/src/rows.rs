@@ -19,6 +19,8 @@ pub struct PaymentRow {
     pub order: Option<OrderId>,
     /// The payment row's provider or payment method, in lower case. It is empty if the row names neither.
     pub method: String,
+    /// Whether the method is known to be the row's own, and not one that the mapping gives to all rows.
+    pub has_own_method: bool,
     pub account: Option<ProviderAccount>,
     pub provider_ref: Option<ProviderRef>,
     pub state: PaymentRowState,
@@ -33,6 +35,7 @@ impl PaymentRow {
             payment: row.payment.clone()?,
             order: row.order.clone(),
             method: row.method.clone(),
+            has_own_method: false,
             account: row.account.clone(),
             provider_ref: row.provider_ref.clone(),
             state: row.state,
@@ -46,6 +49,10 @@ impl PaymentRow {
         self.order
             .as_ref()
             .map_or(self.payment.as_str(), OrderId::as_str)
+    }
+
+    pub(crate) fn is_paid_without_id(&self) -> bool {
+        self.state == PaymentRowState::Paid && self.provider_ref.is_none()
     }
 
     /// Whether the payment row is marked as paid or refunded, so that money was taken at some time.

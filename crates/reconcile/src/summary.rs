@@ -245,9 +245,9 @@ const LIVE_RECONCILIATION_RULES: [(&str, Severity, &str, &str); 8] = [
     (
         "P5",
         Severity::Unclear,
-        "The provider knows the id of every paid payment.",
-        "The payment may belong to another provider or account. Map `provider` or \
-         `provider_account` of payments.",
+        "The provider knows every paid payment that stores an id or names that provider.",
+        "Check with unstuck triage whether it was charged. If it belongs to another provider or \
+         account, map `provider` or `provider_account` of payments.",
     ),
     (
         "P6",

@@ -55,7 +55,6 @@ rows! {
     }
     ProviderIdempotencyKeyOwner { provider_key, id: "key", order: "order_id" }
     Lease { until: "lease_until", holder: "lease_holder" }
-    PaymentRow { id: "key", payment: "payment_id", order: "order_id", method, account, provider_ref, state, money: "amount", created_at }
     BookedRefund { row, at }
     Environment { name, kind }
     ResponseCounts { requests, ok, conflict, mismatch, replayed, unavailable, failed }
@@ -94,5 +93,22 @@ rows! {
     SettlementBreak {
         number: "id", kind, provider, provider_ref: "ref", record: "key", order: "order_id", payment: "payment_id",
         ours: "ours_amount", theirs: "theirs_amount", at, first_seen, owner, report, line
+    }
+}
+
+impl Field for PaymentRow {
+    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
+        Ok(Self {
+            id: reader.get("key")?,
+            payment: reader.get("payment_id")?,
+            order: reader.get("order_id")?,
+            method: reader.get("method")?,
+            has_own_method: reader.get_if_present("has_own_method")?.unwrap_or(false),
+            account: reader.get("account")?,
+            provider_ref: reader.get("provider_ref")?,
+            state: reader.get("state")?,
+            money: reader.get("amount")?,
+            created_at: reader.get("created_at")?,
+        })
     }
 }

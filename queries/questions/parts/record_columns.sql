@@ -8,6 +8,10 @@
   coalesce(k.order_id, pay.order_id) AS order_id,
   coalesce(pay.id, k.payment_id) AS payment_id,
   CASE
+    -- A status that no list names must not read as one of ours, because a resume would then accept it.
+    WHEN k.status IN ('processing', 'done', 'lost') AND ((k.is_in_progress AND {has idempotency_keys.in_progress}) OR k.is_unknown OR k.is_done OR k.is_failed) IS NOT TRUE
+      THEN '"' || k.status || '"'
+    WHEN k.is_in_progress AND NOT {has idempotency_keys.in_progress} THEN coalesce(k.status, 'NULL')
     WHEN k.is_open OR (k.is_done AND pay.is_unfinished AND same.payments IN (1, same.provider_keys)) THEN 'processing'
     WHEN k.is_done OR (k.is_failed AND coalesce(pay.status = 'failed', k.response_code IS NOT NULL)) THEN 'done'
     WHEN k.key IS NOT NULL THEN coalesce(k.status, 'NULL')

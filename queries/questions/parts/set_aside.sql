@@ -15,7 +15,7 @@
 -- end
     WHEN (SELECT $3::jsonb -> 'methods') IS NULL OR (p.is_unknown AND NOT (SELECT $3::jsonb -> 'acknowledged') ? p.id) THEN NULL
     WHEN (SELECT $3::jsonb -> 'except') ? p.id THEN NULL
--- if idempotency_keys.in_progress or idempotency_keys.unknown, payments.record
+-- if idempotency_keys.unfinished or idempotency_keys.unknown, payments.record
     WHEN
     {has_open_record}
     THEN NULL

@@ -19,7 +19,7 @@ fn stuck(count: u64, minor: i64) -> Snapshot {
     let at_risk = MoneyAtRisk {
         count: Some(ExactOrCappedCount::Exactly(count)),
         money: [Money::new(minor, "EUR")].into_iter().collect(),
-        unpriced: 0,
+        ..MoneyAtRisk::default()
     };
     Snapshot {
         at_risk: Some(at_risk),

@@ -178,6 +178,7 @@ impl ReconciliationFeed {
     ) {
         snapshot.live = self.summaries();
         snapshot.price_by_charges();
+        snapshot.count_purchases_at_risk();
         let published: Vec<_> = (self.subscriptions.iter())
             .map(|one| (one.database, one.published.borrow()))
             .collect();

@@ -33,10 +33,6 @@ impl ServiceStore {
         self.application()?.event.as_deref()
     }
 
-    pub fn knows_order_numbers(&self) -> bool {
-        self.maps(Relation::Orders, "code")
-    }
-
     /// Whether the rows name the customer of a payment, as those of the built-in mappings do.
     pub fn knows_payers(&self) -> bool {
         self.mapping.is_none()

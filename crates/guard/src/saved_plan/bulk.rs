@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{MAX_PLAN_STEPS, ProposedRecoveryStep};
 use payments::command_line::CommandLine;
 use payments::ids::{OrderId, ProviderRef, Tenant};
+use payments::next_step::NextStep;
 use payments::resume::UnchargedStep;
 
 /// The proposals of a plan for many payments.
@@ -47,11 +48,28 @@ pub fn select_bulk_steps(
     }
 }
 
+/// Leaves only one step for a payment with several records, because that step changes the rows of the others.
+fn defer_further_records(proposals: &mut [ProposedRecoveryStep]) {
+    let mut payments = BTreeSet::new();
+    for proposal in proposals {
+        if proposal.planned.is_some()
+            && let Some(payment) = proposal.record.shared_payment()
+            && !payments.insert(payment)
+        {
+            let why =
+                "Another record of this payment comes first. Plan again once that is finished.";
+            proposal.exclude(why.to_owned());
+            proposal.step = NextStep::Wait;
+        }
+    }
+}
+
 /// Takes the steps that must not run in bulk out of the plan.
 pub fn exclude_unbatchable_steps(
     proposals: &mut [ProposedRecoveryStep],
     requested: Option<UnchargedStep>,
 ) {
+    defer_further_records(proposals);
     let mut retried = BTreeSet::new();
     let mut orders: BTreeMap<_, usize> = BTreeMap::new();
     let mut charges: BTreeMap<ProviderRef, usize> = BTreeMap::new();

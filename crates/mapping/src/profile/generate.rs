@@ -22,7 +22,7 @@ use reconcile::rule::{PAYMENT_VS_ORDER_RULE_IDS, Severity};
 
 /// The parts of the table mapping that each monitored count, such as stuck records, needs.
 const MAPPING_NEEDED_PER_MONITORED_COUNT: &[(Signal, &str)] = &[
-    (Signal::Stuck, "idempotency_keys.in_progress"),
+    (Signal::Stuck, "idempotency_keys.unfinished"),
     (
         Signal::Unknown,
         "payments.unfinished or idempotency_keys.unknown",

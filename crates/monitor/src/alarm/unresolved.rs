@@ -1,10 +1,10 @@
 //! Combines stuck payments and payments with an unknown outcome into one alarm, which counts each
-//! payment once.
+//! purchase once.
 
 use super::{Alarm, Consequence, Level, ShownCount, incomplete};
 use crate::cause::ONE_DAY;
 use crate::snapshot::{Signal, Snapshot};
-use payments::money::MoneyAtRisk;
+use payments::money::{ExactOrCappedCount, MoneyAtRisk};
 use payments::time::{Instant, Seconds};
 
 /// The time window that is searched for 409 responses. Spike detection uses the same window.
@@ -27,29 +27,27 @@ pub(super) fn unresolved_payments_alarm(
         shown_count(snapshot, Signal::Stuck),
         shown_count(snapshot, Signal::Unknown),
     );
-    let (n, state) = match (stuck_count.lower_bound(), unknown_count.lower_bound()) {
-        (_, 0) => (stuck_count, "stuck"),
+    let (stuck_rows, unknown_rows) = (stuck_count.lower_bound(), unknown_count.lower_bound());
+    let payments = at_risk.count.map(ExactOrCappedCount::lower_bound);
+    let state = match (stuck_rows, unknown_rows) {
+        (_, 0) => "stuck",
         // Without idempotency records, the Stuck tile counts the late payments.
-        (0, _) if snapshot.signals_off.contains_key(&Signal::Stuck) => (unknown_count, "stuck"),
-        (0, _) => (unknown_count, UNKNOWN_OUTCOME_SUFFIX),
-        (stuck, unknown) => {
-            let most = stuck.max(unknown);
-            let n = match at_risk.count.filter(|all| all.lower_bound() >= most) {
-                Some(all) => ShownCount::Counted(all),
-                None => ShownCount::AtLeast(most),
-            };
-            let all_stuck = at_risk.count.is_some_and(|all| all.lower_bound() == stuck);
-            (
-                n,
-                if all_stuck {
-                    "stuck"
-                } else {
-                    "stuck or with unknown outcome"
-                },
-            )
-        }
+        (0, _) if snapshot.signals_off.contains_key(&Signal::Stuck) => "stuck",
+        (0, _) => UNKNOWN_OUTCOME_SUFFIX,
+        _ if payments.is_some_and(|all| (unknown_rows..=stuck_rows).contains(&all)) => "stuck",
+        _ => "stuck or with unknown outcome",
     };
-    let noun = if snapshot.signals_off.contains_key(&Signal::Unknown) {
+    let most = stuck_rows.max(unknown_rows);
+    let n = match (at_risk.purchases, at_risk.count) {
+        (Some(purchases @ 1..), _) => ShownCount::Counted(ExactOrCappedCount::Exactly(purchases)),
+        _ if unknown_rows == 0 => stuck_count,
+        _ if stuck_rows == 0 => unknown_count,
+        (_, Some(all)) if all.lower_bound() >= most => ShownCount::Counted(all),
+        _ => ShownCount::AtLeast(most),
+    };
+    let noun = if at_risk.purchases.is_some() && at_risk.purchases < payments {
+        "purchase"
+    } else if snapshot.signals_off.contains_key(&Signal::Unknown) {
         "request"
     } else {
         "payment"

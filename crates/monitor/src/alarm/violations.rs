@@ -3,6 +3,7 @@
 
 use super::{Alarm, Consequence, Level};
 use crate::snapshot::Snapshot;
+use payments::finding::FindingKind;
 use reconcile::is_live_reconciliation_rule;
 use reconcile::rule::{RuleReport, RuleState, Severity};
 
@@ -33,7 +34,7 @@ const BUILT_IN_RULE_ALARM_TEXTS: &[(&str, &str, &str, &str)] = &[
     ("P2", "extra charge was made for an order that is already paid", "extra charges were made for orders that are already paid", "too much"),
     ("P3", "paid payment has no charge of its amount", "paid payments have no charge of their amount", ""),
     ("P4", "refund or dispute differs from our database", "refunds or disputes differ from our database", ""),
-    ("P5", "paid payment has an id that the provider does not know", "paid payments have ids that the provider does not know", ""),
+    ("P5", "paid payment was not found at the provider", "paid payments were not found at the provider", ""),
     ("P6", "hold was left behind or expires within a day", "holds were left behind or expire within a day", ""),
     ("P7", "order has several charges that may be one purchase", "orders have several charges that may be one purchase", ""),
     ("P8", "charge cannot be judged until unstuck init has decided the mapping", "charges cannot be judged until unstuck init has decided the mapping", ""),
@@ -56,14 +57,18 @@ pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
                 let next = format!("See rule {} in tab 5. {}", report.rule.id, report.rule.next);
                 let rule = Some(report.rule.id.clone());
                 let (money, since) = (report.total_violation_amount(), Some(*since));
-                alarms.push(Alarm {
+                let mut alarm = Alarm {
                     consequence,
                     count: u64::try_from(report.violations().len()).unwrap_or(u64::MAX),
                     money,
                     since,
                     rule,
                     ..Alarm::new(&report.rule.id, level, what, next)
-                });
+                };
+                if report.rule.id == FindingKind::NotRecorded.rule_id() {
+                    mention_foreign_charges(&mut alarm, snapshot);
+                }
+                alarms.push(alarm);
             }
         }
     }
@@ -91,6 +96,32 @@ pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
         ));
     }
     alarms
+}
+
+/// Says how to leave out the unrecorded charges that may not be this service's. The status line of `check` has no next
+/// step, so that is part of the consequence.
+fn mention_foreign_charges(alarm: &mut Alarm, snapshot: &Snapshot) {
+    let foreign = snapshot
+        .open_findings()
+        .filter(|found| found.may_be_foreign());
+    let count = u64::try_from(foreign.count()).unwrap_or(u64::MAX);
+    if count == 0 {
+        return;
+    }
+    let which = match (alarm.count, count) {
+        (1, _) => "It may be a renewal".to_owned(),
+        (_, 1) => "One of them may be a renewal".to_owned(),
+        _ => format!("{count} of them may be renewals"),
+    };
+    alarm.consequence = Some(Consequence::Other(format!(
+        "{which} or another application's. If so, write compare_only = {{ \"metadata.app\" = \"shop\" }} \
+         under [policy], with a field that only your own charges have."
+    )));
+    if count == alarm.count {
+        alarm.next =
+            "See rule P1 in tab 5, and check in the provider's dashboard whose each charge is."
+                .to_owned();
+    }
 }
 
 /// Returns a summary of a rule's violations, and a sentence about the money affected.

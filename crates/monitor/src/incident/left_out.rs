@@ -1,6 +1,6 @@
 //! The part of the incident that a plan leaves as it is.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use super::{FindingsByPurchase, Incident, NextSteps, OpenPayments};
 use crate::lookup_summary::PaymentLookupSummary;
@@ -27,8 +27,17 @@ pub fn left_out_of_plan(
 ) -> Vec<PurchasesInState> {
     let mut open = OpenPayments::default();
     let mut lookups = HashMap::new();
+    let planned = selection.steps.iter().filter(|step| step.planned.is_some());
+    let mut payments: HashSet<_> = planned
+        .filter_map(|step| step.record.shared_payment())
+        .collect();
     for proposal in selection.unplanned() {
         let record = &proposal.record;
+        if let Some(payment) = record.shared_payment()
+            && !payments.insert(payment)
+        {
+            continue;
+        }
         if record.status != RecordStatus::Done {
             open.stuck.push(record);
         }

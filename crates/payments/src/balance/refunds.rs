@@ -16,7 +16,7 @@ use crate::time::Instant;
 impl Row {
     /// Returns the refunds that our database shows for the row, in minor units. Some applications use one status for
     /// whole and partial refunds, and record the amount beside it.
-    fn booked_refunds(&self, whole: i64) -> i64 {
+    pub(super) fn booked_refunds(&self, whole: i64) -> i64 {
         match self.books.refunded {
             0 if self.state == PaymentRowState::Refunded => whole,
             booked => booked.min(whole),

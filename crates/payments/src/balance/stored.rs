@@ -3,7 +3,8 @@
 //! Every reader has the same rows. Readers differ only in their evidence: the charges that they have seen, and how far
 //! those can be trusted.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap, hash_map};
+use std::mem::take;
 
 use super::owner::Owners;
 use super::{
@@ -109,6 +110,7 @@ impl Purchase {
         for row in rows.iter_mut().filter(|row| row.is_only_a_charge()) {
             row.end_with_refund(&charges);
         }
+        join_lines(&mut rows);
         // `is_order_cut` means that some of the order's payments were not read. Where an order is paid once, one of
         // them may be a second payment. `Contradiction` covers this too, and makes the state of the balance unknown.
         if is_paid_once && rows.iter().any(|row| row.books.is_order_cut) {
@@ -131,7 +133,48 @@ impl Purchase {
     }
 }
 
+/// Makes one payment of the paid rows that store the same charge, as the lines of a cart do. The first of them gets their
+/// sum, which is then compared with the charge. The others keep their places, and are left with nothing to account for.
+fn join_lines(rows: &mut [Row]) {
+    let mut firsts = HashMap::new();
+    for row in rows {
+        let Some(id) = row.provider_ref.clone() else {
+            continue;
+        };
+        if !row.was_paid() || row.source != RowSource::Payment {
+            continue;
+        }
+        match firsts.entry((id, row.books.buyer)) {
+            hash_map::Entry::Vacant(place) => _ = place.insert(row),
+            hash_map::Entry::Occupied(first) => first.into_mut().take_over(row),
+        }
+    }
+}
+
 impl Row {
+    fn take_over(&mut self, line: &mut Self) {
+        let (Some(own), Some(part)) = (self.money.clone(), line.money.clone()) else {
+            return;
+        };
+        let Ok(sum) = own.checked_add(&part) else {
+            return;
+        };
+        self.books.refunded = self.booked_refunds(own.minor) + line.booked_refunds(part.minor);
+        self.books.refunded_with_id += take(&mut line.books.refunded_with_id);
+        self.books.refunded_at = self.books.refunded_at.max(line.books.refunded_at.take());
+        self.money = Some(sum);
+        if line.state == PaymentRowState::Paid {
+            self.state = line.state;
+        }
+        if line.reading == RowReading::Read {
+            self.reading = line.reading;
+        }
+        line.money = Some(Money { minor: 0, ..part });
+        line.books.refunded = 0;
+        line.provider_ref = None;
+        line.reading = RowReading::Elsewhere;
+    }
+
     /// Closes the stand-in row of a charge that has no payment row, if a full refund has left nothing to finish.
     fn end_with_refund(&mut self, charges: &[ObservedCharge]) {
         let Some(id) = &self.provider_ref else {

@@ -3,8 +3,22 @@
 use std::collections::HashSet;
 
 use super::Record;
-use crate::ids::{OrderId, Scope};
+use crate::ids::{OrderId, Scope, SharedPayment};
 use crate::terms::OrderPaymentModel;
+
+impl Record {
+    /// Returns `None` unless this is an idempotency record with a payment.
+    pub fn shared_payment(&self) -> Option<SharedPayment> {
+        if self.id.is_keyless_payment() {
+            return None;
+        }
+        Some((
+            self.id.scope.clone(),
+            self.payment.clone()?,
+            self.order.clone(),
+        ))
+    }
+}
 
 #[derive(Debug)]
 pub struct CountedPurchases<'r> {
@@ -23,16 +37,17 @@ impl<'r> CountedPurchases<'r> {
         }
     }
 
-    pub fn add(&mut self, record: &'r Record) {
+    /// Returns whether the payment is the first of its purchase.
+    pub fn add(&mut self, record: &'r Record) -> bool {
         // Each renewal or donation is a purchase of its own.
-        if self.model == OrderPaymentModel::PaidSeveralTimes {
-            return;
-        }
-        if let Some(order) = &record.order
+        if self.model != OrderPaymentModel::PaidSeveralTimes
+            && let Some(order) = &record.order
             && !self.orders.insert((&record.id.scope, order))
         {
             self.further_payments += 1;
+            return false;
         }
+        true
     }
 
     /// Returns the number of payments whose purchase had been added before.

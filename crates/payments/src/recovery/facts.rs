@@ -96,9 +96,16 @@ impl<'a> Facts<'a> {
         let RecordStatus::Unrecognised(word) = &self.detail.record.status else {
             return None;
         };
-        Some(escalate(format!(
-            "The record has a status that unstuck does not recognise: {word}."
-        )))
+        let why = format!("The record has a status that unstuck does not recognise: {word}.");
+        if self.detail.record.is_lost() {
+            return Some(escalate(why));
+        }
+        let status = word.trim_matches('"');
+        let way_out = format!(
+            "If it means that the request has not finished, add it to the mapping of idempotency_keys, as in \
+             in_progress = [{status:?}]. Otherwise escalate the record."
+        );
+        Some(StepRefusal::new(why, way_out))
     }
 
     pub fn late_worker(&self) -> Option<Wait> {

@@ -176,6 +176,11 @@ impl ReconciliationRound<'_> {
         responses: &[(PaymentRowToLookUp, RowLookupResponse)],
         databases: &[Option<DatabaseRowMatches>],
     ) -> Result<(), ReconciliationFailure> {
+        self.note_lookups_of_rows_without_id(responses, databases);
+        // A provider with a list is asked only about such rows, and its list shows their charges.
+        if self.scope.capabilities.list.is_some() {
+            return Ok(());
+        }
         let charges = || {
             responses
                 .iter()

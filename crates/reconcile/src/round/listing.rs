@@ -1,5 +1,7 @@
 //! Applies the pages of a list of charges, and the end of a listing, to the state.
 
+mod without_id;
+
 use super::{
     CHARGE_LISTING_OVERLAP, ChargeListingPurpose, ChargePeriodToList, ListedCharge, ListingReach,
     ReconciliationRound,
@@ -134,6 +136,7 @@ impl ReconciliationRound<'_> {
         databases: &[Option<DatabaseRowMatches>],
     ) -> Result<(), ReconciliationFailure> {
         self.needs_judging = true;
+        self.note_charged_rows_without_id(&page, databases);
         let owners = match_to_purchases(page.len(), databases);
         for (listed, owner) in page.into_iter().zip(owners) {
             self.listed_ids.add_charge_ids(&listed.charge);
@@ -324,6 +327,7 @@ impl ReconciliationRound<'_> {
             });
             rows.extend(ours.map(|row| (database, row)));
         }
+        self.queue_unmatched_rows_without_id(&rows);
         self.queue_unmatched_rows(rows);
         let Some(periods) = periods else {
             self.is_stalled = true;

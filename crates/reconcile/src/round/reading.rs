@@ -51,6 +51,13 @@ impl ReconciliationRound<'_> {
             .take(if is_one_by_one { 1 } else { READS_PER_STEP })
             .cloned()
             .collect();
+        let rows: Vec<_> = ids
+            .iter()
+            .filter_map(|id| self.row_of_stand_in(id))
+            .collect();
+        if !rows.is_empty() {
+            return Some(ReconciliationStep::AskRows(rows));
+        }
         (!ids.is_empty()).then_some(ReconciliationStep::Read(ids))
     }
 

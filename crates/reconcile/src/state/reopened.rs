@@ -11,12 +11,9 @@ use serde::{Deserialize, Serialize};
 use super::{LiveReconciliationSettings, ReconciliationState};
 use crate::accounts::account_name;
 use payments::query::TimeWindow;
-use payments::time::{Instant, Seconds};
+use payments::time::Instant;
 
 const SECONDS_PER_DAY: i64 = 86_400;
-
-/// The charges of a reopened payment's day and of the next one are listed again.
-const RELISTED: Seconds = Seconds(2 * 86_400);
 
 /// The open payments without a provider id, counted by account and by their day since 1970.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,7 +44,7 @@ impl OpenDays {
 }
 
 impl ReconciliationState {
-    /// Has the charges of each day listed again on which an old payment was reopened. Every database must have
+    /// Has the charges listed again since each day that has a reopened payment. Every database must have
     /// contributed its groups.
     pub(crate) fn forget_reopened_days(
         &mut self,
@@ -56,10 +53,10 @@ impl ReconciliationState {
     ) {
         let counted = self.count_open_days(scope, now);
         let earlier = self.open_days.take();
-        let window_from = scope.comparison_window(now).from;
+        // The payment may have been charged long after its row was made.
+        let to = scope.comparison_window(now).from;
         for (account, from) in earlier.map_or_else(Vec::new, |before| counted.grown_since(&before))
         {
-            let to = RELISTED.after(from).min(window_from);
             if from >= to || self.periods.would_notice_lost_row(from) {
                 continue;
             }

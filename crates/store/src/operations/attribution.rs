@@ -371,10 +371,12 @@ impl PgStore {
                 charge.order.clone_from(&order);
                 payment = None;
             }
-            if by_reference {
+            // A stand-in has our own ids already.
+            let was_sent = !charge.provider_ref.is_stand_in();
+            if by_reference && was_sent {
                 charge.reference = payment.and_then(|row| row.payment.clone());
             }
-            if by_code {
+            if by_code && was_sent {
                 charge.order.clone_from(&order);
             }
             named.push(LinkedRowIds {

@@ -128,6 +128,7 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "target",
             "migrations/4_functions",
             "migrations/5_corrections",
+            "migrations/9_further_records",
             "log",
             "evidence",
             "actions",

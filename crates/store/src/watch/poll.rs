@@ -316,6 +316,7 @@ pub(crate) async fn run_poll_queries(
         signals: pulse,
         signals_off,
         order_model: profile.terms.orders,
+        stuck_after: options.policy.stuck_after,
         at_risk,
         set_aside,
         checking,

@@ -443,11 +443,12 @@ fn build_incident() -> Snapshot {
         live: Vec::new(),
         signals_off: BTreeMap::new(),
         order_model: payments::terms::OrderPaymentModel::PaidOnce,
+        stuck_after: payments::policy::Policy::default().stuck_after,
         // Every unknown payment here is one of a stuck record.
         at_risk: Some(MoneyAtRisk {
             money: [Money::new(108_670, "EUR")].into_iter().collect(),
-            unpriced: 0,
             count: Some(ExactOrCappedCount::Exactly(9)),
+            ..MoneyAtRisk::default()
         }),
         signals: DatabaseQueryOutcome::known(
             vec![
