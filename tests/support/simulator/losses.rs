@@ -141,12 +141,12 @@ impl Scene {
             Loss::Table(table) => {
                 self.ground
                     .run(&format!("REVOKE SELECT ON {table} FROM PUBLIC"))
-                    .await
+                    .await;
             }
             Loss::Rows(table) => {
                 self.ground
                     .run(&format!("ALTER TABLE {table} ENABLE ROW LEVEL SECURITY"))
-                    .await
+                    .await;
             }
         }
     }
@@ -158,12 +158,12 @@ impl Scene {
             Loss::Table(table) => {
                 self.ground
                     .run(&format!("GRANT SELECT ON {table} TO PUBLIC"))
-                    .await
+                    .await;
             }
             Loss::Rows(table) => {
                 self.ground
                     .run(&format!("ALTER TABLE {table} DISABLE ROW LEVEL SECURITY"))
-                    .await
+                    .await;
             }
         }
     }

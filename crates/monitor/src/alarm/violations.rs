@@ -118,9 +118,9 @@ fn mention_foreign_charges(alarm: &mut Alarm, snapshot: &Snapshot) {
          under [policy], with a field that only your own charges have."
     )));
     if count == alarm.count {
-        alarm.next =
-            "See rule P1 in tab 5, and check in the provider's dashboard whose each charge is."
-                .to_owned();
+        alarm.next = String::from(
+            "See rule P1 in tab 5, and check in the provider's dashboard whose each charge is.",
+        );
     }
 }
 
