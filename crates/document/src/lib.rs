@@ -6,19 +6,22 @@
 //!
 //! All content is untrusted. The writers escape it, so callers add text unescaped.
 
-mod layout;
 mod markdown;
 pub mod plan;
 pub mod purchase;
 pub mod record;
+mod rows;
 mod terminal;
 mod text;
 pub mod ticket;
 
-pub use layout::Row;
+pub use rows::Row;
 pub use terminal::{Colour, Terminal};
-pub use text::{Emphasis, Span, Text};
+pub use text::{Emphasis, Span, Text, sign};
 pub use triage::page::summary::Tone;
+
+/// Leaves room for a sign such as `!!` at the start of a line.
+pub const INDENT: &str = "   ";
 
 /// The content of a result, from top to bottom.
 #[derive(Debug, Clone, Default)]
@@ -53,6 +56,7 @@ enum Block {
     Note { name: String, lines: Vec<Text> },
     Remark(Text),
     Table(Table),
+    Columns { table: Table, essential: usize },
     Drawing(Vec<String>),
 }
 
@@ -62,7 +66,6 @@ pub struct Count {
     pub count: usize,
     pub label: Text,
     pub money: String,
-    /// Only a terminal shows this, so it has to repeat something that the details say.
     pub hint: Text,
 }
 
@@ -70,6 +73,16 @@ pub struct Count {
 struct Table {
     heads: Vec<&'static str>,
     rows: Vec<Vec<Text>>,
+}
+
+impl Table {
+    fn new(heads: &[&'static str], rows: Vec<Vec<impl Into<Text>>>) -> Self {
+        let cells = |row: Vec<_>| row.into_iter().map(Into::into).collect();
+        Self {
+            heads: heads.to_vec(),
+            rows: rows.into_iter().map(cells).collect(),
+        }
+    }
 }
 
 impl Document {
@@ -170,11 +183,13 @@ impl Document {
 
     /// Adds a table. Only Markdown shows `heads`, and no writer shortens a cell.
     pub fn add_table(&mut self, heads: &[&'static str], rows: Vec<Vec<impl Into<Text>>>) {
-        let cells = |row: Vec<_>| row.into_iter().map(Into::into).collect();
-        self.push(Block::Table(Table {
-            heads: heads.to_vec(),
-            rows: rows.into_iter().map(cells).collect(),
-        }));
+        self.push(Block::Table(Table::new(heads, rows)));
+    }
+
+    /// Adds a table below its heads. A narrow window leaves out columns from the right, but keeps the first `essential`.
+    pub fn add_columns(&mut self, heads: &[&'static str], essential: usize, rows: Vec<Vec<Text>>) {
+        let table = Table::new(heads, rows);
+        self.push(Block::Columns { table, essential });
     }
 
     /// Adds rows whose columns must stay aligned. Only Markdown has them, because text may be read at any width.

@@ -41,13 +41,14 @@ fn markdown_lines(block: &Block) -> Vec<String> {
         Block::Fact { name, value } => format!("- {name}: {}", escaped(value)),
         Block::Count(count) => {
             let (label, money) = (escaped(&count.label), escape_markdown(&count.money));
-            format!("- {} {label} {money}", count.count)
+            let line = format!("- {} {label} {money} {}", count.count, escaped(&count.hint));
+            line.trim_end().to_owned()
         }
         Block::Note { name, lines } => {
             let item = |line| format!("- {name}: {}", escaped(line));
             return lines.iter().map(item).collect();
         }
-        Block::Table(table) => return table_lines(table),
+        Block::Table(table) | Block::Columns { table, .. } => return table_lines(table),
         // Indented, not fenced: nothing inside can end the block, or open a tag where indents get lost.
         Block::Drawing(rows) => {
             let rows = rows.iter().map(|row| safe_truncated_text(row.trim_end()));

@@ -9,7 +9,6 @@ use anstyle::{AnsiColor, Style};
 use regex_lite::Regex;
 use textwrap::{Options, WordSplitter};
 
-use crate::layout::Medium;
 use crate::{Document, Emphasis, Extent, Row, Span, Tone};
 use safetext::safe_truncated_text;
 
@@ -45,7 +44,7 @@ pub enum Colour {
 impl Terminal {
     /// Returns the lines of a document. Their only escape sequences are those of the styles.
     pub fn lines(self, document: &Document) -> Vec<String> {
-        let rows = document.rows(Medium::Terminal, self.extent);
+        let rows = document.rows(self.extent, self.width);
         rows.iter().flat_map(|row| self.wrap(row)).collect()
     }
 
@@ -108,7 +107,9 @@ impl Terminal {
         let text = match (emphasis, self.colour) {
             (Emphasis::Badge, Colour::On) => format!(" {text} ").replace(' ', GLUE),
             (Emphasis::Badge | Emphasis::Command, _) => text.replace(' ', GLUE),
-            (Emphasis::None | Emphasis::Strong, _) => text.to_owned(),
+            (Emphasis::None | Emphasis::Strong | Emphasis::Heading | Emphasis::Key, _) => {
+                text.to_owned()
+            }
         };
         if self.colour == Colour::Off || text.is_empty() {
             return text;
@@ -122,16 +123,17 @@ fn style(tone: Tone, emphasis: Emphasis) -> Style {
     let toned = match tone {
         Tone::Plain => Style::new(),
         Tone::Faint => Style::new().dimmed(),
+        Tone::Info => AnsiColor::Cyan.on_default(),
         Tone::Good => AnsiColor::Green.on_default(),
         Tone::Caution => AnsiColor::Yellow.on_default(),
         Tone::Critical => AnsiColor::Red.on_default(),
         Tone::Unknown => AnsiColor::Magenta.on_default(),
     };
     match (emphasis, tone) {
-        (Emphasis::None, _) => toned,
-        (Emphasis::Strong, _) => toned.bold(),
+        (Emphasis::None, _) | (Emphasis::Heading, Tone::Faint) => toned,
+        (Emphasis::Strong | Emphasis::Heading, _) => toned.bold(),
         (Emphasis::Badge, Tone::Critical) => AnsiColor::BrightWhite.on(AnsiColor::Red).bold(),
         (Emphasis::Badge, _) => toned.bold().invert(),
-        (Emphasis::Command, _) => AnsiColor::Cyan.on_default(),
+        (Emphasis::Command | Emphasis::Key, _) => AnsiColor::Cyan.on_default(),
     }
 }

@@ -23,6 +23,10 @@ pub enum Emphasis {
     None,
     Strong,
     Badge,
+    /// The console writes this in capitals.
+    Heading,
+    /// A key of the console.
+    Key,
     /// A command line. A terminal never breaks it, so that it can be copied.
     Command,
 }
@@ -48,15 +52,21 @@ impl Text {
         Self::span(Tone::Plain, Emphasis::Command, text.into())
     }
 
-    /// Returns a verdict after the sign of its tone, which also shows without colour.
+    pub fn key(name: impl Into<String>) -> Self {
+        Self::span(Tone::Plain, Emphasis::Key, name.into())
+    }
+
+    pub(crate) fn label(text: impl Into<String>) -> Self {
+        Self::span(Tone::Faint, Emphasis::Heading, text.into())
+    }
+
+    /// Returns text after the sign of its tone, which also shows without colour.
+    pub fn signed(tone: Tone, text: &str) -> Self {
+        Self::toned(tone, format!("{} {text}", sign(tone)))
+    }
+
     pub fn verdict(tone: Tone, text: &str) -> Self {
-        let sign = match tone {
-            Tone::Critical => "!!",
-            Tone::Caution => " !",
-            Tone::Unknown => " ?",
-            Tone::Good | Tone::Plain | Tone::Faint => "ok",
-        };
-        Self::strong(tone, format!("{sign} {text}"))
+        Self::signed(tone, text).emphasised()
     }
 
     fn span(tone: Tone, emphasis: Emphasis, text: String) -> Self {
@@ -82,12 +92,14 @@ impl Text {
         self + gap
     }
 
-    /// Returns other text in the style with which this one begins.
-    pub(crate) fn with_text(&self, text: String) -> Self {
-        match self.0.first() {
-            Some(span) => Self::span(span.tone, span.emphasis, text),
-            None => text.into(),
+    /// Makes the first part a heading. Any further parts are a note beside it.
+    pub(crate) fn into_heading(mut self) -> Self {
+        if let Some(first) = self.0.first_mut()
+            && first.emphasis == Emphasis::None
+        {
+            first.emphasis = Emphasis::Heading;
         }
+        self
     }
 
     /// Makes a title strong, unless its parts have their own styles.
@@ -98,6 +110,18 @@ impl Text {
             span.emphasis = Emphasis::Strong;
         }
         self
+    }
+}
+
+/// Returns the two columns that stand before anything of this tone.
+pub fn sign(tone: Tone) -> &'static str {
+    match tone {
+        Tone::Critical => "!!",
+        Tone::Caution => " !",
+        Tone::Unknown => " ?",
+        Tone::Info => " i",
+        Tone::Good => "ok",
+        Tone::Plain | Tone::Faint => "  ",
     }
 }
 

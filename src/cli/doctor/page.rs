@@ -13,11 +13,8 @@ const PROBLEMS: [(DoctorCheckOutcome, &str); 3] = [
 /// The first `always_shown` findings say what was checked, and for whom. Other checks that passed are only counted
 /// without `--verbose`, also in a pipe.
 pub fn build(findings: &[DoctorFinding], always_shown: usize, extent: Extent) -> Document {
-    let mut page = Document::default();
-    page.summary(|page| {
-        page.add_title(verdict(findings));
-        page.add_blank_line();
-    });
+    let mut page = Document::new(verdict(findings));
+    page.add_blank_line();
     for (outcome, _) in PROBLEMS {
         for finding in with_outcome(findings, outcome) {
             add_finding(&mut page, finding);

@@ -35,13 +35,10 @@ pub fn build(
         purchases.add(record);
     }
     let other_purchases = others.len() - purchases.further_payments();
-    let mut page = Document::default();
+    let mut page = Document::new(verdict(database, &incident, other_purchases));
+    add_states(&mut page, database, &incident, orders);
+    add_stuck_without_finding(&mut page, &others, flags);
     page.details(|page| add_each_finding(page, database, orders));
-    page.summary(|page| {
-        page.add_title(verdict(database, &incident, other_purchases));
-        add_states(page, database, &incident, orders);
-        add_stuck_without_finding(page, &others, flags);
-    });
     for summary in &snapshot.live {
         if let Some(sentence) = summary.summary_sentence(snapshot.db_now) {
             let tone = if summary.not_covered.is_empty() {
@@ -80,13 +77,8 @@ fn add_each_finding(
 ) {
     for (finding, order) in database.snapshot.open_findings().zip(orders) {
         let mut sentences = vec![FindingToAcknowledge::from(finding).description];
-        if let Some(number) = order
-            && finding.order.as_ref() != Some(number)
-        {
-            sentences.push(format!("Order number {number}"));
-        }
-        // Scripts read the order's id from the end of the line.
-        sentences.extend(finding.order.iter().map(|id| format!("Order {id}")));
+        let order = order.as_ref().or(finding.order.as_ref());
+        sentences.extend(order.map(|order| format!("Order {order}")));
         let rule = Text::strong(Tone::Plain, finding.kind.rule_id()) + " ";
         page.add_item(rule, sentences.join(". ") + ".");
         if let Some(link) = &finding.dashboard {

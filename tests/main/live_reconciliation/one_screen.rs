@@ -71,7 +71,7 @@ async fn findings_are_counted_in_a_terminal_and_listed_in_a_pipe() {
         40
     );
     assert!(
-        piped.starts_with('P') && !piped.contains('\u{1b}'),
+        piped.starts_with("!! 41 purchases") && !piped.contains('\u{1b}'),
         "{piped}"
     );
     let verbose = in_terminal(&place, "findings --verbose", 200, 1).screen();

@@ -612,12 +612,12 @@ async fn show_and_resume_take_an_order_number_and_never_a_row_id_in_its_place() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_finding_in_a_pipe_ends_with_the_orders_id_after_its_number() {
+async fn a_finding_names_its_order_by_its_number() {
     let (_ground, _stripe, place) = shop().await;
     let ran = place.run(&["findings"]);
     let line = ran.output.lines().find(|line| line.contains("pi_debit"));
     assert!(
-        line.is_some_and(|line| line.ends_with(". Order number KQ7B. Order 2.")),
+        line.is_some_and(|line| line.ends_with(". Order KQ7B.")),
         "{ran:?}"
     );
 }

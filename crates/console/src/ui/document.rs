@@ -15,7 +15,14 @@ impl From<Text> for Line {
     fn from(text: Text) -> Self {
         let spans = text.0.into_iter();
         spans.fold(Self::empty(), |line, span| {
-            line.append_styled(role(&span), span.text)
+            let text = match span.emphasis {
+                Emphasis::Heading => span.text.to_uppercase(),
+                Emphasis::Badge => format!(" {} ", span.text),
+                Emphasis::None | Emphasis::Strong | Emphasis::Command | Emphasis::Key => {
+                    span.text.clone()
+                }
+            };
+            line.append_styled(role(&span), text)
         })
     }
 }
@@ -23,8 +30,12 @@ impl From<Text> for Line {
 fn role(span: &Span) -> StyleRole {
     match (span.emphasis, span.tone) {
         (Emphasis::Badge, tone) => tone_role(tone).badge_variant(),
-        (Emphasis::Strong, Tone::Plain | Tone::Good) => StyleRole::Heading,
-        (Emphasis::None | Emphasis::Strong | Emphasis::Command, tone) => tone_role(tone),
+        (Emphasis::Key, _) => StyleRole::Key,
+        (Emphasis::Strong, Tone::Plain | Tone::Good)
+        | (Emphasis::Heading, Tone::Plain | Tone::Faint) => StyleRole::Heading,
+        (Emphasis::None | Emphasis::Strong | Emphasis::Heading | Emphasis::Command, tone) => {
+            tone_role(tone)
+        }
     }
 }
 
@@ -33,6 +44,7 @@ pub(crate) fn tone_role(tone: Tone) -> StyleRole {
         Tone::Good => StyleRole::Good,
         Tone::Plain => StyleRole::Normal,
         Tone::Faint => StyleRole::Dim,
+        Tone::Info => StyleRole::Info,
         Tone::Caution => StyleRole::Caution,
         Tone::Critical => StyleRole::Critical,
         Tone::Unknown => StyleRole::Unknown,

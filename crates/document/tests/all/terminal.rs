@@ -57,7 +57,7 @@ fn text_wraps_beside_its_name_and_a_pipe_gets_one_line() {
 }
 
 #[test]
-fn only_a_terminal_marks_where_the_items_of_a_list_begin() {
+fn a_dash_marks_where_each_item_of_a_list_begins() {
     let mut page = Document::new("Verdict");
     page.add_list(
         "Not judged",
@@ -73,7 +73,7 @@ fn only_a_terminal_marks_where_the_items_of_a_list_begin() {
     );
     assert!(
         page.to_plain_text()
-            .contains("\n  deleted rows, and calls to other services\n")
+            .contains("\n  - deleted rows, and calls to other services\n")
     );
 }
 
@@ -134,5 +134,24 @@ fn untrusted_text_cannot_bring_its_own_escape_sequences() {
     assert_eq!(
         terminal.lines(&page),
         ["\u{1b}[1m\u{1b}[31ma␛[2J⏎b<00A0>c\u{1b}[0m"]
+    );
+}
+
+#[test]
+fn a_narrow_window_leaves_out_columns_and_shortens_no_cell() {
+    let mut page = Document::default();
+    let row = ["", "pi_3wvWraO1FvVTqH4a", "EUR 5.00", "charged"];
+    let heads = ["", "charge", "amount", "status"];
+    page.add_columns(&heads, 3, vec![row.map(Text::from).to_vec()]);
+    assert_eq!(
+        lines(&page, 41, Extent::Summary),
+        [
+            "   CHARGE               AMOUNT    STATUS",
+            "   pi_3wvWraO1FvVTqH4a  EUR 5.00  charged"
+        ]
+    );
+    assert_eq!(
+        lines(&page, 40, Extent::Summary)[1],
+        "   pi_3wvWraO1FvVTqH4a  EUR 5.00"
     );
 }

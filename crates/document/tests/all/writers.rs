@@ -17,12 +17,9 @@ fn a_page_is_written_both_ways_and_nothing_in_it_ends_its_place() {
         ],
     );
     let plain = page.to_plain_text();
+    assert!(plain.starts_with("Paid twice\norder  x | y"), "{plain}");
     assert!(
-        plain.starts_with("Paid twice\n  order        x | y"),
-        "{plain}"
-    );
-    assert!(
-        plain.contains("\nBecause\n  two charges\n") && plain.ends_with("\n  9      b\n"),
+        plain.contains("\nBecause\n  - two charges\n") && plain.ends_with("\n  9      b\n"),
         "{plain}"
     );
     let markdown = page.to_markdown();

@@ -22,6 +22,8 @@ pub enum Tone {
     Plain,
     /// It holds no money.
     Faint,
+    /// Somebody has acted.
+    Info,
     Caution,
     Critical,
     Unknown,

@@ -189,6 +189,7 @@ fn headline(summary: &PurchaseSummary, page: &PurchasePage) -> Line {
         tone @ (Tone::Good
         | Tone::Plain
         | Tone::Faint
+        | Tone::Info
         | Tone::Caution
         | Tone::Critical
         | Tone::Unknown) => tone,
@@ -197,7 +198,7 @@ fn headline(summary: &PurchaseSummary, page: &PurchasePage) -> Line {
         Tone::Critical => "!!",
         Tone::Caution => "!",
         Tone::Unknown => "?",
-        Tone::Good | Tone::Plain | Tone::Faint => "ok",
+        Tone::Good | Tone::Plain | Tone::Faint | Tone::Info => "ok",
     };
     let badge = format!(" {sign} {} ", summary.state.to_uppercase());
     Line::new(tone_role(tone).badge_variant(), badge)
