@@ -18,7 +18,6 @@ pub mod log;
 mod order_number;
 pub mod out;
 pub mod provider;
-pub mod query_files;
 pub mod reconcile;
 mod refund_file;
 pub mod rehearse;
@@ -34,7 +33,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use ::console::data::team::ConsoleUserRole;
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ErrorKind};
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use args::{
@@ -163,8 +162,23 @@ fn print_help_or_usage_error(error: &clap::Error, out: &mut Out<'_>) -> ExitCode
         out.print_wrapped(&text);
         ExitCode::Ok
     } else {
-        out.print_error(&text);
+        out.print_error(removed_flag_message(error).unwrap_or(&text));
         ExitCode::NotKnown
+    }
+}
+
+/// Returns the upgrade step if the error is about a flag that the manual of 0.7.0 showed.
+fn removed_flag_message(error: &clap::Error) -> Option<&'static str> {
+    match error.get(ContextKind::InvalidArg)?.to_string().as_str() {
+        "--queries" => Some(
+            "--queries was removed. Describe your tables in a mapping. To change a built-in rule, put your version \
+             into [rules], and switch the built-in one off there.",
+        ),
+        "--write-on-citus" => Some(
+            "--write-on-citus was removed, and [finish] now writes on Citus too. Rehearse or remove [finish], and \
+             then run unstuck install without this flag.",
+        ),
+        _ => None,
     }
 }
 
@@ -247,10 +261,7 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         return triage::print_verdict_for_bundle(args, file, &config?.team.languages, out);
     }
     let (all, config) = config
-        .and_then(|mut config| {
-            if let Some(folder) = &common.queries {
-                config.rules.replacements = query_files::read_query_files(folder)?;
-            }
+        .and_then(|config| {
             let all = Settings::resolve_selected_environments(
                 &common.config_overrides(),
                 &config,
@@ -265,9 +276,6 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
                 check::report_unusable_configuration(args, out);
             }
         })?;
-    if common.queries.is_some() {
-        Box::pin(query_files::warn_about_unusable_query_files(&all, out)).await;
-    }
     let record = common.record.as_deref();
     match (&cli.command, all.as_slice()) {
         (None, [only]) if Box::pin(console::offer::is_unknown(only)).await => {

@@ -1,4 +1,4 @@
--- On Citus only, where the owner wants [finish] to write. This table records that.
+-- On Citus only.
 --
 -- Citus commits a transaction that wrote one worker in a single phase, and the coordinator's own tables after it. A crash in between
 -- would leave a payment changed and the audit log without it. Writing a second table of the cluster makes Citus use two phases, so

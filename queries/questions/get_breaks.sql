@@ -27,7 +27,7 @@ FROM (
       x.at, r.at AS first_seen, r.hash AS report, x.line, x.load_id,
       row_number() OVER (PARTITION BY r.provider, x.kind, coalesce(x.ref, x.payment_id, x.id::text) ORDER BY x.id) AS nth
     FROM unstuck.settlement_break x
-    JOIN unstuck.settlement_report r ON r.load_id = x.load_id AND {r counts}
+    JOIN unstuck.settlement_report r ON r.load_id = x.load_id AND r.withdrawal IS NULL
   ) u
   WHERE u.nth = 1
   ORDER BY u.first_seen, u.id
@@ -44,7 +44,7 @@ LEFT JOIN LATERAL (
       SELECT d.amount, d.part, d.minute, row_number() OVER (PARTITION BY d.amount, d.minute, CASE WHEN d.movement IS NULL THEN d.load_id END) AS nth
       FROM (
         SELECT DISTINCT ON (coalesce(x.movement, concat_ws(':', x.load_id, x.line))) x.load_id, x.movement, x.amount, x.part, date_trunc('minute', x.at) AS minute
-        FROM unstuck.settlement_row x JOIN unstuck.settlement_report y ON y.load_id = x.load_id AND {y counts}
+        FROM unstuck.settlement_row x JOIN unstuck.settlement_report y ON y.load_id = x.load_id AND y.withdrawal IS NULL
         WHERE x.ref = b.ref AND x.kind IN ('charge', 'refund', 'chargeback') AND y.provider = b.provider AND (x.kind = 'charge' OR x.part = 'undone')
         ORDER BY coalesce(x.movement, concat_ws(':', x.load_id, x.line)), x.load_id
       ) d
@@ -57,10 +57,10 @@ WHERE NOT EXISTS (
   WHERE l.scope = 'finding' AND l.key = 'rb_' || b.id AND l.action = 'acknowledge' AND l.entry = 'outcome' AND l.result = 'done'
 ) AND CASE
   WHEN b.kind = 'missing' THEN t.amount IS NULL AND NOT EXISTS (
-    SELECT 1 FROM unstuck.settlement_alias a JOIN unstuck.settlement_report y ON y.load_id = a.load_id AND {y counts} WHERE a.ref = b.ref AND y.provider = b.provider
+    SELECT 1 FROM unstuck.settlement_alias a JOIN unstuck.settlement_report y ON y.load_id = a.load_id AND y.withdrawal IS NULL WHERE a.ref = b.ref AND y.provider = b.provider
   ) AND NOT EXISTS (
     -- Stripe calls a payment pi_ and its charge ch_: a report may have only the other one, and the order.
-    SELECT 1 FROM unstuck.settlement_row x JOIN unstuck.settlement_report y ON y.load_id = x.load_id AND {y counts}
+    SELECT 1 FROM unstuck.settlement_row x JOIN unstuck.settlement_report y ON y.load_id = x.load_id AND y.withdrawal IS NULL
     WHERE lower(btrim(x.order_id, '# ')) = lower(btrim(b.order_id, '# ')) AND x.kind = 'charge' AND x.amount = b.ours_amount AND y.provider = b.provider
       AND (x.ref IS NULL OR b.ref IS NULL OR starts_with(x.ref, 'pi_') <> starts_with(b.ref, 'pi_'))
   )

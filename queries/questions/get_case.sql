@@ -118,7 +118,7 @@ refs AS (
   -- as the key.
   SELECT $1::text, $2::text
   WHERE NOT EXISTS (SELECT 1 FROM pays) AND NOT EXISTS (SELECT 1 FROM own_key)
--- if reports
+-- if installed
 ),
 -- The lines of loaded reports for these charges, under any of their ids, and for the order. A
 -- charge that none of our rows stores counts as this order's, unless another scope has an order
@@ -133,7 +133,7 @@ order_names AS (
   SELECT lower(btrim(p.id, '# ')) FROM pays p WHERE p.order_id IS NULL OR btrim(p.id, '0123456789') <> ''
   UNION
   SELECT lower(btrim(r.order_id, '# ')) FROM refs JOIN unstuck.settlement_row r ON r.ref = refs.ref AND r.kind IN ('charge', 'refund', 'chargeback')
-  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts}
+  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND f.withdrawal IS NULL
   WHERE NOT EXISTS (SELECT 1 FROM me WHERE me.order_id IS NOT NULL)
 ),
 -- if distributed
@@ -156,7 +156,7 @@ charges AS (
   SELECT f.provider, r.ref
   FROM order_names
   JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = order_names.name AND r.kind IN ('charge', 'refund', 'chargeback')
-  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts}
+  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND f.withdrawal IS NULL
   WHERE r.ref IS NOT NULL AND NOT EXISTS (SELECT 1 FROM near_payments_by_ref q WHERE q.provider_ref_raw = {r.ref as payments.provider_ref})
     AND NOT EXISTS (SELECT 1 FROM near_idempotency_keys_by_ref k WHERE k.provider_ref_raw = {r.ref as idempotency_keys.provider_ref})
     AND NOT EXISTS (
@@ -166,10 +166,10 @@ told AS (
   SELECT x.load_id, x.line, max(x.ref) AS ref
   FROM (
     SELECT r.load_id, r.line, c.ref FROM charges c JOIN unstuck.settlement_row r ON r.ref = c.ref AND r.kind IN ('charge', 'refund', 'chargeback')
-    JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts} AND {f.provider may be c.provider}
+    JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND f.withdrawal IS NULL AND {f.provider may be c.provider}
     UNION ALL
     SELECT a.load_id, a.line, c.ref FROM charges c JOIN unstuck.settlement_alias a ON a.ref = c.ref
-    JOIN unstuck.settlement_report f ON f.load_id = a.load_id AND {f counts} AND {f.provider may be c.provider}
+    JOIN unstuck.settlement_report f ON f.load_id = a.load_id AND f.withdrawal IS NULL AND {f.provider may be c.provider}
     UNION ALL
     -- A line that does not name its charge does not count as a second charge.
     SELECT r.load_id, r.line, r.movement FROM order_names JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = order_names.name
@@ -192,14 +192,14 @@ moved AS (
           row_number() OVER (PARTITION BY r.load_id, r.ref, r.kind, abs(r.amount), r.currency ORDER BY r.at, r.line))) AS same
       FROM told t
       JOIN unstuck.settlement_row r ON r.load_id = t.load_id AND r.line = t.line
-      JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts}
+      JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND f.withdrawal IS NULL
       WHERE r.kind IN ('charge', 'refund', 'chargeback')
     ) x
     ORDER BY x.provider, x.ref, x.kind, x.same, x.at, x.load_id, x.line
   ) d
 -- end
 ),
--- if distributed, reports
+-- if distributed, installed
 near_settlement_lines AS MATERIALIZED (
   SELECT s.* FROM settlement_lines s WHERE s.provider_ref_raw IN (SELECT {m.ref as settlement_lines.provider_ref} FROM moved m)
 ),
@@ -301,7 +301,7 @@ seen AS (
    FROM settlement_lines s
    WHERE EXISTS (SELECT 1 FROM refs WHERE s.provider_ref_raw = {refs.ref as settlement_lines.provider_ref} AND {refs.provider may be s.provider})
    ORDER BY s.at DESC, s.id_raw DESC LIMIT $3::bigint)
-  -- if reports
+  -- if installed
   UNION ALL
   (SELECT 'settlement', 2, m.at, m.load_id::text || ':' || m.line::text, jsonb_build_object('provider', m.provider, 'ref', m.ref, 'type', m.kind, 'part', m.part,
       'amount', m.amount, 'currency', m.currency, 'at', m.at, 'order', m.order_id, 'movement', m.movement, 'aliases', (

@@ -127,7 +127,7 @@ hits AS (
 -- end
   WHERE NOT EXISTS (SELECT 1 FROM paid q WHERE q.id = p.id)
 ),
--- if reports
+-- if installed
 -- One row per charge. The provider's spelling of the order may differ from ours in case or by a
 -- leading #.
 told AS (
@@ -143,7 +143,7 @@ told AS (
     WHERE lower(btrim(r.order_id, '# ')) = lower(btrim($1::text, '# ')) AND r.kind IN ('charge', 'refund', 'chargeback')
   ) l
   JOIN unstuck.settlement_row x ON x.load_id = l.load_id AND x.line = l.line AND x.kind IN ('charge', 'refund', 'chargeback')
-  JOIN unstuck.settlement_report f ON f.load_id = x.load_id AND {f counts}
+  JOIN unstuck.settlement_report f ON f.load_id = x.load_id AND f.withdrawal IS NULL
   GROUP BY f.provider, coalesce(x.ref, x.movement)
   UNION ALL
 -- else
@@ -154,12 +154,12 @@ told AS (
 ),
 names AS (
   SELECT t.provider, t.ref, t.ref AS id FROM told t
--- if reports
+-- if installed
   UNION
   SELECT t.provider, t.ref, a.ref
   FROM told t
   JOIN unstuck.settlement_row x ON x.ref = t.ref AND x.kind IN ('charge', 'refund', 'chargeback')
-  JOIN unstuck.settlement_report f ON f.load_id = x.load_id AND {f counts}
+  JOIN unstuck.settlement_report f ON f.load_id = x.load_id AND f.withdrawal IS NULL
   JOIN unstuck.settlement_alias a ON a.load_id = x.load_id AND a.line = x.line
 -- end
 ),

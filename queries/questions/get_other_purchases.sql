@@ -78,7 +78,7 @@ their_records AS MATERIALIZED (
 ),
 -- A row may have no time of its last change, so our own decisions also show when it was finished, and that it took no money.
 decisions AS MATERIALIZED (
--- if current
+-- if installed
   SELECT d.scope, d.key, d.payment_id, d.state_at, d.action <> 'adopt' AS took_nothing FROM unstuck.decision d
   WHERE d.state = 'finished' AND d.action <> 'hand_back' AND d.state_at > (SELECT min(c.began) - interval '1 hour' FROM own c)
 -- else

@@ -85,10 +85,10 @@ inbox AS MATERIALIZED (
 )
 SELECT i.scope, i.key, jsonb_strip_nulls(jsonb_build_object(
   'record_status', k.status,
--- if current
+-- if installed
   'absence_gap', (SELECT v.absence_gap_s FROM unstuck.limits v),
 -- end
--- if current, fenced
+-- if installed, fenced
   'fence_disproved_by', (
     SELECT min(l.evidence_id) FROM unstuck.action_log l
     WHERE l.action = 'lookup' AND l.result = 'found' AND l.data ? 'charged_unsent'

@@ -5,7 +5,7 @@
 -- the start of the oldest writing transaction, but at most thirty seconds ago, so that one long
 -- batch cannot freeze the panel. A later poll reads the rest, and nothing is counted twice. A row
 -- dated in the future by a wrong clock does not delay the others.
--- The responses to GET and HEAD have a row of their own. A replacement may leave `is_read` out.
+-- The responses to GET and HEAD have a row of their own.
 -- roles: api_requests
 WITH horizon AS (
 -- if distributed

@@ -22,7 +22,7 @@ seen AS (
 shown_payment AS (
   SELECT p.* FROM (
     SELECT o.* FROM own_payments o
--- if current, payments, payments.last
+-- if installed, payments, payments.last
     UNION ALL
     SELECT i.* FROM payments i
     WHERE i.id_raw = {(SELECT d.payment_id FROM decided d WHERE d.state = 'finished') as payments.id} AND {payments i in own tenant}
@@ -63,7 +63,7 @@ its AS MATERIALIZED (
     coalesce(l.order_id,
       {order_of_finished_record}
       , $3::text
--- if current
+-- if installed
       -- An approver works on the order that the plan was made for.
       , (
         SELECT r.order_id FROM unstuck.approval_request r
@@ -166,7 +166,7 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
     'final_payment', (
       SELECT jsonb_build_object('failure_reason', f.failure_reason, 'obstacle', f.obstacle, 'has_record', l.has_record) FROM correction_facts f),
     'is_charge_only_decided', l.provider_ref IS NULL AND i.provider_ref IS NOT NULL,
--- if current
+-- if installed
     'approval_limit', jsonb_build_object('minor', (SELECT v.amount FROM unstuck.approval_limit v WHERE v.currency = upper(l.currency))),
     -- The newest decision to mark the payment as paid, if it expired although its step was taken. A command that failed or was killed
     -- does not count as taken.
@@ -182,7 +182,7 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
 -- if payments.provider_ref, not distributed
     'is_rowless_charge', EXISTS (SELECT 1 FROM rowless),
 -- end
--- if payments.resent, current
+-- if payments.resent, installed
     -- A charge may have been resent before it had a row.
     'sent_by_decision', (
       SELECT max(d.id) FROM unstuck.decision d

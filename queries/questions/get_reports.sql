@@ -3,6 +3,6 @@
 -- roles: payments.succeeded, payments.amount, payments.currency
 SELECT r.hash, r.name, r.provider, r.lines, r.matched, r.at AS loaded_at, r.from_at, r.to_at, r.ours, r.theirs, r.stated
 FROM unstuck.settlement_report r
-WHERE {r counts}
+WHERE r.withdrawal IS NULL
 ORDER BY r.at DESC, r.load_id DESC
 LIMIT $1::bigint

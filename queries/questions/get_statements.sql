@@ -6,7 +6,7 @@ SELECT d.scope, d.key, d.provider, d.at, left(d.operator, 500) AS operator, left
   jsonb_path_query_first(e.steps, '$[*].statement.period') AS period,
   (
     SELECT jsonb_agg(jsonb_build_object('from', r.from_at, 'to', r.to_at)) FROM unstuck.settlement_report r
-    WHERE d.action <> 'adopt' AND r.provider = d.provider AND r.from_at <= d.at AND {r counts}
+    WHERE d.action <> 'adopt' AND r.provider = d.provider AND r.from_at <= d.at AND r.withdrawal IS NULL
   ) AS reports
 FROM unstuck.decision d
 JOIN unstuck.approval_request a ON a.id = d.approval AND a.plan -> 'expect' ? 'statement'

@@ -24,18 +24,18 @@ refs AS (
   SELECT k.provider, k.provider_ref FROM records k WHERE k.provider_ref IS NOT NULL
   UNION
   SELECT c.provider, c.provider_ref FROM calls c WHERE c.provider_ref IS NOT NULL
--- if reports
+-- if installed
 ),
 -- The lines of loaded reports for these charges, under any of their ids. A movement that is in two
 -- reports counts once.
 loaded AS (
   SELECT r.at, r.kind, f.provider, f.name, refs.ref, r.amount, r.currency, r.movement, r.line
-  FROM refs JOIN unstuck.settlement_row r ON r.ref = refs.ref JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts} AND {f.provider may be refs.provider}
+  FROM refs JOIN unstuck.settlement_row r ON r.ref = refs.ref JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND f.withdrawal IS NULL AND {f.provider may be refs.provider}
   WHERE r.kind IN ('charge', 'refund', 'chargeback') AND r.at IS NOT NULL
   UNION
   SELECT r.at, r.kind, f.provider, f.name, refs.ref, r.amount, r.currency, r.movement, r.line
   FROM refs JOIN unstuck.settlement_alias a ON a.ref = refs.ref JOIN unstuck.settlement_row r ON r.load_id = a.load_id AND r.line = a.line
-  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts} AND {f.provider may be refs.provider}
+  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND f.withdrawal IS NULL AND {f.provider may be refs.provider}
   WHERE r.kind IN ('charge', 'refund', 'chargeback') AND r.at IS NOT NULL
 -- end
 ),
@@ -172,7 +172,7 @@ seen AS (
     row_number() OVER (ORDER BY s.id_raw), jsonb_build_object('kind', 'settled', 'movement', s.type)
   FROM refs JOIN settlement_lines s ON s.provider_ref_raw = {refs.ref as settlement_lines.provider_ref} AND {refs.provider may be s.provider}
 -- end
--- if reports
+-- if installed
   UNION ALL
   SELECT m.at, 'settlement', m.kind || ' settled', concat_ws(', ', m.provider, 'report ' || min(m.name)), m.ref, m.amount, m.currency, 10, min(m.line),
     jsonb_build_object('kind', 'settled', 'movement', m.kind)

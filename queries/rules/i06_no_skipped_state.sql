@@ -48,11 +48,11 @@ WHERE t.at_raw > {$1 as transitions.at} AND t.at_raw <= {$2 as transitions.at}
       AND t.from_status IS NOT NULL
 -- end
       AND NOT t.is_renaming
--- if current, not distributed
-      -- Schemas before version 5 have no column `correction`. The service's clock may be behind the database's.
+-- if installed, not distributed
+      -- The service's clock may be behind the database's.
       AND CASE WHEN t.from_status = 'failed' THEN NOT EXISTS (
         SELECT 1 FROM unstuck.decision d
-        WHERE d.scope = p.scope AND d.key = p.key AND d.payment_id = t.payment_id AND to_jsonb(d) ->> 'correction' = 'failed_row'
+        WHERE d.scope = p.scope AND d.key = p.key AND d.payment_id = t.payment_id AND d.correction = 'failed_row'
           AND d.state <> 'withdrawn' AND t.at > d.at - interval '1 minute') ELSE true END
 -- end
     OR (before.to_status IS NOT NULL AND before.to_status IS DISTINCT FROM t.from_status)

@@ -18,7 +18,7 @@ refs AS MATERIALIZED (
     SELECT i.key FROM operations i WHERE i.scope = 'charge'
     UNION
     SELECT jsonb_array_elements_text(s.seen::jsonb -> 'charge' -> 'aliases') FROM unnest($3::text[]) AS s (seen)
--- if current
+-- if installed
     UNION
     SELECT d.provider_ref FROM operations i JOIN unstuck.decision d ON d.scope = i.scope AND d.key = i.key
 -- end

@@ -46,9 +46,6 @@ pub struct CommonArgs {
     /// configuration file
     #[arg(long, value_name = "NAME", global = true)]
     pub theme: Option<String>,
-    /// Folder of SQL files that replace the built-in queries and rules of the same names
-    #[arg(long, value_name = "DIR", global = true)]
-    pub queries: Option<PathBuf>,
     /// Seconds between database polls, at least 1
     #[arg(long, visible_alias = "poll-interval", value_name = "SECONDS", global = true, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub poll: Option<u64>,
@@ -211,13 +208,6 @@ pub struct InstallArgs {
     /// Let operators have this privilege in production; name it as `unstuck doctor` does, and repeat the flag for more
     #[arg(long, value_name = "PRIVILEGE", requires = "apply")]
     pub accept: Vec<String>,
-    /// Let `[finish]` write your tables on a Citus cluster where unstuck 0.4 or earlier installed
-    /// schema `unstuck`
-    #[arg(long)]
-    pub write_on_citus: bool,
-    /// Accepted for compatibility with version 0.1; only one value is allowed
-    #[arg(long, value_name = "NAME", hide = true, value_parser = ["reference"])]
-    pub profile: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]

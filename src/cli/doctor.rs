@@ -265,26 +265,12 @@ async fn check_database(store: &ServiceStore, settings: &Settings) -> Vec<Doctor
             );
             let fix = "check each of these settings in the configuration file, then remove it from \
              not_confirmed";
-            // The schema version and the query files have lines of their own, so their remarks are left out.
-            let replacements = store
-                .replacement_query_file_statuses()
-                .await
-                .unwrap_or_default();
-            findings.extend(
-                replacements
-                    .iter()
-                    .map(database::report_query_override_file),
-            );
+            // The schema version has a line of its own.
             findings.extend(
                 snapshot
                     .remarks
                     .into_iter()
-                    .filter(|remark| {
-                        !matches!(
-                            remark,
-                            Remark::SchemaVersion(_) | Remark::UnusedQueryFile(_)
-                        )
-                    })
+                    .filter(|remark| !matches!(remark, Remark::SchemaVersion(_)))
                     .map(|remark| DoctorFinding::not_known(remark.to_string(), fix)),
             );
         }

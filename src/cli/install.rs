@@ -24,7 +24,7 @@ use payments::time::format_duration;
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
 use store::options::{StoreClientKind, StoreOptions};
 use store::schema::install;
-use store::schema::install::{CitusWrites, SchemaInstallScript};
+use store::schema::install::SchemaInstallScript;
 
 /// The environment variable that holds the database address with the owner's credentials.
 pub const INSTALL_URL_VARIABLE: &str = "UNSTUCK_INSTALL_DATABASE_URL";
@@ -173,7 +173,6 @@ async fn owner_connection_options(
 /// Returns the installation script for the database's tables, and the suffix of its role names. Any login that can read
 /// the tables is enough for that. The script for the built-in mapping needs no database.
 async fn install_script_to_print(
-    args: &InstallArgs,
     settings: Option<&Settings>,
     variable: EnvVarReader<'_>,
 ) -> Result<(SchemaInstallScript, String), InstallError> {
@@ -193,7 +192,7 @@ async fn install_script_to_print(
         (_, Err(InstallError::NoAddress), Some(own)) => StoreOptions::from_address(own),
         (_, owner, _) => owner?,
     };
-    let script = generate_script(args, settings, &options).await;
+    let script = generate_script(settings, &options).await;
     let suffix = install::read_database_role_name_suffix(&options).await;
     script
         .and_then(|script| Ok((script, suffix?)))
@@ -201,24 +200,15 @@ async fn install_script_to_print(
 }
 
 async fn generate_script(
-    args: &InstallArgs,
     settings: Option<&Settings>,
     options: &StoreOptions,
 ) -> Result<SchemaInstallScript, StoreError> {
     let mapping = settings.and_then(|settings| settings.mapping.as_ref());
-    let mut script = install::generate_install_script(mapping, options, citus_writes(args)).await?;
+    let mut script = install::generate_install_script(mapping, options).await?;
     if let Some(period) = settings.and_then(|settings| settings.policy.last_send_after) {
         script.store_last_send_after(period);
     }
     Ok(script)
-}
-
-fn citus_writes(args: &InstallArgs) -> CitusWrites {
-    if args.write_on_citus {
-        CitusWrites::TurnOn
-    } else {
-        CitusWrites::AsInstalled
-    }
 }
 
 fn print_script_warnings(script: &SchemaInstallScript, out: &mut Out<'_>) {
@@ -234,7 +224,7 @@ async fn print_install_script(
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), InstallError> {
-    let (script, suffix) = install_script_to_print(args, settings, variable).await?;
+    let (script, suffix) = install_script_to_print(settings, variable).await?;
     print_script_warnings(&script, out);
     out.print_lines(script.with_role_suffix(&suffix).text());
     if let (Some(name), Some(kind)) = (&common.environment, args.kind) {
@@ -266,7 +256,7 @@ async fn apply_install_script(
     let environment = environment_to_install(args, common, settings, variable).await?;
     let Environment { name, kind } = &environment;
     let options = owner_connection_options(settings, variable).await?;
-    let script = generate_script(args, settings, &options).await?;
+    let script = generate_script(settings, &options).await?;
     let suffix = install::read_database_role_name_suffix(&options).await?;
     install::execute_install_script_accepting(
         &options,
@@ -303,12 +293,6 @@ async fn apply_install_script(
             format_duration(stored),
             configured.0.max(1)
         ));
-    }
-    if install::has_legacy_approval_expiry(&options).await {
-        out.print_line(
-            "Approvals still last two minutes in this database. For half an hour, run: \
-             SELECT unstuck.set_limit('act_window_s', 1800)",
-        );
     }
     out.print_line(&format!(
         "Next: GRANT unstuck_operator{suffix} TO the console's database user, then run \
@@ -379,12 +363,10 @@ mod tests {
 
     fn args(apply: bool) -> InstallArgs {
         InstallArgs {
-            write_on_citus: false,
             print: !apply,
             apply,
             kind: Some(EnvironmentKindArg::Staging),
             accept: Vec::new(),
-            profile: None,
         }
     }
 

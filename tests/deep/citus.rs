@@ -107,12 +107,7 @@ impl Citus {
 
     async fn install(&self) {
         let owner = StoreOptions::new(self.coordinator.admin_options());
-        let script = install::generate_install_script(
-            self.mapping.as_deref(),
-            &owner,
-            install::CitusWrites::AsInstalled,
-        )
-        .await;
+        let script = install::generate_install_script(self.mapping.as_deref(), &owner).await;
         install::execute_install_script(&owner, &script.unwrap(), &demo())
             .await
             .unwrap();

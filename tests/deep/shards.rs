@@ -301,7 +301,7 @@ async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
         .await;
     let shards = spread(&mut ground).await;
     let owner = StoreOptions::new(ground.database.admin_options());
-    let script = install::generate_install_script(None, &owner, install::CitusWrites::AsInstalled)
+    let script = install::generate_install_script(None, &owner)
         .await
         .unwrap();
     install::execute_install_script(&owner, &script, &demo())
@@ -386,13 +386,9 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
     );
     install::execute_install_script(
         &owner,
-        &install::generate_install_script(
-            Some(&mapping),
-            &owner,
-            install::CitusWrites::AsInstalled,
-        )
-        .await
-        .unwrap(),
+        &install::generate_install_script(Some(&mapping), &owner)
+            .await
+            .unwrap(),
         &demo(),
     )
     .await

@@ -5,7 +5,6 @@ mod declines;
 mod lists;
 mod objects;
 mod ownership;
-mod replaced_queries;
 
 use std::sync::Arc;
 

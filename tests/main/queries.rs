@@ -192,13 +192,7 @@ async fn columns(ground: &mut Ground, sql: &str) -> String {
 async fn every_query_answers_with_the_same_columns_whatever_is_installed() {
     let mut ground = Ground::new(Tables::Installed).await;
     let mut answers = BTreeMap::new();
-    for installed in [
-        SchemaInstallLevel::Current,
-        SchemaInstallLevel::Reports,
-        SchemaInstallLevel::Log,
-        SchemaInstallLevel::LogOnly,
-        SchemaInstallLevel::No,
-    ] {
+    for installed in [SchemaInstallLevel::Current, SchemaInstallLevel::No] {
         let reference = QueryProfile::for_schema(&mapping::built_in::reference_schema(), installed);
         for query in NamedQuery::all() {
             let Ok(checked) = reference.query_statement(query) else {

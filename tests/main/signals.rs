@@ -182,17 +182,3 @@ async fn a_violation_that_a_console_found_is_known_to_check_and_to_the_next_cons
     next.wait_for(violation);
     assert!(!String::from_utf8_lossy(&next.transcript()).contains("clear"));
 }
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replaced_query_of_the_chart_needs_no_outcomes() {
-    let (_ground, place) = service_after("").await;
-    std::fs::create_dir(place.path().join("own")).unwrap();
-    let place = place.file(
-        "own/get_traffic.sql",
-        "SELECT date_trunc('minute', made) AS minute, count(*) AS payments FROM pays
-         WHERE made >= $1::timestamptz AND made < $2::timestamptz GROUP BY 1 LIMIT $3::bigint",
-    );
-    let ran = place.run(&["check", "--queries", "own"]);
-    assert_eq!(ran.code, 0, "{ran:?}");
-    assert!(!format!("{ran:?}").contains("is not used"), "{ran:?}");
-}

@@ -8,7 +8,7 @@ use engine::service_store::ServiceStore;
 use sqlx::ConnectOptions as _;
 use sqlx::postgres::PgConnectOptions;
 use store::options::StoreOptions;
-use store::schema::install::{CitusWrites, execute_install_script, generate_install_script};
+use store::schema::install::{execute_install_script, generate_install_script};
 
 use super::acting::described;
 use super::cluster::{WatchedDatabase, fresh_database};
@@ -78,7 +78,7 @@ impl ShopBuilder {
             mapping.set_default_provider(provider);
         }
         let owner = StoreOptions::new(self.ground.database.admin_options());
-        let script = generate_install_script(Some(&mapping), &owner, CitusWrites::AsInstalled);
+        let script = generate_install_script(Some(&mapping), &owner);
         let script = Box::pin(script).await.unwrap();
         Box::pin(execute_install_script(&owner, &script, &demo()))
             .await

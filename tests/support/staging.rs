@@ -4,7 +4,7 @@ use demo::cluster::TemporaryDatabase;
 use demo::sql;
 use payments::environment::{Environment, EnvironmentKind};
 use sqlx::ConnectOptions as _;
-use store::schema::install::{CitusWrites, execute_install_script, generate_install_script};
+use store::schema::install::{execute_install_script, generate_install_script};
 
 pub struct Staff {
     pub operator_url: String,
@@ -21,13 +21,9 @@ pub async fn install_for(provider: &str, database: &mut TemporaryDatabase, confi
     let owner = store::options::StoreOptions::new(database.admin_options());
     let mut mapping = super::acting::described(config);
     mapping.set_default_provider(provider);
-    let script = Box::pin(generate_install_script(
-        Some(&mapping),
-        &owner,
-        CitusWrites::AsInstalled,
-    ))
-    .await
-    .unwrap();
+    let script = Box::pin(generate_install_script(Some(&mapping), &owner))
+        .await
+        .unwrap();
     let environment = Environment {
         name: "staging".to_owned(),
         kind: EnvironmentKind::Staging,

@@ -80,10 +80,8 @@ fn read_environment(
             ))
         }
     };
-    // `profile` is the former name of `schema`.
-    let schema = section
-        .parse_string("schema", known)
-        .or(section.parse_string("profile", known));
+    section.reject_key("profile", "`profile` is now called `schema`. Rename it");
+    let schema = section.parse_string("schema", known);
     let pooling = section.parse_string("pooling", |word| match word {
         "session" => Ok(Pooling::Session),
         "transaction" => Ok(Pooling::Transaction),

@@ -283,11 +283,6 @@ fn read_top_level_keys(
             "`environment` must be the name of one of the [environments.NAME] sections",
         );
     }
-    top.reject_key(
-        "queries",
-        "a folder of query files is named with --queries DIR, not in this file. To describe \
-         your tables instead, run `unstuck init`",
-    );
     top.report_unknown_keys();
     Config {
         file: Some(file.to_owned()),
@@ -318,6 +313,11 @@ fn read_alarm_thresholds(mut section: TomlSection<'_>) -> AlarmThresholds {
     ];
     let mut normals = AlarmThresholds::new();
     let mut words = Signal::ALL.map(Signal::as_str).to_vec();
+    words.retain(|word| *word != Signal::Xmin.as_str());
+    section.reject_key(
+        "xmin",
+        "`xmin` never raises an alarm. Remove it from [normal]",
+    );
     words.extend(["409", "422", "5xx", "503", "answers"]);
     for alias in ALARM_THRESHOLD_KEY_ALIASES {
         section.resolve_key_alias(alias);

@@ -55,11 +55,7 @@ pub fn read_rule_settings(
         .map(|ids| read_switched_off_rules(config_file, &section, &ids, &own))
         .unwrap_or_default();
     section.report_unknown_keys();
-    RuleSettings {
-        own,
-        off,
-        replacements: Vec::new(),
-    }
+    RuleSettings { own, off }
 }
 
 /// The names of a folder's SQL files, sorted. Hidden files, such as an editor's, are left out.

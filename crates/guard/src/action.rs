@@ -367,7 +367,7 @@ impl GuardedChange {
     }
 
     /// Returns the parts of the change that go into the plan's hash. The ids of provider lookups are left out, so that
-    /// a repeated lookup with the same result gives the same plan. The format of the returned texts must never change.
+    /// a repeated lookup with the same result gives the same plan.
     pub(crate) fn plan_hash_inputs(&self) -> Vec<String> {
         let mut inputs = self.hash_inputs_of_step();
         inputs.extend(

@@ -35,18 +35,14 @@ pub struct DatabaseServerInfo {
     /// environment that differs from the configured one.
     pub read_only: Option<String>,
     /// Whether schema `unstuck` is up to date, but this login may call none of its actions.
-    #[serde(default)]
     pub lacks_operator_role: bool,
     /// The actions that are unavailable to this database user on the mapped tables, each with the reason.
     pub closed: BTreeMap<RequestedAction, String>,
     /// The tables that look like stores of idempotency keys, and are neither mapped nor ignored.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmapped_key_stores: Vec<String>,
     /// Whether `[finish]` turns corrections on.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allows_corrections: bool,
     /// The endpoint of `[finish] resend`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resend_endpoint: Option<String>,
 }
 
@@ -136,7 +132,6 @@ pub fn advice_to_drop_privileges(excess: &[String], operator_role: &str) -> Stri
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DisabledQuery {
     /// The name of the query, such as `get_stuck`.
-    #[serde(rename = "question")]
     pub query: String,
     pub why: String,
     pub lack: QueryDisabledReason,

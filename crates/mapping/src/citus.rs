@@ -12,9 +12,7 @@ use serde::Deserialize;
 use strum::VariantArray as _;
 
 use super::catalog::Catalog;
-use super::finish::{
-    DirectWriteAction, WriteTarget, configured_statements, validate_resume_writes_config,
-};
+use super::finish::{DirectWriteAction, WriteTarget, configured_statements};
 use super::{DatabaseTopology, Relation, Schema};
 use crate::database::Database;
 use monitor::store_error::StoreError;
@@ -26,17 +24,8 @@ const CLUSTER_SQL: &str = include_str!("citus.sql");
 pub(super) struct Cluster {
     /// Whether the coordinator is a node of the cluster. Only then can it take part in a two-phase commit.
     has_coordinator: bool,
-    consent: Consent,
     /// The tables that Citus manages, by the names that the mapping uses.
     tables: BTreeMap<String, Placement>,
-}
-
-/// Whether the owner wants `[finish]` to write. Release 0.4.0 ignored that section on Citus, so an upgrade is no consent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Consent {
-    Given,
-    Missing,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -62,11 +51,6 @@ pub enum CitusObstacle {
         "the coordinator is not a node of the cluster. An administrator adds it with citus_set_coordinator_host"
     )]
     NoCoordinator,
-    #[error(
-        "this installation has never written your tables. Run unstuck rehearse, and then unstuck install --apply \
-         --write-on-citus"
-    )]
-    NoConsent,
 }
 
 impl Cluster {
@@ -100,23 +84,6 @@ impl Schema {
         self.cluster.is_some()
     }
 
-    /// Whether this is a Citus cluster whose owner wants `[finish]` to write.
-    pub fn has_consent_on_citus(&self) -> bool {
-        self.cluster
-            .as_ref()
-            .is_some_and(|cluster| cluster.consent == Consent::Given)
-    }
-
-    /// Returns the schema as it is once the owner has agreed to writes on Citus.
-    #[must_use]
-    pub fn with_consent_on_citus(mut self) -> Self {
-        if let Some(cluster) = &mut self.cluster {
-            cluster.consent = Consent::Given;
-            self.finish_mistake = validate_resume_writes_config(&self).err();
-        }
-        self
-    }
-
     /// Whether this is a Citus cluster on which `[finish]` writes rows.
     pub fn writes_on_citus(&self) -> bool {
         self.is_citus_coordinator()
@@ -138,10 +105,7 @@ impl Schema {
         if let Err(obstacle) = self.check_layout(cluster, &written) {
             return Some(obstacle);
         }
-        if !cluster.has_coordinator {
-            return Some(CitusObstacle::NoCoordinator);
-        }
-        (cluster.consent == Consent::Missing).then_some(CitusObstacle::NoConsent)
+        (!cluster.has_coordinator).then_some(CitusObstacle::NoCoordinator)
     }
 
     /// Returns each table that `[finish]` names, with its relation if its rows are updated.

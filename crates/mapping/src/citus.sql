@@ -2,10 +2,6 @@
 -- A table is replicated if it is a reference table, or has a replication factor above one.
 SELECT pg_catalog.jsonb_build_object(
   'has_coordinator', EXISTS (SELECT 1 FROM pg_catalog.pg_dist_node n WHERE n.groupid = 0 AND n.noderole = 'primary'),
-  'consent', (
-    SELECT CASE WHEN pg_catalog.bool_or(c.relname = 'action_log') AND NOT pg_catalog.bool_or(c.relname = 'two_phase_commit') THEN 'missing' ELSE 'given' END
-    FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-    WHERE n.nspname = 'unstuck'),
   'tables', (
     SELECT coalesce(pg_catalog.jsonb_object_agg(asked.name, pg_catalog.jsonb_build_object(
       'is_replicated', d.repmodel <> 's', 'colocation', d.colocationid,

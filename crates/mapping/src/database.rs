@@ -40,15 +40,6 @@ pub trait Database {
     fn fetch_generated(
         &mut self,
         checked: &Checked,
-    ) -> impl Future<Output = Result<Value, StoreError>> + Send {
-        self.fetch_generated_with(checked, &[])
-    }
-
-    /// Does the same with parameters, each of which is a text, an integer or null.
-    fn fetch_generated_with(
-        &mut self,
-        checked: &Checked,
-        parameters: &[Value],
     ) -> impl Future<Output = Result<Value, StoreError>> + Send;
 
     /// Prepares a query without running it, and returns its columns.

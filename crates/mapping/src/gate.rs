@@ -18,9 +18,6 @@ pub enum UserSqlKind {
     Table,
     /// A rule file: one SELECT that may use `$1`, `$2` and `$3`, and may end with a semicolon.
     Rule,
-    /// The SQL is a team's file that replaces a built-in query. It is validated like a rule file, but may use the
-    /// parameters `$1` to `$9`, which it has to cast itself.
-    Query,
 }
 
 /// The SQL parameters that a rule's query may use, each with its number, name and type.
@@ -80,7 +77,7 @@ pub(crate) fn validate_sql(form: UserSqlKind, text: &str) -> Result<ValidatedSql
         .tokenize_with_location();
     let mut tokens =
         tokens.map_err(|error| sql_rejection_at_position(error.location, error.message))?;
-    if matches!(form, UserSqlKind::Rule | UserSqlKind::Query) {
+    if form == UserSqlKind::Rule {
         remove_final_semicolon(&mut tokens);
     }
     check_length_and_depth(&tokens)?;
@@ -197,10 +194,6 @@ fn rebuild_sql_from_tokens(
 
 /// Returns why a token is ambiguous or not allowed here. `before` is the text that precedes it.
 fn token_rejection_reason(form: UserSqlKind, token: &Token, before: &str) -> Option<String> {
-    if let (UserSqlKind::Query, Token::Placeholder(name)) = (form, token) {
-        let is_parameter = matches!(name.as_bytes(), [b'$', b'1'..=b'9']);
-        return (!is_parameter).then(|| format!("a query has no parameter {token}"));
-    }
     if form == UserSqlKind::Rule && *token == Token::SemiColon {
         return Some(
             "a rule must be a single SELECT. Put the second query in its own file".to_owned(),
@@ -229,7 +222,6 @@ fn token_rejection_reason(form: UserSqlKind, token: &Token, before: &str) -> Opt
     let word = word.value.to_uppercase();
     let what = match form {
         UserSqlKind::Rule => "rule",
-        UserSqlKind::Query => "query",
         UserSqlKind::Select | UserSqlKind::Condition | UserSqlKind::Table => "description",
     };
     WRITE_KEYWORDS.split(' ').any(|verb| verb == word).then(|| {
@@ -294,9 +286,7 @@ fn collect_function_calls(tokens: &[TokenWithSpan]) -> Vec<SqlFunctionCall> {
 fn check_syntax(form: UserSqlKind, tokens: Vec<TokenWithSpan>) -> Result<(), SqlRejection> {
     let mut parser = Parser::new(&PostgreSqlDialect {}).with_tokens_with_locations(tokens);
     let (parsed, wanted) = match form {
-        UserSqlKind::Select | UserSqlKind::Rule | UserSqlKind::Query => {
-            (parser.parse_query().map(drop), "one SELECT")
-        }
+        UserSqlKind::Select | UserSqlKind::Rule => (parser.parse_query().map(drop), "one SELECT"),
         UserSqlKind::Condition => (parser.parse_expr().map(drop), "one condition"),
         UserSqlKind::Table => (
             parser.parse_object_name(false).map(drop),

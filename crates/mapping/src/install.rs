@@ -32,14 +32,14 @@ const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
     ("service_earlier_paid", "unstuck.target", "jsonb"),
     ("service_objection", "unstuck.target, text, text", "text"),
     (
-        OTHER_OBJECTION_FUNCTION,
+        "service_other_objection",
         "unstuck.target, text, text",
         "text",
     ),
-    (HOLDERS_FUNCTION, "text[]", "jsonb"),
+    ("service_holders", "text[]", "jsonb"),
     ("service_owner", "unstuck.target, jsonb", "text"),
     ("service_standing", "unstuck.target", "jsonb"),
-    (UNCHARGED_FUNCTION, "unstuck.target", "jsonb"),
+    ("service_uncharged", "unstuck.target", "jsonb"),
     ("service_agrees", "unstuck.decision", "boolean"),
     ("service_obstacle", "unstuck.decision", "text"),
     (
@@ -48,12 +48,6 @@ const READ_ONLY_SQL_FUNCTIONS: &[(&str, &str, &str)] = &[
         "SETOF unstuck.settlement_break",
     ),
 ];
-
-const CORRECTION_FUNCTION: &str = "service_correction";
-const OTHER_OBJECTION_FUNCTION: &str = "service_other_objection";
-const HOLDERS_FUNCTION: &str = "service_holders";
-const LOCK_AT_ONCE_FUNCTION: &str = "service_lock_at_once";
-const UNCHARGED_FUNCTION: &str = "service_uncharged";
 
 /// The session settings under which the installed database functions run. The console reads with the same settings,
 /// because a record's version is a hash of its rows as text, and the settings affect that text.
@@ -144,14 +138,14 @@ impl<'s> GeneratedInstallSql<'s> {
         });
         functions.push(GeneratedFunction::reading(
             schema,
-            CORRECTION_FUNCTION,
+            "service_correction",
             "unstuck.target, text",
             "text",
             finish::correction_function_body(schema, &templates),
         ));
         for (name, lock) in [
             ("service_lock_rows", "FOR UPDATE"),
-            (LOCK_AT_ONCE_FUNCTION, "FOR UPDATE NOWAIT"),
+            ("service_lock_at_once", "FOR UPDATE NOWAIT"),
         ] {
             functions.push(GeneratedFunction {
                 name,
@@ -179,15 +173,8 @@ impl<'s> GeneratedInstallSql<'s> {
             body: row_security_check_function_body(schema, &functions),
             query_result: Some("text"),
         });
-        // Plans hold this hash, so a function that a later release has added counts only where a setting changes it.
         let bodies: Vec<&str> = functions
             .iter()
-            .filter(|function| match function.name {
-                CORRECTION_FUNCTION => schema.allows_corrections(),
-                UNCHARGED_FUNCTION => schema.require_mapped("fenced").is_ok(),
-                OTHER_OBJECTION_FUNCTION | HOLDERS_FUNCTION | LOCK_AT_ONCE_FUNCTION => false,
-                _ => true,
-            })
             .map(|function| function.body.as_str())
             .collect();
         let mark = payments::fingerprint::sha256(&bodies);

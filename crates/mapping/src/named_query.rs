@@ -2,7 +2,6 @@
 
 use strum::IntoEnumIterator as _;
 
-use super::profile::SchemaInstallLevel;
 use payments::cause::DoubleChargeCause;
 
 /// One of the console's fixed SQL queries. Its SQL is in a `.sql` file that is named after the query.
@@ -152,17 +151,6 @@ impl NamedQuery {
         }
     }
 
-    /// Returns the columns that were added after the query's release, and that a replaced file may therefore lack.
-    pub(crate) fn optional_columns(self) -> &'static [&'static str] {
-        if self == Self::Traffic {
-            &["paid", "failed"]
-        } else if self == Self::Rates {
-            &["is_read"]
-        } else {
-            &[]
-        }
-    }
-
     /// Whether the query needs the longer timeout that audits use: it may return very many rows, or a whole batch of
     /// lookups depends on its search by a column that often has no index.
     pub fn needs_long_timeout(self) -> bool {
@@ -181,9 +169,9 @@ impl NamedQuery {
         )
     }
 
-    /// Returns how much of schema `unstuck` must be installed for this query.
-    pub fn required_install_level(self) -> SchemaInstallLevel {
-        if matches!(
+    /// Whether the query can run only where schema `unstuck` is installed.
+    pub fn needs_installation(self) -> bool {
+        matches!(
             self,
             Self::Requests
                 | Self::Acknowledged
@@ -194,18 +182,14 @@ impl NamedQuery {
                 | Self::Statements
                 | Self::StatedCharges
                 | Self::Contradictions
-        ) {
-            SchemaInstallLevel::Decisions
-        } else if matches!(self, Self::Reports | Self::ReportedCharges | Self::Breaks) {
-            SchemaInstallLevel::Reports
-        } else if matches!(
-            self,
-            Self::Evidence | Self::HandedOver | Self::Approvals | Self::RecordApprovals
-        ) {
-            SchemaInstallLevel::Log
-        } else if matches!(
-            self,
-            Self::Log
+                | Self::Reports
+                | Self::ReportedCharges
+                | Self::Breaks
+                | Self::Evidence
+                | Self::HandedOver
+                | Self::Approvals
+                | Self::RecordApprovals
+                | Self::Log
                 | Self::LogPage
                 | Self::Documents
                 | Self::Chain
@@ -213,11 +197,7 @@ impl NamedQuery {
                 | Self::Applied
                 | Self::Actions
                 | Self::Environment
-        ) {
-            SchemaInstallLevel::LogOnly
-        } else {
-            SchemaInstallLevel::No
-        }
+        )
     }
 }
 

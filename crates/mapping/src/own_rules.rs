@@ -4,12 +4,8 @@
 //! a database. On connecting, `statement` checks its functions and columns against the server. A rule that fails the
 //! second step is reported as NOT KNOWN with the reason.
 
-mod documents;
 mod header;
-mod replacement;
 mod statement;
-
-pub use replacement::{QueryFileOutcome, ReplacementQueryFile};
 
 use crate::database::Database;
 use crate::gate::{self, UserSqlKind, ValidatedSql};
@@ -24,8 +20,6 @@ use reconcile::rule::RuleMetadata;
 pub struct RuleSettings {
     pub own: Vec<CustomRule>,
     pub off: Vec<DisabledRule>,
-    /// The files from the `--queries` folder, which replace built-in queries and rules.
-    pub replacements: Vec<ReplacementQueryFile>,
 }
 
 /// A rule that the configuration switches off.
@@ -76,16 +70,7 @@ impl CustomRule {
                 return Err(in_header.chain(query.err()).collect());
             }
         };
-        Self::new(header.rule, header.id_line, header.needs, query, text)
-    }
-
-    fn new(
-        rule: RuleMetadata,
-        id_line: usize,
-        mut needs: Vec<String>,
-        query: ValidatedSql,
-        text: &str,
-    ) -> Result<Self, Vec<RuleFileError>> {
+        let mut needs = header.needs;
         // A missing policy value is NULL in the query. Comparing with it finds no row, which would look like a pass.
         for key in rule_setting_keys_in_query(&query.text) {
             if !rule_setting_keys().contains(&key) {
@@ -103,8 +88,8 @@ impl CustomRule {
             }
         }
         Ok(Self {
-            rule,
-            id_line,
+            rule: header.rule,
+            id_line: header.id_line,
             needs,
             query,
             text: text.to_owned(),
@@ -124,7 +109,7 @@ impl CustomRule {
 pub fn built_in_rule_ids() -> Vec<String> {
     library::built_in_rule_files()
         .filter_map(|(file, text)| profile::header::parse_built_in_rule_header(file, text))
-        .map(|(rule, ..)| rule.id)
+        .map(|(rule, _)| rule.id)
         .collect()
 }
 
@@ -132,17 +117,9 @@ pub fn built_in_rule_ids() -> Vec<String> {
 /// disabled rules.
 pub async fn apply_rule_settings(
     settings: &RuleSettings,
-    schema: &crate::Schema,
     profile: &mut QueryProfile,
     reading: &mut impl Database,
 ) {
-    Box::pin(replacement::apply_query_files(
-        &settings.replacements,
-        schema,
-        profile,
-        reading,
-    ))
-    .await;
     let is_off = |rule: &RuleMetadata| settings.off.iter().any(|off| off.id == rule.id);
     for own in &settings.own {
         if is_off(&own.rule) {

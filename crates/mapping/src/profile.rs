@@ -6,7 +6,6 @@ pub(crate) mod header;
 use std::collections::BTreeMap;
 
 use crate::named_query::NamedQuery;
-use crate::own_rules::QueryFileOutcome;
 use crate::statement::Checked;
 use crate::working_set::KeyQueries;
 use crate::{Relation, Schema, library};
@@ -80,33 +79,22 @@ pub struct UniqueIndexEnforcingRule {
     pub only: String,
 }
 
-/// How much of schema `unstuck` the queries can read. Each level includes those before it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// Whether the queries can read schema `unstuck`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SchemaInstallLevel {
-    /// Schema `unstuck` is not installed, so the console is read-only.
+    /// The schema is not installed, so the console is read-only.
     No,
-    /// Schema `unstuck` is installed, but this database user may read only the payment service's tables.
+    /// The schema is installed, but this database user may read only the payment service's tables.
     Hidden,
-    /// Version 1 of schema `unstuck` is installed, which has the audit log.
-    LogOnly,
-    /// Version 2 of schema `unstuck` is installed, which also stores provider lookups, notes and approvals.
-    Log,
-    /// Version 2 of schema `unstuck` is installed, together with its settlement reports.
-    Reports,
-    /// Version 3 or 4 is installed, which has all that queries read apart from the open items.
-    Decisions,
     Current,
 }
 
 impl SchemaInstallLevel {
-    /// Returns the message for a query that needs more of schema `unstuck` than this level provides.
-    pub(super) fn unavailable_message(self) -> &'static str {
+    pub(super) fn require_readable(self) -> Result<(), String> {
         match self {
-            Self::No => NOT_INSTALLED_MESSAGE,
-            Self::Hidden => NO_READ_ACCESS_MESSAGE,
-            Self::LogOnly | Self::Log | Self::Reports | Self::Decisions | Self::Current => {
-                UPGRADE_NEEDED_MESSAGE
-            }
+            Self::No => Err(NOT_INSTALLED_MESSAGE.to_owned()),
+            Self::Hidden => Err(NO_READ_ACCESS_MESSAGE.to_owned()),
+            Self::Current => Ok(()),
         }
     }
 }
@@ -164,8 +152,7 @@ pub struct QueryProfile {
     pub corrections: Corrections,
     pub uncharged: UnchargedTerms,
     pub finish_values: FinishValues,
-    /// The version of the table mapping, to which every plan is bound. It is set only if the current version of schema
-    /// `unstuck` is installed.
+    /// The version of the table mapping, to which every plan is bound. It is set only if schema `unstuck` can be read.
     pub version: Option<TableMappingVersion>,
     /// The monitored counts that the query `get_pulse` does not return because no table is mapped for them, each with
     /// the reason.
@@ -174,8 +161,6 @@ pub struct QueryProfile {
     /// query is turned off.
     pub queries: BTreeMap<NamedQuery, Result<Checked, StoreError>>,
     pub keys: KeyQueries,
-    /// Whether each file in the `--queries` folder replaced its built-in query or was left out.
-    pub replacements: Vec<QueryFileOutcome>,
 }
 
 impl QueryProfile {
@@ -193,7 +178,7 @@ impl QueryProfile {
         let mut rules = Vec::new();
         let mut rules_off = Vec::new();
         for (file, text) in library::built_in_rule_files() {
-            let Some((rule, _, proof)) = header::parse_built_in_rule_header(file, text) else {
+            let Some((rule, proof)) = header::parse_built_in_rule_header(file, text) else {
                 continue;
             };
             match fill(file) {
@@ -208,12 +193,12 @@ impl QueryProfile {
                 Err(why) => rules_off.push((rule, why)),
             }
         }
-        let statement = |query: NamedQuery| match fill(&format!("questions/{}.sql", query.as_str()))
-        {
-            Ok(_) if installed < query.required_install_level() => Err(StoreError::CannotAnswer {
-                why: installed.unavailable_message().to_owned(),
-            }),
-            filled => filled.map_err(|why| StoreError::CannotAnswer { why }),
+        let statement = |query: NamedQuery| {
+            let checked = fill(&format!("questions/{}.sql", query.as_str()))?;
+            if query.needs_installation() {
+                installed.require_readable()?;
+            }
+            Ok(checked)
         };
         Self {
             name: String::new(),
@@ -229,10 +214,14 @@ impl QueryProfile {
             finish_values: FinishValues::default(),
             version: None,
             signals_off: BTreeMap::new(),
-            replacements: Vec::new(),
             keys: KeyQueries::default(),
             queries: NamedQuery::all()
-                .map(|query| (query, statement(query)))
+                .map(|query| {
+                    (
+                        query,
+                        statement(query).map_err(|why| StoreError::CannotAnswer { why }),
+                    )
+                })
                 .collect(),
         }
     }

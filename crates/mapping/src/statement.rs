@@ -102,17 +102,6 @@ impl Checked {
         Self::from_generated_sql(file, sql, &format!("${parameters}"))
     }
 
-    /// Returns a statement with another file and SQL text that takes the same parameters as this one.
-    pub(super) fn with_other_file_and_sql(&self, file: &str, sql: &str) -> Self {
-        Self {
-            file: file.to_owned(),
-            is_batchable: sql_if_safe_to_batch(sql).is_some(),
-            sql: sql.into(),
-            parameters: self.parameters,
-            keyed: Arc::default(),
-        }
-    }
-
     /// Returns this statement prefixed with `EXPLAIN`, so that the server plans it and reads no rows.
     #[must_use]
     pub fn to_explain_statement(&self) -> Self {

@@ -117,18 +117,10 @@ impl<'s> QueryTemplates<'s> {
                     Err(format!("it does not apply to tables with {unwanted}"))
                 });
         }
-        let level = match wanted {
-            "installed" => SchemaInstallLevel::Log,
-            "reports" => SchemaInstallLevel::Reports,
-            "current" => SchemaInstallLevel::Decisions,
-            "items" => SchemaInstallLevel::Current,
-            _ => return self.schema.require_mapped(wanted),
-        };
-        if self.installed >= level {
-            Ok(())
-        } else {
-            Err(self.installed.unavailable_message().to_owned())
+        if wanted == "installed" {
+            return self.installed.require_readable();
         }
+        self.schema.require_mapped(wanted)
     }
 
     /// Returns the common table expressions for the relations that a query refers to. Each selects only the columns
@@ -218,14 +210,6 @@ impl<'s> QueryTemplates<'s> {
         }
         if let Some(condition) = place.strip_prefix("has ") {
             return Some(self.check_template_condition(condition).is_ok().to_string());
-        }
-        if let Some(report) = place.strip_suffix(" counts") {
-            // Older schemas cannot withdraw a report.
-            return Some(if self.check_template_condition("current").is_ok() {
-                format!("{report}.withdrawal IS NULL")
-            } else {
-                "true".to_owned()
-            });
         }
         if let Some((one, other)) = place.split_once(" may be ") {
             // As a CASE, the planner expects half of the rows to pass. It would expect almost none to pass a comparison.

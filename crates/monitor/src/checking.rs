@@ -16,7 +16,6 @@ pub const SCANNING_TABLES: &str = "checking: the tables are being scanned";
 pub enum FirstRead {
     Scan,
     Responses,
-    #[serde(rename = "stored_violations")]
     Rules,
     Outcomes,
 }

@@ -21,13 +21,10 @@ pub struct PaymentLookupSummary {
     pub state: PaymentState,
     pub next: NextStep,
     /// The step by which a group can end this record, if it has no charge. Its plan makes the lookups of the proof.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub in_group: Option<UnchargedStep>,
     /// Why no group retries this record, if its customer may have bought the same again.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeat: Option<String>,
     /// What the extra charge holds, if the purchase was charged twice. It may differ from the payment's amount.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub too_much: Option<Money>,
 }
 
@@ -86,7 +83,6 @@ pub struct BackgroundProviderLookups {
     /// The summary of the provider lookup of each open payment, sorted by id.
     results: Vec<PaymentLookupSummary>,
     /// The time of the oldest result that was kept because the provider has not answered since.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept_since: Option<Instant>,
 }
 

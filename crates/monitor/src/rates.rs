@@ -132,20 +132,15 @@ pub struct ResponseCountsPerMinute {
     pub known_since: Option<Instant>,
     /// The time up to which the table of HTTP requests has been read. It is set only while that table has more new rows
     /// than one poll reads.
-    #[serde(default)]
     pub read_until: Option<Instant>,
     /// The recent HTTP response counts for each second, if the source has timestamps that precise. They let a time
     /// window start exactly, in the middle of a minute.
-    #[serde(default)]
     seconds: BTreeMap<Instant, ResponseCounts>,
     /// The external source of the HTTP response counts, or `None` if they come from a database table.
-    #[serde(default)]
     pub origin: Option<HttpResponseCountOrigin>,
     /// The time of a log's newest response. Every window ends there, because a log may be delivered late.
-    #[serde(default)]
     pub newest_line: Option<Instant>,
     /// The same counts by route. There are none if the source was narrowed to the payment routes.
-    #[serde(default)]
     pub routes: RouteCounts,
 }
 

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 pub enum Remark {
     GuessedMapping(String),
     SchemaVersion(String),
-    UnusedQueryFile(String),
     ChangesCommandFailed(String),
     /// A read has failed that does not decide the exit code, but without which nothing is all clear.
     Unjudged(String),
@@ -21,7 +20,6 @@ impl fmt::Display for Remark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (Self::GuessedMapping(text)
         | Self::SchemaVersion(text)
-        | Self::UnusedQueryFile(text)
         | Self::ChangesCommandFailed(text)
         | Self::Unjudged(text)
         | Self::Other(text)) = self;

@@ -246,7 +246,6 @@ pub struct ConsoleOnlySnapshotData {
     pub set_aside: Vec<Record>,
     /// The display details of each order that the snapshot mentions, by order id.
     pub orders: BTreeMap<OrderId, PaymentDisplayInfo>,
-    #[serde(default)]
     pub work: crate::work::RecentWork,
 }
 
@@ -257,29 +256,22 @@ pub struct Snapshot {
     pub db_now: Instant,
     /// The replication lag, if the database is a standby. The data is this much older than
     /// `db_now`.
-    #[serde(default)]
     pub behind: Seconds,
     /// The reasons why this snapshot may miss problems.
-    #[serde(default)]
     pub warnings: Vec<DataWarning>,
     /// Notes that raise no alarm, for example that part of the table mapping was guessed or that
     /// the `[changes]` command failed.
     pub remarks: Vec<Remark>,
     /// What is still being read for the first time.
-    #[serde(default)]
     pub checking: BTreeSet<FirstRead>,
     /// When the rows were last searched for, if no index lets each poll find them.
-    #[serde(default)]
     pub scanned_at: Option<Instant>,
     /// How the newest payments have ended, or `None` if that was not read.
-    #[serde(default)]
     pub outcomes: Option<RecentOutcomes>,
-    #[serde(default)]
     pub locks: Locks,
     /// What the mapping gives no way to judge, such as `refunds`.
     #[serde(skip)]
     pub comparison_gaps: Vec<String>,
-    #[serde(default)]
     pub storage: StorageFaults,
     /// Whether a resume would work. Only `check` adds it, so it keeps no incident open.
     #[serde(skip)]
@@ -289,30 +281,22 @@ pub struct Snapshot {
     pub signals: DatabaseQueryOutcome<Vec<SignalCount>>,
     /// The signals that cannot be counted because no table is mapped for them, each with the
     /// reason.
-    #[serde(default)]
     pub signals_off: BTreeMap<Signal, String>,
     /// Says whether the payments of one order are one purchase.
-    #[serde(default)]
     pub order_model: OrderPaymentModel,
     /// The setting with which the signals were counted.
-    #[serde(default)]
     pub stuck_after: Seconds,
     /// The money of the purchases that are stuck or have an unknown outcome.
     /// If it is `None`, only the separate sums in `signals` are known.
-    #[serde(default)]
     pub at_risk: Option<MoneyAtRisk>,
     /// The overdue open payments that put no money at risk, such as abandoned checkouts. It is
     /// `None` if live reconciliation is off.
-    #[serde(default)]
     pub set_aside: Option<OpenPaymentCountsWithoutRisk>,
     /// The state of live reconciliation with each provider. The mismatches also appear as
     /// violations in `rules`.
-    #[serde(default)]
     pub live: Vec<LiveReconciliationSummary>,
     /// The results of the provider lookups that the console makes in the background, or `None` if it makes none.
-    #[serde(default)]
     pub survey: Option<Arc<crate::lookup_summary::BackgroundProviderLookups>>,
-    #[serde(default)]
     pub details: Arc<ConsoleOnlySnapshotData>,
     pub stuck: Arc<DatabaseQueryOutcome<Vec<Record>>>,
     /// The oldest unresolved payments.
@@ -326,7 +310,6 @@ pub struct Snapshot {
     pub rules: Vec<RuleReport>,
     /// The most recent rows of the audit log, newest first.
     pub log: DatabaseQueryOutcome<Vec<LogEntry>>,
-    #[serde(rename = "handed_over")]
     pub escalated: DatabaseQueryOutcome<Vec<EscalatedRecord>>,
     /// The open and recent requests for approval, newest first.
     pub approvals: DatabaseQueryOutcome<Vec<ApprovalRequest>>,
@@ -334,14 +317,8 @@ pub struct Snapshot {
     /// first.
     pub resumes: DatabaseQueryOutcome<Vec<ResumeRequest>>,
     /// The loaded settlement reports, and the differences (breaks) between them and the database.
-    #[serde(default = "default_reconciliation")]
     pub reconciliation: DatabaseQueryOutcome<Reconciliation>,
     pub cost: PollCost,
-}
-
-/// Returns the default for `reconciliation`, used when a serialised snapshot lacks that field.
-fn default_reconciliation() -> DatabaseQueryOutcome<Reconciliation> {
-    DatabaseQueryOutcome::disabled_for_schema("the settlement reports were not read")
 }
 
 impl Snapshot {

@@ -39,16 +39,13 @@ pub struct TrafficReading {
 pub struct MinuteCount {
     pub minute: Instant,
     pub payments: u64,
-    /// This and `failed` are `None` if a replaced query does not count them.
-    pub paid: Option<u64>,
-    pub failed: Option<u64>,
+    pub paid: u64,
+    pub failed: u64,
 }
 
 impl MinuteCount {
     fn has_open_payments(self) -> bool {
-        self.paid
-            .zip(self.failed)
-            .is_some_and(|(paid, failed)| paid + failed < self.payments)
+        self.paid + self.failed < self.payments
     }
 }
 
@@ -129,16 +126,10 @@ impl Traffic {
         let empty = MinuteCount {
             minute,
             payments: 0,
-            paid: Some(0),
-            failed: Some(0),
+            paid: 0,
+            failed: 0,
         };
         Some(self.minutes.get(&minute).map_or(empty, |known| known.count))
-    }
-
-    pub fn has_outcomes(&self) -> bool {
-        self.minutes
-            .values()
-            .all(|known| known.count.paid.is_some())
     }
 
     /// Returns the next period after `since` whose open payments are to be counted again.

@@ -36,7 +36,6 @@ impl Work {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecentWork {
     done: Vec<Work>,
-    #[serde(default)]
     documents: Vec<LoggedDocument>,
     /// The id and time of the newest entry that was counted.
     counted: Option<(LogId, Instant)>,

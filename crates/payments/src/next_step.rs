@@ -20,7 +20,6 @@ pub use in_plan::StepInPlan;
 
 /// What to do next about a payment. An incident is worked through in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
 pub enum NextStep {
     Resume(ResumeKind),
     /// Refund the extra charges that the balance names.

@@ -71,27 +71,13 @@ impl ListingCapabilities {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ReconciliationBlindSpot {
-    NewestCharges {
-        since: Instant,
-        lag: Seconds,
-    },
+    NewestCharges { since: Instant, lag: Seconds },
     LateChanges,
     NoList,
-    UnknownRows {
-        count: usize,
-    },
-    RefusedList {
-        name: String,
-    },
-    JustPaid {
-        count: usize,
-    },
-    QuietAccounts {
-        count: usize,
-        since: Instant,
-    },
-    /// Only recordings of earlier releases have this, since a list of accounts that fails is NOT KNOWN.
-    UnlistedAccounts,
+    UnknownRows { count: usize },
+    RefusedList { name: String },
+    JustPaid { count: usize },
+    QuietAccounts { count: usize, since: Instant },
 }
 
 impl ReconciliationBlindSpot {
@@ -115,9 +101,6 @@ impl ReconciliationBlindSpot {
                 "charges since {} on accounts that wait for their turn ({count})",
                 format_timestamp(*since)
             ),
-            Self::UnlistedAccounts => {
-                "connected accounts, if there are any (their list did not arrive)".to_owned()
-            }
             Self::LateChanges => "refunds and disputes of older payments".to_owned(),
             Self::RefusedList { name } => {
                 format!("late {name} (the provider does not list them by time)")

@@ -280,11 +280,7 @@ impl ProviderChargeCache {
     /// Returns whose unpaid checkouts, declines and refunded charges the lists have shown.
     pub(super) fn unpaid_attempts(&self, database: usize, now: Instant) -> ShownAttempts {
         let mut shown = ShownAttempts::default();
-        let mut declines = Vec::new();
         for cached in self.charges_without_paid_row() {
-            if cached.charge.class == ChargeStatusClass::Failed {
-                declines.push(cached.made_at());
-            }
             let Some(purchase) = &cached.purchase else {
                 continue;
             };
@@ -299,10 +295,6 @@ impl ProviderChargeCache {
         shown.forgotten_until = Some(UNPAID_ATTEMPT_RETENTION.before(now))
             .max(self.forgotten_until)
             .max(self.declines_forgotten_until);
-        // Earlier releases did not note which declines they forgot.
-        if declines.len() >= MAX_DECLINES {
-            shown.forgotten_until = shown.forgotten_until.max(declines.into_iter().min());
-        }
         shown
     }
 

@@ -11,10 +11,6 @@ use payments::time::{Instant, Seconds};
 /// be more.
 pub const MAX_VIOLATIONS_PER_RULE: usize = 10_000;
 
-/// The maximum number of violations that the rule queries of release 18f6d9d return. Teams can still load those rule
-/// files with `--queries`.
-const LEGACY_VIOLATION_LIMIT: usize = 200;
-
 #[derive(
     Debug,
     Clone,
@@ -188,10 +184,7 @@ impl RuleReport {
 
     /// Whether the query may have stopped at its row limit, so that there may be more violations.
     pub fn may_be_truncated(&self) -> bool {
-        matches!(
-            self.violations().len(),
-            LEGACY_VIOLATION_LIMIT | MAX_VIOLATIONS_PER_RULE..
-        )
+        self.violations().len() >= MAX_VIOLATIONS_PER_RULE
     }
 
     /// Formats the number of violations, such as `3`, or `10000+` if there may be more.

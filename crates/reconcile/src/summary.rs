@@ -52,7 +52,7 @@ pub struct LiveReconciliationSummary {
     /// The findings that nobody has acknowledged, oldest first.
     pub findings: Vec<Shared<ReconciliationFinding>>,
     pub acknowledged: usize,
-    /// The findings that `acknowledged` counts. Recordings of earlier releases have only their number.
+    /// The findings that `acknowledged` counts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub acknowledged_findings: Vec<ReconciliationFinding>,
     /// The double charges that were refunded in the last 30 days, as they had been found.

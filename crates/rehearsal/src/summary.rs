@@ -21,13 +21,10 @@ pub struct SavedRehearsalSummary {
     /// Whether the rehearsal also compared the writes of the `[finish]` section, and did not only make provider
     /// lookups.
     pub has_writes: bool,
-    /// What the pass over the whole database found. Results that 0.3.0 saved do not have it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tables: Option<TableFindings>,
-    /// The two questions apart, as in [`RehearsalReport`]. Results up to 0.6.0 do not have them.
-    #[serde(default)]
+    /// What the pass over the whole database found.
+    pub tables: TableFindings,
+    /// The two questions apart, as in [`RehearsalReport`].
     writes: Score,
-    #[serde(default)]
     without_id: Score,
 }
 
@@ -61,10 +58,10 @@ impl SavedRehearsalSummary {
             agreed: report.agreed,
             has_writes: !report.writes.is_empty()
                 || report.differences.iter().any(|one| one.step.is_some()),
-            tables: Some(TableFindings {
+            tables: TableFindings {
                 left_out: report.left_out.clone(),
                 not_compared: report.not_compared.clone(),
-            }),
+            },
             writes: report.all_writes(),
             without_id: report.without_id,
         }
@@ -77,11 +74,7 @@ impl SavedRehearsalSummary {
             LastRehearsalStatus::NothingTried
         } else if self.agreed != self.tried {
             LastRehearsalStatus::Differs
-        } else if self
-            .tables
-            .as_ref()
-            .is_some_and(|one| !one.not_compared.is_empty())
-        {
+        } else if !self.tables.not_compared.is_empty() {
             LastRehearsalStatus::Incomplete
         } else {
             LastRehearsalStatus::Agreed
@@ -90,20 +83,15 @@ impl SavedRehearsalSummary {
 
     /// Returns what limits the result, as a clause that follows it.
     fn limits(&self) -> String {
-        match &self.tables {
-            None if self.has_writes => "; only the mapped tables were compared".to_owned(),
-            Some(tables) if !tables.left_out.is_empty() => format!(
-                "; [finish] leaves out {}, which your service writes",
-                list_tables(&tables.left_out, MAX_TABLES_NAMED)
-            ),
-            Some(tables) if !tables.not_compared.is_empty() => {
-                format!(
-                    "; {} could not be compared",
-                    list_tables(&tables.not_compared, MAX_TABLES_NAMED)
-                )
-            }
-            Some(_) | None => String::new(),
+        if !self.tables.left_out.is_empty() {
+            let tables = list_tables(&self.tables.left_out, MAX_TABLES_NAMED);
+            return format!("; [finish] leaves out {tables}, which your service writes");
         }
+        if !self.tables.not_compared.is_empty() {
+            let tables = list_tables(&self.tables.not_compared, MAX_TABLES_NAMED);
+            return format!("; {tables} could not be compared");
+        }
+        String::new()
     }
 
     /// Returns the rehearsal's result as a sentence without its full stop.

@@ -14,7 +14,7 @@ own_tenant AS (
   SELECT NULL::text AS tenant
 ),
 -- end
--- if current
+-- if installed
 -- The latest decision about the operation. If no column links record and payment, only this names
 -- the payment that a resume inserted.
 decided AS MATERIALIZED (

@@ -124,13 +124,11 @@ purchases AS MATERIALIZED (
         SELECT jsonb_agg(a.key) FROM unstuck.action_log a
         WHERE a.scope = 'finding' AND a.action = 'acknowledge' AND a.entry = 'outcome' AND a.result = 'done'
           AND a.at + interval '1 day' > least((SELECT min(b.created_at) FROM purchase_rows b), (SELECT min(w.since) FROM wanted w)))
-  -- if items
       -- crates/store/src/comparing/choices.rs writes these ids.
       , 'keep', (
         SELECT jsonb_agg(split_part(i.id, ' ', 1)) FROM unstuck.live_item i
         WHERE i.subject = 'keep' AND substr(i.id, strpos(i.id, ' ') + 1) IN (
           SELECT coalesce(b.order_id, b.id) FROM purchase_rows b UNION SELECT w.order_id FROM wanted w))
-  -- end
 -- end
     ))) AS document
 )

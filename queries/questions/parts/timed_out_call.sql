@@ -22,6 +22,6 @@ JOIN LATERAL (
     SELECT 1 FROM near_transitions t
     WHERE t.payment_id_raw = {p.id as transitions.payment_id} AND t.to_status = 'failed' AND starts_with(t.actor, 'operator:')
   )
--- if current
+-- if installed
   AND NOT EXISTS (SELECT 1 FROM unstuck.decision d WHERE d.scope = p.scope AND d.key = p.key AND d.payment_id = p.id AND d.action <> 'hand_back')
 -- end

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::{DoctorCheckOutcome, DoctorFinding};
 use config::settings::{Settings, SettingsError};
 use guard::server::{DatabaseServerInfo, QueryDisabledReason, advice_to_drop_privileges};
-use mapping::own_rules::QueryFileOutcome;
 use mapping::readiness::{MappingProblem, MappingProblemSeverity};
 use mapping::{IndexNeed, MissingIndex};
 use monitor::store_error::StoreError;
@@ -220,19 +219,6 @@ pub fn report_mapping_problems(
             format!("mapping: could not be checked against the rows ({why})"),
             "fix the error above, then run unstuck doctor again",
         )],
-    }
-}
-
-/// Reports whether a SQL file in the `--queries` folder replaces the built-in query, or why it is not used.
-pub fn report_query_override_file(replacement: &QueryFileOutcome) -> DoctorFinding {
-    match replacement {
-        QueryFileOutcome::Used { file } => {
-            DoctorFinding::check_passed(format!("query files: {file} replaces the built-in one"))
-        }
-        QueryFileOutcome::LeftOut { file, why } => DoctorFinding::check_failed(
-            format!("query files: {file} is not used: {why}"),
-            "correct the file, or remove it from the folder of --queries",
-        ),
     }
 }
 

@@ -42,11 +42,7 @@ impl LastRehearsalResult {
         let saved = rehearsal_result_path(settings, variable).and_then(|file| fs::read(file).ok());
         let summary: Option<SavedRehearsalSummary> =
             saved.and_then(|bytes| serde_json::from_slice(&bytes).ok());
-        // The hash that 0.3.0 saved does not cover what the configuration dismisses.
-        let setup = match &summary {
-            Some(saved) if saved.tables.is_none() => configuration_hash(settings),
-            Some(_) | None => hash_with_dismissals(settings),
-        };
+        let setup = hash_with_dismissals(settings);
         let (standing, text) =
             summary::describe_last_rehearsal(summary.as_ref(), &setup, clock::now().0);
         Some(Self {
@@ -107,7 +103,7 @@ impl LastRehearsalResult {
             "at": summary.map(|one| one.at),
             "tried": summary.map(|one| one.tried),
             "agreed": summary.map(|one| one.agreed),
-            "left_out": summary.and_then(|one| Some(&one.tables.as_ref()?.left_out)),
+            "left_out": summary.map(|saved| &saved.tables.left_out),
         })
     }
 }

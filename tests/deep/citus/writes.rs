@@ -117,27 +117,6 @@ async fn a_payment_that_was_marked_as_failed_is_corrected() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the Citus extension"]
-async fn an_upgrade_alone_turns_no_write_on() {
-    let (mut citus, mut shop) = open_shop().await;
-    shop.charge(STUCK, 2 * HOUR).await;
-    set_up(&mut citus, &mut shop).await;
-    // Earlier releases installed everything but this table.
-    citus.run("DROP TABLE unstuck.two_phase_commit").await;
-
-    let upgraded = shop.install(&[]).complained;
-    assert!(upgraded.contains("--write-on-citus"), "{upgraded}");
-    let may_write = "has_any_column_privilege('unstuck_books', 'payments', 'UPDATE')";
-    assert_eq!(shop.value(may_write).await, "false");
-    shop.run(&["rehearse"], 0);
-
-    shop.install(&["--write-on-citus"]);
-    shop.install(&[]);
-    shop.run(&TenantShop::apply_arguments(&shop.plan_all()), 0);
-    assert_eq!(shop.state_of(STUCK).await, "succeeded paid 1");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the Citus extension"]
 async fn a_row_that_the_service_has_locked_is_skipped() {
     let (mut citus, mut shop) = open_shop().await;
     shop.charge(STUCK, 2 * HOUR).await;

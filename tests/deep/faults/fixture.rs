@@ -76,12 +76,7 @@ impl Fixture {
             shop.run(own.tables).await;
             let owner = StoreOptions::new(shop.database.admin_options());
             let mapping = described(&own.mapping);
-            let script = Box::pin(install::generate_install_script(
-                Some(&mapping),
-                &owner,
-                install::CitusWrites::AsInstalled,
-            ))
-            .await;
+            let script = Box::pin(install::generate_install_script(Some(&mapping), &owner)).await;
             Box::pin(install::execute_install_script(
                 &owner,
                 &script.expect("a script"),

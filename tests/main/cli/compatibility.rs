@@ -1,11 +1,10 @@
-//! What the first release offered: the profile `records`, `--queries`, and recordings of version 1.
+//! The built-in mapping `records`, and recordings of version 1.
 
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
 
 use crate::support::cluster::fresh_database;
 use crate::support::command::Place;
-use crate::support::store::{Ground, Tables};
 
 const RECORDS: &str = "
     CREATE TABLE idempotency_records (key varchar(255), user_id uuid, request_hash char(64), status varchar(32),
@@ -24,7 +23,7 @@ async fn a_lone_table_of_records_needs_no_mapping() {
     let url = database.admin_options().to_url_lossy().to_string();
     for configuration in [
         "",
-        "[environments.staging]\nkind = \"staging\"\nprofile = \"records\"\n",
+        "[environments.staging]\nkind = \"staging\"\nschema = \"records\"\n",
     ] {
         let place = Place::new()
             .with("UNSTUCK_DATABASE_URL", &url)
@@ -40,61 +39,6 @@ async fn a_lone_table_of_records_needs_no_mapping() {
         keys.sort_unstable();
         assert_eq!(keys, ["broke", "left"], "{ran:?}");
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_query_file_replaces_the_built_in_one_or_is_named_in_a_warning() {
-    let ground = Ground::new(Tables::Installed).await;
-    let place = Place::new().with("UNSTUCK_DATABASE_URL", &ground.url());
-    std::fs::create_dir_all(place.path().join("q/reference/rules")).unwrap();
-    let place = place
-        .file("q/reference/get_rights.sql", "SELECT 'MINE'::text AS right, 'my table'::text AS on_what;")
-        .file(
-            "q/reference/rules/i02_done_has_answer.sql",
-            "SELECT 'shop' AS scope, 'my-key' AS key WHERE $1::timestamptz IS NOT NULL AND $2::jsonb IS NOT NULL",
-        )
-        .file(
-            "q/reference/get_rates.sql",
-            "SELECT now() AS minute, n AS requests, n AS ok, n AS conflict, n AS mismatch, n AS replayed, n AS unavailable,
-               n AS failed, $1::bigint AS next_id FROM (VALUES (0::bigint)) AS counts (n) LIMIT $2::bigint",
-        )
-        .file("q/reference/get_stuck.sql", "SELECT 'k'::text AS key")
-        .file("q/reference/get_unknown.sql", "DELETE FROM payments")
-        .file("q/reference/get_log.sql", "SELECT pg_sleep(1)")
-        .file("q/reference/do_adopt.sql", "SELECT 1");
-    let doctor = place.run(&["--queries", "q", "doctor", "--verbose"]);
-    assert!(doctor.output.contains("MINE on my table"), "{doctor:?}");
-    let check = place.run(&["--queries", "q", "check", "--format", "prometheus"]);
-    assert!(
-        check.output.contains("unstuck_rule_broken{rule=\"I2\"} 1"),
-        "{check:?}"
-    );
-    let warnings: Vec<&str> = check.complained.lines().collect();
-    assert_eq!(warnings.len(), 4, "{warnings:?}");
-    for (warning, (file, why)) in warnings.iter().zip([
-        ("do_adopt", "no built-in query"),
-        ("get_log", "volatile"),
-        ("get_stuck", "does not return the columns"),
-        ("get_unknown", "DELETE is not allowed"),
-    ]) {
-        assert!(warning.contains(file) && warning.contains(why), "{warning}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_replaced_rule_that_stops_at_200_rows_gives_a_lower_bound() {
-    let ground = Ground::new(Tables::Installed).await;
-    let rows: Vec<String> = (0..350).map(|n| format!("({n})")).collect();
-    let rule = format!(
-        "SELECT 'shop' AS scope, column1::text AS key FROM (VALUES {}) AS broken
-         WHERE $1::timestamptz IS NOT NULL AND $2::jsonb IS NOT NULL LIMIT 200",
-        rows.join(", ")
-    );
-    let place = Place::new().with("UNSTUCK_DATABASE_URL", &ground.url());
-    std::fs::create_dir_all(place.path().join("q/reference/rules")).unwrap();
-    let place = place.file("q/reference/rules/i02_done_has_answer.sql", &rule);
-    let check = place.run(&["--queries", "q", "check", "--json"]);
-    assert!(check.output.contains("200+"), "{check:?}");
 }
 
 const RECORDING: &str = r#"{"format":"unstuck recording","version":1,"tool":"0.1.0","started_at":"2026-12-26T13:52:39Z","environment":{"name":"prod","kind":"production"},"operator":"ada"}

@@ -73,13 +73,16 @@ fn help_and_version_are_answers() {
 }
 
 #[test]
-fn a_folder_of_queries_that_does_not_exist_is_named() {
-    let ran = Place::new().run(&["--queries", "mine", "check"]);
-    assert_eq!(ran.code, 3);
-    assert!(
-        ran.complained.contains("--queries: mine cannot be read"),
-        "{ran:?}"
-    );
+fn a_removed_flag_names_its_upgrade_step() {
+    for (words, step) in [
+        (["--queries", "mine", "check"], "[rules]"),
+        (["check", "--json", "--queries=mine"], "[rules]"),
+        (["install", "--apply", "--write-on-citus"], "Rehearse"),
+    ] {
+        let ran = Place::new().run(&words);
+        assert_eq!(ran.code, 3);
+        assert!(ran.complained.contains(step), "{ran:?}");
+    }
 }
 
 #[test]
@@ -163,6 +166,4 @@ fn the_script_is_printed_without_any_database() {
         ran.output
             .ends_with("SELECT unstuck.set_environment('eu-1', 'staging');\n")
     );
-    let unknown = Place::new().run(&["install", "--print", "--profile", "mine"]);
-    assert_eq!(unknown.code, 3);
 }

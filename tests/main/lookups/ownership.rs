@@ -91,12 +91,7 @@ fn first_step(ran: &Ran, field: &str) -> String {
 async fn the_orders_only_charge_is_adopted_with_approval_and_an_own_one_without() {
     let mut shop = Shop::open().await;
     let owner = StoreOptions::new(shop.ground.database.admin_options());
-    let script = install::generate_install_script(
-        Some(&described(MAPPING)),
-        &owner,
-        install::CitusWrites::AsInstalled,
-    )
-    .await;
+    let script = install::generate_install_script(Some(&described(MAPPING)), &owner).await;
     install::execute_install_script(&owner, &script.unwrap(), &demo())
         .await
         .unwrap();

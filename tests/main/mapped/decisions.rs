@@ -42,13 +42,9 @@ async fn installed_on(tables: &str, text: &str) -> (Ground, StoreOptions, Mappin
     let mapping = described(&text);
     let owner = StoreOptions::new(ground.database.admin_options());
     for _ in 0..2 {
-        let script = Box::pin(install::generate_install_script(
-            Some(&mapping),
-            &owner,
-            install::CitusWrites::AsInstalled,
-        ))
-        .await
-        .unwrap();
+        let script = Box::pin(install::generate_install_script(Some(&mapping), &owner))
+            .await
+            .unwrap();
         Box::pin(install::execute_install_script(&owner, &script, &demo()))
             .await
             .unwrap();

@@ -77,13 +77,9 @@ impl Service {
         let mut mapping = described(text);
         mapping.set_default_provider("lab");
         let owner = StoreOptions::new(ground.database.admin_options());
-        let script = Box::pin(install::generate_install_script(
-            Some(&mapping),
-            &owner,
-            install::CitusWrites::AsInstalled,
-        ))
-        .await
-        .unwrap();
+        let script = Box::pin(install::generate_install_script(Some(&mapping), &owner))
+            .await
+            .unwrap();
         Box::pin(install::execute_install_script(&owner, &script, &demo()))
             .await
             .unwrap();

@@ -45,7 +45,7 @@ async fn overlapping_reads_count_each_payment_once_in_its_minute() {
         assert_eq!(
             traffic
                 .in_minute(Seconds(minute * 60).after(start))
-                .and_then(|count| count.paid),
+                .map(|count| count.paid),
             Some(3),
             "{minute}"
         );

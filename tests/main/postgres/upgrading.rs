@@ -42,32 +42,19 @@ fn place(ground: &Ground) -> Place {
 }
 
 #[tokio::test]
-async fn an_older_schema_is_read_and_names_the_upgrade() {
-    for (version, script) in [(1, VERSION_1), (2, VERSION_2)] {
+async fn a_schema_before_version_5_is_not_read_until_it_is_upgraded() {
+    for script in [VERSION_1, VERSION_2, VERSION_4] {
         let ground = installed_by(script).await;
         let place = place(&ground);
-        let read_only = ground.store().connect().await.unwrap().read_only;
-        let read_only = read_only.expect("nothing is changed before the upgrade");
-        assert!(
-            read_only.contains(&format!("has version {version}")),
-            "{read_only}"
-        );
-        assert!(read_only.contains(UPGRADE), "{read_only}");
-
-        let listed = place.run(&["list", "stuck"]);
-        assert!(listed.output.contains("k-102"), "{listed:?}");
-        let verified = place.run(&["audit", "verify"]);
-        let output = format!("{}{}", verified.output, verified.complained);
-        assert!(output.contains(UPGRADE), "{verified:?}");
-        assert_ne!(
-            verified.code, 2,
-            "an older schema is not tampering: {verified:?}"
-        );
+        for command in [["list", "stuck"], ["audit", "verify"], ["check", "--audit"]] {
+            let ran = place.run(&command);
+            assert_eq!(ran.code, 3, "{ran:?}");
+            let output = format!("{}{}", ran.output, ran.complained);
+            assert!(output.contains(UPGRADE), "{ran:?}");
+        }
 
         let upgraded = place.run(&APPLY);
         assert_eq!(upgraded.code, 0, "{upgraded:?}");
-        let how_to_raise = "set_limit('act_window_s', 1800)";
-        assert!(upgraded.output.contains(how_to_raise), "{upgraded:?}");
         assert_eq!(ground.store().connect().await.unwrap().read_only, None);
         let verified = place.run(&["audit", "verify"]);
         assert_eq!(verified.code, 0, "{verified:?}");
@@ -125,10 +112,6 @@ async fn a_decision_that_version_4_stored_is_no_correction_and_is_taken_after_th
     let mut approver = Person::new(&mut ground, "lee", &["unstuck_approver"]).await;
     let mut recoverer = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
     let (_, id) = requested_retry(&mut ground, &mut asker, &mut approver).await;
-    let refused = ground.store().connect().await.unwrap().read_only;
-    assert!(refused.is_some_and(|why| why.contains(UPGRADE)));
-    let checked = place(&ground).run(&["check", "--audit", "--json"]);
-    assert!(!checked.output.contains("does not exist"), "{checked:?}");
 
     for _ in 0..2 {
         let upgraded = place(&ground).run(&APPLY);

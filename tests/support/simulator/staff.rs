@@ -40,12 +40,7 @@ impl Staff {
         machine: impl Fn(&str) -> Place,
     ) -> Self {
         let owner = StoreOptions::new(database.admin_options());
-        let script = Box::pin(install::generate_install_script(
-            Some(mapping),
-            &owner,
-            install::CitusWrites::AsInstalled,
-        ))
-        .await;
+        let script = Box::pin(install::generate_install_script(Some(mapping), &owner)).await;
         Box::pin(install::execute_install_script(
             &owner,
             &script.unwrap(),

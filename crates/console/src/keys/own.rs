@@ -2,7 +2,7 @@
 //! in a dialog.
 
 use super::key::{Chord, Key, all_key_chords};
-use super::keymap::{AppCommand, Command, KEYMAP, KeyBindingScope, RowCommand, SupportCaseCommand};
+use super::keymap::{KEYMAP, KeyBindingScope};
 
 /// The commands that can have a custom key, each with its built-in key.
 #[rustfmt::skip]
@@ -22,15 +22,6 @@ const KEY_SCOPES_OUTSIDE_DIALOGS: [KeyBindingScope; 6] = [
     KeyBindingScope::Find,
     KeyBindingScope::Purchase,
     KeyBindingScope::Lost,
-];
-
-/// The commands whose keys an earlier release left free. A configuration may use such a key, and then keeps it.
-const NEWER_COMMANDS: [Command; 5] = [
-    Command::App(AppCommand::PreviousTab),
-    Command::App(AppCommand::NextTab),
-    Command::Row(RowCommand::OtherPanel),
-    Command::App(AppCommand::CopyLink),
-    Command::Ticket(SupportCaseCommand::Confirm),
 ];
 
 #[derive(Debug, Clone, Copy)]
@@ -65,8 +56,7 @@ impl CustomKeyBinding {
         )?;
         let mut bindings = KEYMAP
             .iter()
-            .filter(|binding| KEY_SCOPES_OUTSIDE_DIALOGS.contains(&binding.scope))
-            .filter(|binding| !NEWER_COMMANDS.contains(&binding.command));
+            .filter(|binding| KEY_SCOPES_OUTSIDE_DIALOGS.contains(&binding.scope));
         let taken = bindings
             .find(|binding| binding.chords.contains(&chord))
             .map(|binding| binding.says);

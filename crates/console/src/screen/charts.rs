@@ -81,16 +81,12 @@ fn legend(data: &ConsoleData, snapshot: &Snapshot) -> Line {
         " stuck".to_owned()
     };
     let mut legend = Line::new(StyleRole::Chart, "■");
-    if data.traffic.has_outcomes() {
-        legend.push(StyleRole::Normal, " paid  ");
-        legend.push(
-            StyleRole::Caution,
-            failure_glyph(&data.setup.look).unwrap_or("■"),
-        );
-        legend.push(StyleRole::Normal, " failed  ");
-    } else {
-        legend.push(StyleRole::Normal, " started  ");
-    }
+    legend.push(StyleRole::Normal, " paid  ");
+    legend.push(
+        StyleRole::Caution,
+        failure_glyph(&data.setup.look).unwrap_or("■"),
+    );
+    legend.push(StyleRole::Normal, " failed  ");
     legend
         .append_styled(
             StyleRole::Critical,
@@ -122,13 +118,10 @@ fn traffic_bars(data: &ConsoleData, axis: TimeAxis, columns: usize) -> Vec<Optio
 }
 
 fn mean_bar(counts: &[MinuteCount], stuck: u64, minutes: u64) -> Bar {
-    let started: u64 = counts.iter().map(|count| count.payments).sum();
-    let paid: Option<u64> = counts.iter().map(|count| count.paid).sum();
-    let failed: u64 = counts.iter().filter_map(|count| count.failed).sum();
-    // A stuck record may have no payment row.
-    let all = paid.map_or(started.max(stuck), |paid| paid + failed + stuck);
+    let paid: u64 = counts.iter().map(|count| count.paid).sum();
+    let failed: u64 = counts.iter().map(|count| count.failed).sum();
     Bar {
-        value: all.div_ceil(minutes),
+        value: (paid + failed + stuck).div_ceil(minutes),
         failed: failed.div_ceil(minutes),
         alarming: stuck.div_ceil(minutes),
     }

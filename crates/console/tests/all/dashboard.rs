@@ -32,8 +32,8 @@ fn answer_traffic(window: &mut Window) -> TrafficRequest {
     let minutes = (0..=age(request.period.from, request.period.to).0 / 60).map(|nth| MinuteCount {
         minute: Seconds(nth * 60).after(request.period.from),
         payments: 14 + nth * 5 % 7,
-        paid: Some(13 + nth * 5 % 7),
-        failed: Some(1),
+        paid: 13 + nth * 5 % 7,
+        failed: 1,
     });
     let latest = LatestPayment {
         id: RecordId::new("payment", "7"),
@@ -307,8 +307,8 @@ fn a_past_minute_is_counted_again_until_its_payments_have_ended() {
             .map(|paid| MinuteCount {
                 minute,
                 payments: 5,
-                paid: Some(*paid),
-                failed: Some(1),
+                paid: *paid,
+                failed: 1,
             })
             .collect(),
         latest: None,
@@ -320,6 +320,6 @@ fn a_past_minute_is_counted_again_until_its_payments_have_ended() {
     traffic.add(reading(traffic.newest_period(ago(300)), &[]));
     traffic.add(reading(traffic.outdated_period(minute).unwrap(), &[4]));
     traffic.add(reading(traffic.newest_period(noon()), &[]));
-    assert_eq!(traffic.in_minute(minute).unwrap().paid, Some(4));
+    assert_eq!(traffic.in_minute(minute).unwrap().paid, 4);
     assert_eq!(traffic.outdated_period(minute), None);
 }

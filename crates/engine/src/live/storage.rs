@@ -79,7 +79,9 @@ impl ReconciliationStorage {
         });
         let mut shared = Vec::new();
         for (state, items) in stored.await.into_iter().map(Option::unwrap_or_default) {
-            progress.extend(state.filter(|state| items.is_some() || state.is_of_earlier_release()));
+            if items.is_some() {
+                progress.extend(state);
+            }
             shared.push(items);
         }
         progress.sort_by_key(ReconciliationState::revision);

@@ -18,8 +18,7 @@ pub(super) fn mapping_version_for_change<'t>(
     mapping.version.as_ref()
 }
 
-/// Returns the strings that tie a plan's hash to the table mapping and to the version of the customer's order. The
-/// format of these strings must not change.
+/// Returns the strings that tie a plan's hash to the table mapping and to the version of the customer's order.
 pub(crate) fn plan_hash_inputs_for_mapping_and_order(
     mapping: Option<&TableMappingVersion>,
     promises: &[PlanLine],
@@ -42,15 +41,11 @@ pub(crate) fn check_mapping_and_order_unchanged(
     now: &RecordDetail,
     refuse: impl FnOnce(String) -> StepRefusal,
 ) -> Result<(), StepRefusal> {
-    if let Some(mapping) = &now.mapping.version {
-        let Some(planned) = installed else {
-            let why = "The plan was made by an earlier release, and does not say which [finish] it was made for.";
-            return Err(refuse(why.to_owned()));
-        };
-        if planned != mapping.installed {
-            let why = "The mapping or its [finish] changed after the plan was made.";
-            return Err(refuse(why.to_owned()));
-        }
+    if let Some(mapping) = &now.mapping.version
+        && installed != Some(&mapping.installed)
+    {
+        let why = "The mapping or its [finish] changed after the plan was made.";
+        return Err(refuse(why.to_owned()));
     }
     let planned = expected_order_version(promises);
     if retries_by_command(promises) {

@@ -1,4 +1,4 @@
-//! What goes into a plan's hash. Saved plans and approvals hold these hashes across an upgrade, so no text here may change.
+//! What goes into a plan's hash. If a release changes a text here, the open plans of earlier releases are refused.
 
 use super::binding::{mapping_version_for_change, plan_hash_inputs_for_mapping_and_order};
 use super::draw::Draft;

@@ -15,6 +15,5 @@ mod plan;
 #[cfg(test)]
 mod plan_file;
 #[cfg(test)]
-mod released;
 #[cfg(test)]
 mod samples;

@@ -79,3 +79,13 @@ fn the_lines_of_a_resume_keep_their_stored_names() {
     let lines: Vec<PlanLine> = serde_json::from_value(stored.clone()).unwrap();
     assert_eq!(serde_json::to_value(lines).unwrap(), stored);
 }
+
+#[test]
+fn each_kind_of_plan_in_a_stored_request_is_read_whole() {
+    let stored: serde_json::Value =
+        serde_json::from_str(include_str!("../fixtures/stored-plans.json")).unwrap();
+    for (kind, plan) in stored.as_object().unwrap() {
+        let read: guard::approval::StoredPlan = serde_json::from_value(plan.clone()).unwrap();
+        assert_eq!(serde_json::to_value(read).unwrap(), *plan, "{kind}");
+    }
+}

@@ -61,7 +61,7 @@ pub(super) async fn prepare_custom_rule(
     Ok(wrap_rule_query(own, &rule_result_select_list(&columns)))
 }
 
-pub(super) async fn find_volatile_call<'c>(
+async fn find_volatile_call<'c>(
     calls: &'c [SqlFunctionCall],
     reading: &mut impl Database,
 ) -> Result<Option<&'c SqlFunctionCall>, StoreError> {

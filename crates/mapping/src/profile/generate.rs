@@ -117,7 +117,7 @@ fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -
     profile.corrections = schema.corrections();
     profile.uncharged = schema.mapping.uncharged_terms();
     profile.finish_values = schema.finish_values();
-    profile.version = (installed >= SchemaInstallLevel::Decisions).then(|| mapping_version(schema));
+    profile.version = (installed == SchemaInstallLevel::Current).then(|| mapping_version(schema));
     profile
 }
 

@@ -4,12 +4,11 @@ use super::UniqueIndexEnforcingRule;
 use payments::time::Seconds;
 use reconcile::rule::RuleMetadata;
 
-/// The content of a built-in rule's header: the rule, the settings that it needs, and the unique index that enforces
-/// it.
-pub(crate) type BuiltInRuleHeader = (RuleMetadata, Vec<String>, Option<UniqueIndexEnforcingRule>);
-
-/// Parses a built-in rule's header. Returns `None` if the header is incomplete.
-pub(crate) fn parse_built_in_rule_header(file: &str, text: &str) -> Option<BuiltInRuleHeader> {
+/// Parses a built-in rule's header into the rule and the unique index that enforces it. Returns `None` if the header is incomplete.
+pub(crate) fn parse_built_in_rule_header(
+    file: &str,
+    text: &str,
+) -> Option<(RuleMetadata, Option<UniqueIndexEnforcingRule>)> {
     let describe = |word: &str| {
         text.lines().find_map(|line| {
             line.strip_prefix("-- ")?
@@ -33,7 +32,7 @@ pub(crate) fn parse_built_in_rule_header(file: &str, text: &str) -> Option<Built
         Some(proof) => Some(parse_enforcing_index(proof)?),
         None => None,
     };
-    Some((rule, needed_settings(text), proof))
+    Some((rule, proof))
 }
 
 /// Returns the settings in a rule's line `needs`. That line may stand under a condition on the mapping.
@@ -69,7 +68,8 @@ mod tests {
     fn every_built_in_rule_has_a_valid_header() {
         let policy = serde_json::to_value(RuleParameters::default()).unwrap();
         for (file, text) in library::built_in_rule_files() {
-            let (rule, needs, _) = parse_built_in_rule_header(file, text)
+            let needs = needed_settings(text);
+            let (rule, _) = parse_built_in_rule_header(file, text)
                 .unwrap_or_else(|| panic!("the header of {file}"));
             assert!(
                 needs.iter().all(|need| policy.get(need).is_some()),

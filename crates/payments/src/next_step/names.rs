@@ -1,6 +1,4 @@
-//! The released names of a next step, and its words on screens and in reports.
-
-use strum::VariantArray as _;
+//! The name of a next step in lists, and its words on screens and in reports.
 
 use super::NextStep;
 use crate::balance::{Balance, State};
@@ -60,32 +58,6 @@ impl NextStep {
         };
         Some(advice.to_owned())
     }
-
-    /// Returns the name in recordings, which tells apart the steps that share their name in lists.
-    fn recorded_name(self) -> &'static str {
-        match self {
-            Self::Refund => "refund",
-            Self::State => "state",
-            Self::Correct(correction) => correction.as_str(),
-            Self::Resume(_) | Self::Escalate | Self::LookUp | Self::Wait | Self::Nothing => {
-                self.list_name()
-            }
-        }
-    }
-
-    /// Returns every step. Of those that share a name, the most general comes first.
-    fn all() -> impl Iterator<Item = Self> {
-        let resumes = ResumeKind::VARIANTS.iter().copied().map(Self::Resume);
-        let corrections = Correction::VARIANTS.iter().copied().map(Self::Correct);
-        resumes.chain(corrections).chain([
-            Self::Escalate,
-            Self::Refund,
-            Self::State,
-            Self::Wait,
-            Self::LookUp,
-            Self::Nothing,
-        ])
-    }
 }
 
 fn task_of_person(balance: &Balance) -> String {
@@ -99,36 +71,5 @@ fn task_of_person(balance: &Balance) -> String {
         (State::RefundNotBooked, _) => "book the refund in your application".to_owned(),
         (State::HoldLeftBehind, _) => "capture or release the hold in your application".to_owned(),
         _ => "escalate it".to_owned(),
-    }
-}
-
-impl From<NextStep> for String {
-    fn from(step: NextStep) -> Self {
-        step.recorded_name().to_owned()
-    }
-}
-
-impl TryFrom<String> for NextStep {
-    type Error = String;
-
-    /// Recordings of 0.4.0 and earlier have the names of lists.
-    fn try_from(name: String) -> Result<Self, String> {
-        Self::all()
-            .find(|step| step.recorded_name() == name || step.list_name() == name)
-            .ok_or_else(|| format!("{name} is not a next step"))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_step_is_read_back_from_a_recording() {
-        for step in NextStep::all() {
-            assert_eq!(NextStep::try_from(String::from(step)), Ok(step));
-            let released = NextStep::try_from(step.list_name().to_owned());
-            assert_eq!(released.map(NextStep::list_name), Ok(step.list_name()));
-        }
     }
 }

@@ -13,7 +13,7 @@ use crate::record::{ServiceError, StoredPurchases};
 use crate::time::Instant;
 
 /// The facts about an operation's rows that are checked before a resume. Most come from the column `row_facts` of the
-/// query `get_record`, whose names are released.
+/// query `get_record`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "one row of a query")]

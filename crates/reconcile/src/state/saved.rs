@@ -1,29 +1,21 @@
-//! What is saved of the state between runs, and how the states of earlier releases are taken over.
+//! What is saved of the state between runs.
 //!
 //! A new database address, mapping, provider address, link or key discards the progress, which only costs a new listing
 //! of the window. The open items outlast all of these.
 
 use super::{
-    ChargeItems, LiveReconciliationPhase, LiveReconciliationSettings,
-    RECONCILIATION_START_TOLERANCE, ReconciliationState,
+    ChargeItems, LiveReconciliationSettings, RECONCILIATION_START_TOLERANCE, ReconciliationState,
 };
-use crate::accounts::account_name;
 use crate::tracked::Custody;
-use payments::query::TimeWindow;
 use payments::time::Instant;
 
 impl ReconciliationState {
-    /// The format version of the saved state. One of a later version is ignored.
+    /// The format version of the saved state. Of an earlier version only the findings are read, and a later one is ignored.
     pub const FORMAT_VERSION: u32 = 3;
 
     /// Returns a sort key by which a newer copy of the state compares greater than an older one.
     pub fn revision(&self) -> (Option<Instant>, Option<Instant>) {
         (self.round_at, self.added_at)
-    }
-
-    /// Whether an earlier release has saved this state, which then holds its own findings.
-    pub fn is_of_earlier_release(&self) -> bool {
-        self.version < Self::FORMAT_VERSION
     }
 
     /// Whether an earlier run has left a position from which this one continues.
@@ -75,20 +67,12 @@ impl ReconciliationState {
         self.evidence.share_charges_with(&self.tracked);
     }
 
-    fn restore_progress(
-        &mut self,
-        mut stored: Self,
-        scope: &LiveReconciliationSettings,
-        now: Instant,
-    ) {
+    fn restore_progress(&mut self, stored: Self, scope: &LiveReconciliationSettings, now: Instant) {
         let is_newer = self.revision() < stored.revision()
             && stored.round_at.max(stored.added_at)
                 <= Some(RECONCILIATION_START_TOLERANCE.after(now));
         if stored.version > Self::FORMAT_VERSION || !is_newer {
             return;
-        }
-        if stored.is_of_earlier_release() {
-            stored.upgrade(scope);
         }
         if stored.version == Self::FORMAT_VERSION && stored.settings == scope.settings {
             let earlier = std::mem::replace(self, stored);
@@ -99,25 +83,6 @@ impl ReconciliationState {
             for (id, charge) in stored.tracked {
                 self.tracked.entry(id).or_insert(charge);
             }
-        }
-    }
-
-    /// Version 2 kept one coverage for all accounts. Version 1 has no coverage that counts, and keeps its number.
-    fn upgrade(&mut self, scope: &LiveReconciliationSettings) {
-        self.compared_to = self.covered.newest_interval().map(|newest| newest.to);
-        if self.version < 2 {
-            return;
-        }
-        self.version = Self::FORMAT_VERSION;
-        self.phase = LiveReconciliationPhase::CatchingUp;
-        let mut covered = self.covered.clone();
-        covered.clip_to_window(TimeWindow {
-            from: (self.evidence.charges_evicted_until()).unwrap_or(Instant::MIN_UTC),
-            to: Instant::MAX_UTC,
-        });
-        for account in self.accounts_to_list(scope) {
-            let name = account_name(account.as_ref()).to_owned();
-            self.accounts.entry(name).or_default().covered = covered.clone();
         }
     }
 }

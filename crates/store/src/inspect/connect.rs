@@ -22,9 +22,7 @@ use crate::sql::{citus, reading};
 use guard::action::RequestedAction;
 use guard::server::{DatabaseServerInfo, DisabledQuery, QueryDisabledReason};
 use mapping::named_query::NamedQuery;
-use mapping::profile::{
-    NOT_INSTALLED_MESSAGE, QueryProfile, SchemaInstallLevel, UPGRADE_NEEDED_MESSAGE,
-};
+use mapping::profile::{NOT_INSTALLED_MESSAGE, QueryProfile, UPGRADE_NEEDED_MESSAGE};
 use mapping::statement::Checked;
 use mapping::{DatabaseTopology, Schema, calls, readiness};
 use monitor::store_error::StoreError;
@@ -184,7 +182,7 @@ pub(crate) async fn inspect_database_quickly(
     Box::pin(schema.find_unindexed_searches(reading)).await;
     let mut profile = QueryProfile::for_schema(&schema, installed);
     profile.disable_unconfigured_rules(&options.policy.rules);
-    mapping::own_rules::apply_rule_settings(&options.rules, &schema, &mut profile, reading).await;
+    mapping::own_rules::apply_rule_settings(&options.rules, &mut profile, reading).await;
     let not_yet = "The tables have not been inspected yet.";
     let info = DatabaseServerInfo {
         profile: profile.name.clone(),
@@ -456,7 +454,7 @@ impl DatabaseInspection {
                         sql.insert(checked.source_file_name().to_owned(), checked.shared_sql()),
                     ),
                     Err(StoreError::Database { .. } | StoreError::Contract { .. })
-                        if is_older && query.required_install_level() > SchemaInstallLevel::No =>
+                        if is_older && query.needs_installation() =>
                     {
                         *statement = Err(StoreError::CannotAnswer {
                             why: UPGRADE_NEEDED_MESSAGE.to_owned(),

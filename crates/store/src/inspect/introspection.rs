@@ -7,7 +7,6 @@ use serde_json::Value;
 use crate::postgres::PgStore;
 use crate::sql::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
 use mapping::database::{Database, ResultColumnTypes};
-use mapping::own_rules::QueryFileOutcome;
 use mapping::readiness::{self, MappingProblem};
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
@@ -60,18 +59,6 @@ impl PgStore {
         )
         .await
     }
-
-    /// Connects, and returns the status of each replacement query file that was given with `--queries`.
-    pub async fn replacement_query_file_statuses(
-        &self,
-    ) -> Result<Vec<QueryFileOutcome>, StoreError> {
-        Ok(self
-            .get_or_inspect_database()
-            .await?
-            .profile
-            .replacements
-            .clone())
-    }
 }
 
 impl Database for ReadOnlyConnection {
@@ -104,13 +91,8 @@ impl Database for ReadOnlyConnection {
         )
     }
 
-    async fn fetch_generated_with(
-        &mut self,
-        checked: &Checked,
-        parameters: &[Value],
-    ) -> Result<Value, StoreError> {
-        let given: Vec<SqlParameter> = parameters.iter().map(scalar_parameter).collect();
-        expect_single_row(self.run_query(checked, &given).await?)
+    async fn fetch_generated(&mut self, checked: &Checked) -> Result<Value, StoreError> {
+        expect_single_row(self.run_query(checked, &[]).await?)
     }
 
     async fn describe(&mut self, checked: &Checked) -> Result<ResultColumnTypes, StoreError> {
@@ -124,11 +106,4 @@ impl Database for ReadOnlyConnection {
 
 fn text_array_parameters(arrays: &[Vec<String>]) -> Vec<SqlParameter> {
     arrays.iter().cloned().map(SqlParameter::Texts).collect()
-}
-
-fn scalar_parameter(value: &Value) -> SqlParameter {
-    if let Some(text) = value.as_str() {
-        return SqlParameter::Text(text.to_owned());
-    }
-    value.as_i64().map_or(SqlParameter::Null, SqlParameter::Int)
 }

@@ -51,12 +51,11 @@ impl<T: Column> Field for Option<T> {
     }
 }
 
-/// A team's replacement of a query may lack the column.
 impl Column for ServiceError {
     const EXPECTED: &'static str = "text";
 
     fn read(reader: &ResultRowReader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
-        let stored: Option<String> = reader.get_if_present(column)?;
+        let stored: Option<String> = reader.get(column)?;
         Ok(stored.as_deref().and_then(Self::parse))
     }
 }

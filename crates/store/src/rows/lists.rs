@@ -2,6 +2,7 @@
 
 use super::ResultRowReader;
 use super::column::Field;
+use crate::rows;
 use monitor::rates::ResponseCounts;
 use monitor::snapshot::{Signal, SignalCount};
 use monitor::store_error::StoreError;
@@ -170,13 +171,4 @@ pub(crate) struct RequestsPerMinuteRow {
     pub(crate) is_read: bool,
 }
 
-impl Field for RequestsPerMinuteRow {
-    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
-        Ok(Self {
-            minute: reader.get("minute")?,
-            counts: reader.get("counts")?,
-            next_id: reader.get("next_id")?,
-            is_read: reader.get_if_present("is_read")?.unwrap_or(false),
-        })
-    }
-}
+rows! { RequestsPerMinuteRow { minute, counts, next_id, is_read } }

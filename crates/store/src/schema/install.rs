@@ -49,13 +49,6 @@ const INSTALLED_ROLE_NAMES: &[&str] = &[
 /// The longest `last_send_after` that the table of limits accepts.
 pub const MAX_LAST_SEND_AFTER: Seconds = Seconds(90 * 86_400);
 
-/// Whether an installation on Citus that does not write the team's tables begins to. A new installation always does.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CitusWrites {
-    AsInstalled,
-    TurnOn,
-}
-
 /// The SQL script that installs schema `unstuck`, generated from a table mapping. The console never runs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SchemaInstallScript {
@@ -136,7 +129,7 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "settlement",
             "live",
         ]),
-        fixed(if schema.has_consent_on_citus() {
+        fixed(if schema.is_citus_coordinator() {
             &["citus_writes"]
         } else {
             &[]
@@ -178,7 +171,6 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
 pub async fn generate_install_script(
     mapping: Option<&Mapping>,
     options: &StoreOptions,
-    citus_writes: CitusWrites,
 ) -> Result<SchemaInstallScript, StoreError> {
     let work = async |reading: &mut ReadOnlyConnection| {
         let is_citus: bool = expect_single_row(reading.query_catalogue(IS_CITUS_SQL, &[]).await?)?;
@@ -187,10 +179,7 @@ pub async fn generate_install_script(
         } else {
             DatabaseTopology::OneServer
         };
-        let mut schema = mapping::resolve_schema(mapping, writes, reading).await?;
-        if citus_writes == CitusWrites::TurnOn {
-            schema = schema.with_consent_on_citus();
-        }
+        let schema = mapping::resolve_schema(mapping, writes, reading).await?;
         if let Some(mistake) = schema.direct_write_config_error() {
             return Err(StoreError::CannotAnswer {
                 why: mistake.to_owned(),
@@ -259,17 +248,6 @@ pub async fn stored_last_send_after(options: &StoreOptions) -> Option<Seconds> {
         .await
         .ok()?;
     Some(Seconds(seconds.try_into().ok()?))
-}
-
-/// Whether approvals still expire after two minutes only because an upgrade kept that limit from an earlier version,
-/// and the database's owner never set it.
-pub async fn has_legacy_approval_expiry(options: &StoreOptions) -> bool {
-    const LEGACY_APPROVAL_EXPIRY_SQL: &str = "SELECT l.act_window_s = 120 AND NOT EXISTS (
-        SELECT 1 FROM unstuck.action_log a WHERE a.action = 'set limit' AND pg_catalog.starts_with(a.detail, 'act_window_s'))
-      FROM unstuck.limits l";
-    fetch_scalar_as_installer(options, LEGACY_APPROVAL_EXPIRY_SQL)
-        .await
-        .unwrap_or(false)
 }
 
 async fn fetch_scalar_as_installer<T>(

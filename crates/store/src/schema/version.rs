@@ -2,7 +2,7 @@
 
 use crate::rows;
 use crate::sql::reading::{ReadOnlyConnection, StatementRequest, expect_single_row};
-use mapping::profile::SchemaInstallLevel;
+use mapping::profile::{SchemaInstallLevel, UPGRADE_NEEDED_MESSAGE};
 use monitor::store_error::StoreError;
 
 /// The version of schema `unstuck` that this program installs. One that changed a table has a migration in
@@ -27,24 +27,22 @@ pub enum SchemaVersion {
     Newer(i32),
 }
 
-const FIRST_VERSION_WITH_ITEMS: i32 = 5;
+/// An older schema is not read at all, because answers without its decisions and findings could be wrong.
+const OLDEST_READABLE_VERSION: i32 = 5;
 
-#[expect(clippy::struct_excessive_bools, reason = "one row of the catalogue")]
 struct UnstuckSchemaPresence {
-    is_installed: bool,
-    has_target: bool,
-    has_reports: bool,
+    has_log: bool,
     has_number: bool,
     may_read_number: bool,
 }
 
-rows! { UnstuckSchemaPresence { is_installed, has_target, has_reports, has_number, may_read_number } }
+rows! { UnstuckSchemaPresence { has_log, has_number, may_read_number } }
 
 pub(crate) fn detect_installed_schema_request() -> StatementRequest {
     StatementRequest::catalogue_query(INSTALLATION_MARKERS_SQL, &[])
 }
 
-/// Returns the installed version of schema `unstuck`, and how much of the schema the queries can read.
+/// Returns the installed version of schema `unstuck`, and whether the queries can read it.
 pub(crate) async fn read_schema_version(
     reading: &mut ReadOnlyConnection,
 ) -> Result<(SchemaVersion, SchemaInstallLevel), StoreError> {
@@ -53,47 +51,26 @@ pub(crate) async fn read_schema_version(
             .query_catalogue(INSTALLATION_MARKERS_SQL, &[])
             .await?,
     )?;
-    let number = if traces.may_read_number {
-        expect_single_row(reading.query_catalogue(VERSION_NUMBER_SQL, &[]).await?)?
-    } else {
-        CURRENT_SCHEMA_VERSION
+    let too_old = || StoreError::CannotAnswer {
+        why: UPGRADE_NEEDED_MESSAGE.to_owned(),
     };
-    Ok(match traces {
-        UnstuckSchemaPresence {
-            is_installed: false,
-            ..
-        } => (SchemaVersion::Missing, SchemaInstallLevel::No),
-        UnstuckSchemaPresence {
-            has_number: true,
-            may_read_number: false,
-            ..
-        } => (SchemaVersion::Current, SchemaInstallLevel::Hidden),
-        UnstuckSchemaPresence {
-            has_number: true, ..
-        } if number > CURRENT_SCHEMA_VERSION => {
-            (SchemaVersion::Newer(number), SchemaInstallLevel::Current)
+    if !traces.has_number {
+        if traces.has_log {
+            return Err(too_old());
         }
-        UnstuckSchemaPresence {
-            has_number: true, ..
-        } if number < FIRST_VERSION_WITH_ITEMS => {
-            (SchemaVersion::Older(number), SchemaInstallLevel::Decisions)
-        }
-        UnstuckSchemaPresence {
-            has_number: true, ..
-        } if number < CURRENT_SCHEMA_VERSION => {
-            (SchemaVersion::Older(number), SchemaInstallLevel::Current)
-        }
-        UnstuckSchemaPresence {
-            has_number: true, ..
-        } => (SchemaVersion::Current, SchemaInstallLevel::Current),
-        UnstuckSchemaPresence {
-            has_target: false, ..
-        } => (SchemaVersion::Older(1), SchemaInstallLevel::LogOnly),
-        UnstuckSchemaPresence {
-            has_reports: false, ..
-        } => (SchemaVersion::Older(2), SchemaInstallLevel::Log),
-        UnstuckSchemaPresence { .. } => (SchemaVersion::Older(2), SchemaInstallLevel::Reports),
-    })
+        return Ok((SchemaVersion::Missing, SchemaInstallLevel::No));
+    }
+    if !traces.may_read_number {
+        return Ok((SchemaVersion::Current, SchemaInstallLevel::Hidden));
+    }
+    let number = expect_single_row(reading.query_catalogue(VERSION_NUMBER_SQL, &[]).await?)?;
+    let version = match number {
+        ..OLDEST_READABLE_VERSION => return Err(too_old()),
+        OLDEST_READABLE_VERSION..CURRENT_SCHEMA_VERSION => SchemaVersion::Older(number),
+        CURRENT_SCHEMA_VERSION => SchemaVersion::Current,
+        _ => SchemaVersion::Newer(number),
+    };
+    Ok((version, SchemaInstallLevel::Current))
 }
 
 impl SchemaVersion {

@@ -1,7 +1,7 @@
 //! Interprets the errors of Citus. Queries that it refuses to plan are turned off.
 
 use mapping::named_query::NamedQuery;
-use mapping::profile::{QueryProfile, SchemaInstallLevel};
+use mapping::profile::QueryProfile;
 use monitor::store_error::StoreError;
 
 pub(crate) const UNSUPPORTED_QUERY_MESSAGE: &str = "Citus cannot run this query";
@@ -48,9 +48,7 @@ pub(crate) fn is_login_refused(message: &str) -> bool {
 /// health signals and those that read schema `unstuck` stay NOT KNOWN instead, because nothing can be reported as OK
 /// without them.
 pub(crate) fn disable_unsupported_queries(profile: &mut QueryProfile) {
-    let may_be_off = |query: NamedQuery| {
-        query != NamedQuery::Pulse && query.required_install_level() == SchemaInstallLevel::No
-    };
+    let may_be_off = |query: NamedQuery| query != NamedQuery::Pulse && !query.needs_installation();
     for (_, statement) in profile
         .queries
         .iter_mut()

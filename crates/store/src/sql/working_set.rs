@@ -3,7 +3,7 @@
 //! A statement keeps its own conditions, so a key too many does no harm. Where the keys may be incomplete, it reads the
 //! whole table. No write relies on any of this: its checks run in its own transaction.
 //!
-//! Views, tables without a unique key, Citus, a team's own rules and replaced queries do not use these keys. A finished
+//! Views, tables without a unique key, Citus and a team's own rules do not use these keys. A finished
 //! row that changes without getting a new time is found only by an audit.
 
 pub(crate) mod scan;

@@ -398,7 +398,6 @@ impl SlowPanelQueries {
             settlement::read_settlement_reconciliation(asking, options, &mut state.breaks).await;
         let guesses = asking.bound.schema.mapping().unconfirmed_settings_warning();
         let mismatch = asking.bound.version.version_mismatch_message();
-        let unused_files = asking.bound.profile.unused_query_file_warnings();
         Snapshot {
             recoverer: asking.query_result_to_panel_value(recoverer),
             reconciliation: asking.query_result_to_panel_value(reconciliation),
@@ -426,7 +425,6 @@ impl SlowPanelQueries {
                 .map(Remark::GuessedMapping)
                 .into_iter()
                 .chain(mismatch.map(Remark::SchemaVersion))
-                .chain(unused_files.map(Remark::UnusedQueryFile))
                 .collect(),
             ..Snapshot::default()
         }

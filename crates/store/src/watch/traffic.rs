@@ -3,7 +3,6 @@
 use crate::inspect::connect::QueryTransaction;
 use crate::postgres::PgStore;
 use crate::rows;
-use crate::rows::{Field, ResultRowReader};
 use crate::sql::reading::SqlParameter;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
@@ -17,17 +16,7 @@ const MAX_COUNTED: u64 = 1_000_000;
 
 rows! {
     LatestPayment { id: "key", order_number, money: "amount", created_at, status, is_paid }
-}
-
-impl Field for MinuteCount {
-    fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
-        Ok(Self {
-            minute: reader.get("minute")?,
-            payments: reader.get("payments")?,
-            paid: reader.get_if_present("paid")?,
-            failed: reader.get_if_present("failed")?,
-        })
-    }
+    MinuteCount { minute, payments, paid, failed }
 }
 
 impl PgStore {

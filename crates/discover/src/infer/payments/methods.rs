@@ -276,15 +276,6 @@ impl PaymentMethodColumn {
         by_name.chain(by_ids).map(String::as_str).collect()
     }
 
-    /// Returns the names of the payment methods that do not go to this provider.
-    pub fn methods_not_handled_by_provider(&self, provider: &str) -> Vec<&str> {
-        let ours = self.methods_of_provider(provider);
-        let names = self.names.keys().map(String::as_str);
-        names
-            .filter(|name| !ours.is_empty() && !ours.contains(name))
-            .collect()
-    }
-
     /// An expression that gives the provider's rows its configured name, and leaves the others their own word.
     ///
     /// A method that appears later counts as another one, because "not charged" must not be said about cash.

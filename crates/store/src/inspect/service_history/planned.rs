@@ -36,7 +36,7 @@ impl PgStore {
         step: RehearsedRecoveryStep,
         inputs: &[Value],
     ) -> Result<Option<PlannedRecoveryWrites>, StoreError> {
-        let schema = &self.schema_as_rehearsed().await?;
+        let schema = &self.get_or_inspect_database().await?.schema;
         let written = match step {
             RehearsedRecoveryStep::Adopt => finish::DirectWriteAction::Adopt,
             RehearsedRecoveryStep::Fail => finish::DirectWriteAction::Fail,
@@ -111,14 +111,8 @@ impl PgStore {
         }
     }
 
-    /// Returns the schema with its writes turned on, so that an owner on Citus can rehearse before agreeing to them.
-    async fn schema_as_rehearsed(&self) -> Result<Schema, StoreError> {
-        let bound = self.get_or_inspect_database().await?;
-        Ok(bound.schema.clone().with_consent_on_citus())
-    }
-
     pub async fn rehearsed_settings(&self) -> Result<RehearsedSettings, StoreError> {
-        let schema = &self.schema_as_rehearsed().await?;
+        let schema = &self.get_or_inspect_database().await?.schema;
         let mapping = schema.mapping();
         Ok(RehearsedSettings {
             mistake: schema.direct_write_config_error().map(str::to_owned),
