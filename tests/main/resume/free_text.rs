@@ -47,6 +47,9 @@ fn assert_commands_pass_on_no_name(shop: &Shop, bundle: &str) {
             assert!(!format!("{ran:?}").contains(NAME), "{words:?}: {ran:?}");
         }
     }
+    let metrics = shop.place.run(&["check", "--format", "prometheus"]).output;
+    assert!(metrics.contains("unstuck_level"), "{metrics}");
+    assert!(!metrics.contains(NAME), "{metrics}");
     shop.place.run(&["triage", "O-102", "--export", bundle]);
     assert!(shop.place.path().join(bundle).exists());
 }
