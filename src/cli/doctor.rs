@@ -93,6 +93,7 @@ pub async fn run(
 ) -> ExitCode {
     let mut findings = vec![check_configuration(settings), check_operator_name(settings)];
     let mut always_shown = findings.len();
+    findings.extend(database::warn_of_weak_transport(settings));
     out.show_activity("Checking the database");
     let store = match connect::build_store_for_doctor(settings) {
         Ok(store) => {

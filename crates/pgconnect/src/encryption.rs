@@ -10,6 +10,7 @@ use tokio_rustls::rustls;
 
 use super::certificate::{CertificateCheckLevel, LibpqCertVerifier};
 use super::parameters::ConnectionParameters;
+use super::place::ServerEndpoint;
 use super::{ConnectionStringError, EnvVarReader, home_directory};
 
 /// libpq's `sslmode`.
@@ -43,6 +44,17 @@ enum ChannelBinding {
     Require,
 }
 
+/// What decided the `sslmode` of a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum SslModeOrigin {
+    /// The mode is the one that libpq would use.
+    Libpq,
+    /// A server is on another machine and no `sslmode` is written, which implies `verify-full`.
+    RemoteHost,
+    /// `channel_binding=require` implies `verify-full`.
+    ChannelBinding,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum TrustedCaSource {
     /// The certificate authorities that the operating system trusts.
@@ -57,7 +69,7 @@ pub(super) struct SslSettings {
     pub(super) negotiation: SslNegotiation,
     authorities: TrustedCaSource,
     check: CertificateCheckLevel,
-    binding: ChannelBinding,
+    pub(super) origin: SslModeOrigin,
     /// The paths of the client certificate and its key, for a server that asks for one.
     identity: Option<(PathBuf, PathBuf)>,
 }
@@ -65,6 +77,7 @@ pub(super) struct SslSettings {
 impl SslSettings {
     pub(super) fn new(
         parameters: &ConnectionParameters,
+        places: &[ServerEndpoint],
         variable: EnvVarReader<'_>,
     ) -> Result<Self, ConnectionStringError> {
         let own = |name: &str| {
@@ -79,24 +92,24 @@ impl SslSettings {
                 .map_or_else(|| own(default), PathBuf::from)
         };
         let system = parameters.value_of("sslrootcert") == Some("system");
-        let default = if system {
-            SslMode::VerifyFull
-        } else {
-            SslMode::Prefer
-        };
-        let mode = parameters.parse_enum_value("sslmode")?.unwrap_or(default);
-        let binding = parameters
-            .parse_enum_value("channel_binding")?
-            .unwrap_or(ChannelBinding::Prefer);
-        let (mode, system) = match (binding, mode) {
-            (ChannelBinding::Disable | ChannelBinding::Prefer, _) => (mode, system),
-            (ChannelBinding::Require, SslMode::Disable) => {
+        let written = parameters.parse_enum_value("sslmode")?;
+        let origin = match (parameters.parse_enum_value("channel_binding")?, written) {
+            (Some(ChannelBinding::Require), Some(SslMode::Disable)) => {
                 return Err(ConnectionStringError::new(
                     "channel_binding=require needs SSL, but sslmode is disable. Write \
                      sslmode=verify-full",
                 ));
             }
-            (ChannelBinding::Require, _) => {
+            (Some(ChannelBinding::Require), _) => SslModeOrigin::ChannelBinding,
+            (_, None) if !system && places.iter().any(ServerEndpoint::is_remote) => {
+                SslModeOrigin::RemoteHost
+            }
+            _ => SslModeOrigin::Libpq,
+        };
+        let (mode, system) = match origin {
+            SslModeOrigin::Libpq if system => (written.unwrap_or(SslMode::VerifyFull), system),
+            SslModeOrigin::Libpq => (written.unwrap_or(SslMode::Prefer), system),
+            SslModeOrigin::RemoteHost | SslModeOrigin::ChannelBinding => {
                 let has_own =
                     parameters.value_of("sslrootcert").is_some() || own("root.crt").exists();
                 (SslMode::VerifyFull, system || !has_own)
@@ -137,9 +150,20 @@ impl SslSettings {
             negotiation,
             authorities,
             check,
-            binding,
+            origin,
             identity,
         })
+    }
+
+    /// Says what these settings leave unprotected, as the rest of a sentence about the connection.
+    pub(super) fn weakness(&self) -> Option<&'static str> {
+        match (self.mode, self.check) {
+            (_, CertificateCheckLevel::AuthorityAndName) => None,
+            (_, CertificateCheckLevel::Authority) => Some("does not verify the server's name"),
+            (SslMode::Disable, _) => Some("is unencrypted"),
+            (SslMode::Allow | SslMode::Prefer, _) => Some("is unverified, and may be unencrypted"),
+            (_, CertificateCheckLevel::Nothing) => Some("is encrypted, but unverified"),
+        }
     }
 
     /// Builds the rustls configuration for one connection. The files are read again each time, because certificates may
@@ -156,11 +180,11 @@ impl SslSettings {
             TrustedCaSource::System => "the system's certificate authorities".to_owned(),
             TrustedCaSource::File(file) => file.display().to_string(),
         };
-        let source = match self.binding {
-            ChannelBinding::Require => {
+        let source = match self.origin {
+            SslModeOrigin::ChannelBinding => {
                 format!("{source} (channel_binding=require implies sslmode=verify-full)")
             }
-            ChannelBinding::Disable | ChannelBinding::Prefer => source,
+            SslModeOrigin::Libpq | SslModeOrigin::RemoteHost => source,
         };
         let verifier = LibpqCertVerifier::new(self.check, authorities, source, host, &provider);
         let builder = ClientConfig::builder_with_provider(provider)

@@ -7,6 +7,7 @@ use std::time::Duration;
 use sqlx::postgres::PgConnectOptions;
 
 use super::TargetSessionAttrs;
+use super::encryption::SslModeOrigin;
 use super::password::Password;
 
 /// Why no session could be opened. No text holds a password.
@@ -41,6 +42,7 @@ pub(super) struct ConnectAttempt {
     pub(super) database: String,
     pub(super) password: Password,
     pub(super) within: Duration,
+    pub(super) ssl_origin: SslModeOrigin,
 }
 
 impl ConnectAttempt {
@@ -60,6 +62,7 @@ impl ConnectAttempt {
                 source: "the address".to_owned(),
             },
             within,
+            ssl_origin: SslModeOrigin::Libpq,
         }
     }
 }
@@ -111,6 +114,18 @@ impl ConnectFailure {
                 "{place} did not respond within {} s. Check the address, the firewall and \
                  the VPN, and whether a pooler is paused or has no free connection",
                 within.as_secs_f32().ceil()
+            ),
+            Self::NotEncrypted if target.ssl_origin == SslModeOrigin::RemoteHost => format!(
+                "{place} does not support SSL, which a database on another machine needs by \
+                 default. Turn on ssl on the server. If you trust the network, add \
+                 sslmode=disable to the address instead (or export PGSSLMODE=disable)"
+            ),
+            Self::Handshake(why) if target.ssl_origin == SslModeOrigin::RemoteHost => format!(
+                "{place}: {}. A database on another machine is verified by default. To trust \
+                 your host's root certificate, add sslrootcert=FILE to the address (or export \
+                 PGSSLROOTCERT=FILE). To encrypt without verifying the server, add \
+                 sslmode=require (or export PGSSLMODE=require)",
+                describe_handshake_failure(why)
             ),
             Self::NotEncrypted => format!(
                 "{place} does not support SSL, but sslmode requires it. Turn on ssl on the \

@@ -89,6 +89,8 @@ pub struct PgConnectionSettings {
     database: Option<String>,
     passwords: PasswordSource,
     encryption: SslSettings,
+    /// `sslmode` and `sslrootcert`, where the user has written them. Another login to these servers needs them too.
+    written_ssl: Vec<(&'static str, String)>,
     wanted: TargetSessionAttrs,
     /// The time limit for connecting to one server.
     connect_timeout: Option<Duration>,
@@ -136,7 +138,15 @@ impl PgConnectionSettings {
                 format!("{key}={value}")
             }
         };
-        pairs.map(pair).join(" ")
+        let pairs = pairs.into_iter().chain(self.written_ssl.iter().cloned());
+        pairs.map(pair).collect::<Vec<_>>().join(" ")
+    }
+
+    /// Returns a sentence if a server on another machine is reached without full verification.
+    pub fn transport_warning(&self) -> Option<String> {
+        let remote = self.places.iter().find(|place| place.is_remote())?;
+        let weakness = self.encryption.weakness()?;
+        Some(format!("the connection to {remote} {weakness}"))
     }
 
     /// Reads an address; what it leaves open comes from the service file and the PG… variables. `None`: all of it.
@@ -155,12 +165,17 @@ impl PgConnectionSettings {
         let seconds = seconds.transpose().map_err(|_| {
             ConnectionStringError::new("connect_timeout must be a whole number of seconds")
         })?;
+        let places = ServerEndpoint::list_from_parameters(&parameters)?;
         Ok(Self {
-            places: ServerEndpoint::list_from_parameters(&parameters)?,
             user: parameters.value_of("user").map(str::to_owned),
             database: parameters.value_of("dbname").map(str::to_owned),
             passwords: PasswordSource::new(&parameters, variable),
-            encryption: SslSettings::new(&parameters, variable)?,
+            encryption: SslSettings::new(&parameters, &places, variable)?,
+            written_ssl: ["sslmode", "sslrootcert"]
+                .into_iter()
+                .filter_map(|key| Some((key, parameters.value_of(key)?.to_owned())))
+                .collect(),
+            places,
             wanted: parameters
                 .parse_enum_value("target_session_attrs")?
                 .unwrap_or_default(),

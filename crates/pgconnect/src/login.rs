@@ -154,6 +154,7 @@ impl PgConnectionSettings {
             database,
             password,
             within,
+            ssl_origin: self.encryption.origin,
         }
     }
 

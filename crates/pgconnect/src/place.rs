@@ -1,5 +1,6 @@
 //! The servers of an address: hosts, numeric addresses, ports, and sockets.
 
+use std::net::IpAddr;
 use std::path::Path;
 
 use super::ConnectionStringError;
@@ -109,6 +110,19 @@ impl ServerEndpoint {
             ),
         };
         Self { host, way, port }
+    }
+
+    /// Whether the server counts as being on another machine. Names are not resolved, because DNS may lie. Another
+    /// machine's name with a loopback `hostaddr` is a tunnel to that machine.
+    pub(super) fn is_remote(&self) -> bool {
+        let is_loopback = |name: &str| {
+            name.eq_ignore_ascii_case("localhost")
+                || name.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+        };
+        match &self.way {
+            ServerTransport::Socket(_) => false,
+            ServerTransport::Tcp(address) => !is_loopback(address) || !is_loopback(&self.host),
+        }
     }
 
     /// Returns the host name to look up in the password file, where every default socket counts as `localhost`.

@@ -34,6 +34,18 @@ pub fn report_unusable_database_url(error: &SettingsError, settings: &Settings) 
     }
 }
 
+/// Warns of an `sslmode` with which somebody on the network could pose as the database.
+pub fn warn_of_weak_transport(settings: &Settings) -> Option<DoctorFinding> {
+    let warning = settings.database.as_ref().ok()?.transport_warning()?;
+    let fix = "remove sslmode from the address, the service file and PGSSLMODE. If your host has \
+        its own root certificate, add sslrootcert=FILE";
+    Some(DoctorFinding {
+        standing: DoctorCheckOutcome::Warning,
+        what: format!("database: {warning}"),
+        fix: Some(fix.to_owned()),
+    })
+}
+
 /// Reports that the server was unreachable or refused the connection.
 pub fn report_connection_failure(error: &StoreError, settings: &Settings) -> DoctorFinding {
     let variable = &settings.database_variable;

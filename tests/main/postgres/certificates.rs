@@ -9,6 +9,7 @@ use sqlx::ConnectOptions as _;
 
 use super::connecting::{address, reached};
 use crate::support::cluster;
+use crate::support::command::Place;
 use crate::support::store::{Ground, Tables};
 
 /// An authority and the certificates it signs, made as PostgreSQL's manual shows it.
@@ -113,6 +114,123 @@ async fn a_server_without_tls_is_refused_where_tls_is_required() {
     let text = format!("host=127.0.0.1 port={port} user=nobody dbname=postgres sslmode=require");
     let refusal = reached(address(&text, &[])).await.unwrap_err();
     assert!(refusal.contains("sslmode"), "{refusal}");
+
+    let text = format!("host=db.example hostaddr=127.0.0.1 port={port} user=nobody");
+    let refusal = reached(address(&text, &[])).await.unwrap_err();
+    assert!(refusal.contains("add sslmode=disable"), "{refusal}");
+}
+
+#[test]
+fn only_a_remote_server_that_is_not_verified_gets_a_warning() {
+    for (text, weakness) in [
+        ("host=db.example", None),
+        ("host=10.0.0.7 sslmode=verify-full", None),
+        ("host=localhost,127.0.0.2,::1,/run/pg sslmode=disable", None),
+        ("host=10.0.0.7 sslmode=disable", Some("is unencrypted")),
+        (
+            "host=localhost,db.example sslmode=prefer",
+            Some("may be unencrypted"),
+        ),
+        (
+            "host=localhost hostaddr=10.0.0.7 sslmode=require",
+            Some("but unverified"),
+        ),
+        ("host=db.example sslmode=verify-ca", Some("server's name")),
+    ] {
+        let warning = address(text, &[]).transport_warning();
+        assert_eq!(warning.is_some(), weakness.is_some(), "{text}: {warning:?}");
+        assert!(
+            warning
+                .unwrap_or_default()
+                .ends_with(weakness.unwrap_or_default()),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn the_owners_address_keeps_the_ssl_settings_but_no_password() {
+    let text = "postgres://ops:hunter2@db.example/shop?sslrootcert=/etc/ca.pem";
+    assert_eq!(
+        address(text, &[("PGSSLMODE", "verify-ca")]).connection_string_for_user("owner"),
+        "host=db.example port=5432 dbname=shop user=owner sslmode=verify-ca sslrootcert=/etc/ca.pem"
+    );
+}
+
+/// Runs a command, and returns all that it printed as one line.
+fn printed(place: &Place, words: &[&str]) -> String {
+    let ran = place.run(words);
+    let text = format!("{} {}", ran.output, ran.complained);
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an installed PostgreSQL"]
+async fn a_remote_server_is_verified_unless_sslmode_is_written() {
+    let cluster = cluster::own().await;
+    let ground = Ground::on_cluster(&cluster, Tables::Installed).await;
+    let folder = tempfile::tempdir().unwrap();
+    let office = Office(folder.path().to_owned());
+    office.authority("ours", "ours", "");
+    std::fs::write(folder.path().join("san"), "subjectAltName=DNS:db.example").unwrap();
+    office.server("server", "ours", "-extfile san");
+    serve(&cluster, &office, "server").await;
+    let (name, login) = (ground.database.name(), &ground.login);
+    let port = cluster.tcp_port_and_password().unwrap().0;
+    let at = |host: &str| {
+        format!(
+            "host={host} hostaddr=127.0.0.1 port={port} user={} password={} dbname={name}",
+            login.name, login.password
+        )
+    };
+    let root = office.file("ours");
+    let services = folder.path().join("services").display().to_string();
+    std::fs::write(&services, "[shop]\nsslmode=require\n").unwrap();
+    let variables = [("PGSERVICEFILE", services.as_str())];
+
+    // The host, the rest of the address, and a part of the reason.
+    let trusted = format!("sslrootcert={root}");
+    for (host, rest, reason) in [
+        ("db.example", "", Some("no authority in the system's")),
+        ("db.example", trusted.as_str(), None),
+        (
+            "other.example",
+            trusted.as_str(),
+            Some("is for db.example, not for other.example"),
+        ),
+        ("other.example", "sslmode=require", None),
+        ("other.example", "service=shop", None),
+        ("localhost", "", None),
+    ] {
+        let ours = reached(address(&format!("{} {rest}", at(host)), &variables)).await;
+        assert_eq!(ours.is_ok(), reason.is_none(), "{host} {rest}: {ours:?}");
+        let why = ours.err().unwrap_or_default();
+        assert!(why.contains(reason.unwrap_or_default()), "{why}");
+    }
+
+    let place = |host: &str| Place::new().with("UNSTUCK_DATABASE_URL", &at(host));
+    for words in [&["init", "--yes"][..], &["doctor"], &["check"]] {
+        let text = printed(&place("db.example"), words);
+        for remedy in ["export PGSSLROOTCERT=FILE", "export PGSSLMODE=require"] {
+            assert!(text.contains(remedy), "{words:?}: {text}");
+        }
+    }
+
+    let doctor = |host: &str, variable: &str, value: &str| {
+        printed(&place(host).with(variable, value), &["doctor", "--verbose"])
+    };
+    let connected = format!("database: {name} on");
+    // `SSL_CERT_FILE` stands for the system's authorities.
+    for variable in ["PGSSLROOTCERT", "SSL_CERT_FILE"] {
+        let text = doctor("db.example", variable, &root);
+        assert!(text.contains(&connected), "{text}");
+        assert!(!text.contains("the connection to"), "{text}");
+        let text = doctor("other.example", variable, &root);
+        assert!(text.contains("not for other.example"), "{text}");
+    }
+    let text = doctor("other.example", "PGSSLMODE", "require");
+    assert!(text.contains(&connected), "{text}");
+    assert!(text.contains("is encrypted, but unverified"), "{text}");
 }
 
 #[tokio::test]
