@@ -416,7 +416,16 @@ impl<'s> MappedRelation<'s> {
             ("row_text", "ROW(t.*)::text".to_owned()),
             ("row_version", self.row_version_sql().to_owned()),
             ("row_locker", self.row_locker_sql().to_owned()),
+            ("row_writer", self.row_writer_sql().to_owned()),
         ]
+    }
+
+    fn row_writer_sql(&self) -> &'static str {
+        if self.has_xmin() && !self.schema.is_citus_coordinator() {
+            "t.xmin::text::bigint"
+        } else {
+            "NULL::bigint"
+        }
     }
 
     pub(super) fn has_xmin(&self) -> bool {

@@ -79,7 +79,7 @@ pub use round::{
 };
 pub use rows::{
     BookedRefund, BookedRefundSelection, ChargeRowMatch, ChargeTie, DatabaseRowMatches,
-    NamedPurchase, OrderWithoutPayment, PaymentMethodGroup, PaymentRow, RowMatchStrength,
+    NamedPurchase, OpenDay, OrderWithoutPayment, PaymentMethodGroup, PaymentRow, RowMatchStrength,
 };
 pub use rule_candidates::{CandidateProgress, RuleCandidate, report_decided_by_balance};
 pub use state::{

@@ -304,7 +304,17 @@ pub struct PaymentMethodGroup {
     /// The time of the database's oldest paid payment, in the group that has it.
     #[serde(default)]
     pub oldest_paid: Option<Instant>,
-    /// The number of unfinished payments without a provider id, by their day since 1970.
+    /// The key is the day since 1970.
     #[serde(skip)]
-    pub open_days: BTreeMap<i64, u64>,
+    pub open_days: BTreeMap<i64, OpenDay>,
+}
+
+/// The open payments of one day that have no provider id.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenDay {
+    pub(crate) count: u64,
+    /// The sum of the hashes of their ids.
+    pub(crate) ids: i64,
+    /// It changes when one of them is written. A view without `updated_at` has none.
+    pub(crate) last_write: Option<i64>,
 }

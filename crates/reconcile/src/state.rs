@@ -256,7 +256,11 @@ pub struct ReconciliationState {
     /// its charges.
     pub(super) learned_methods: BTreeSet<String>,
     pub(super) groups: Vec<PaymentMethodGroup>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        rename = "open_by_day",
+        skip_serializing_if = "Option::is_none"
+    )]
     open_days: Option<reopened::OpenDays>,
     pub(super) filter_check: ChargeFilterValidity,
     #[serde(default)]

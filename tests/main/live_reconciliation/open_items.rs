@@ -164,6 +164,29 @@ async fn an_old_paid_row_that_is_set_back_and_loses_its_id_is_not_abandoned() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_old_row_that_is_set_back_is_noticed_while_others_of_its_day_are_finished() {
+    for finished in [41..42, 41..44] {
+        let mut shop = Shop::open().await;
+        shop.row(39, "", "open", 2_000 * HOUR).await;
+        shop.sell(40, 1_000 * HOUR).await;
+        for order in 41..45 {
+            shop.row(order, "", "open", 1_000 * HOUR).await;
+        }
+        let directory = tempfile::tempdir().unwrap();
+        let before = found(&mut shop.process(directory.path()), 0).await;
+        assert!(before.is_empty(), "{before:?}");
+        for order in finished {
+            shop.set(order, "state = 'failed'").await;
+        }
+        shop.set(40, "state = 'open', intent = NULL").await;
+        assert_eq!(
+            found(&mut shop.process(directory.path()), 600).await,
+            ["pi_40 not_recorded"]
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_audit_compares_again_however_recent_the_last_comparison_is() {
     let mut shop = Shop::open().await;
     let place = shop.operators_machine().await;
