@@ -378,7 +378,7 @@ fn unclaimed_retries_alarm(snapshot: &Snapshot) -> Option<Alarm> {
         consequence: Some(Consequence::Other(
             "Your service's recoverer may not be running.".to_owned(),
         )),
-        money: open.iter().filter_map(|one| one.money.clone()).collect(),
+        money: open.iter().map(|request| request.money.as_ref()).collect(),
         count: u64::try_from(n).unwrap_or(u64::MAX),
         since: Some(since),
         ..Alarm::new(

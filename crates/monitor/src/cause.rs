@@ -58,7 +58,7 @@ const RELATED_CHANGE_WINDOW: Seconds = Seconds(600);
 /// provider. A transaction that began later has not stopped the record.
 const NEXT_WRITE_WITHIN: Seconds = Seconds(120);
 
-pub(super) const ONE_DAY: Seconds = Seconds(86_400);
+pub const ONE_DAY: Seconds = Seconds(86_400);
 
 /// What the snapshot shows about why a record is unresolved. It is displayed as a sentence without a full stop.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -198,10 +198,7 @@ impl RecordsWithSameCause {
     pub(crate) fn new(cause: Cause, records: &[&Record], now: Instant) -> Option<Self> {
         Some(Self {
             since: records.iter().map(|record| record.created_at).min()?,
-            money: records
-                .iter()
-                .filter_map(|record| record.money.clone())
-                .collect(),
+            money: records.iter().map(|record| record.money.as_ref()).collect(),
             description: cause.describe(records, now),
             records: records.iter().map(|record| record.id.clone()).collect(),
             cause,

@@ -17,7 +17,7 @@ use payments::finding::FindingKind;
 use payments::ids::{OrderId, RecordId};
 use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
-use payments::record::{CountedPurchases, Record};
+use payments::record::{CountedPurchases, Record, UnownedCharges};
 use payments::resume::{Correction, ResumeKind};
 use payments::terms::OrderPaymentModel;
 use reconcile::ReconciliationFinding;
@@ -176,8 +176,11 @@ pub struct Incident {
     pub unpaid_checkouts: usize,
     /// How many of the payments belong to a purchase that another one already stands for. Each has its own step.
     pub further_payments: usize,
+    /// How many of the payments a listed charge without a row may have paid.
+    pub possible_repeats: usize,
     records: HashSet<RecordId>,
     orders: HashSet<OrderId>,
+    unowned: UnownedCharges,
 }
 
 impl Incident {
@@ -189,6 +192,7 @@ impl Incident {
         let mut list = Self::default();
         let mut doubled: HashSet<&OrderId> = HashSet::new();
         let mut purchases = CountedPurchases::new(open.order_model);
+        let mut unexplained = Vec::new();
         for record in &open.stuck {
             let known = steps.newest_lookup(record);
             let is_twice =
@@ -203,7 +207,10 @@ impl Incident {
                 list.records.insert(record.id.clone());
             } else if known.is_some() || findings.of_operation(&record.id).is_none() {
                 list.add_open_payment(record, known.as_ref(), steps);
-                purchases.add(record);
+                let is_known = known.is_some_and(|known| known.state != PaymentState::NotKnown);
+                if purchases.add(record) && !is_known {
+                    unexplained.push(*record);
+                }
             }
         }
         for record in &open.without_risk {
@@ -248,6 +255,10 @@ impl Incident {
                 .or_default()
                 .count = unlisted;
         }
+        let repeated = unexplained
+            .iter()
+            .filter(|open| list.unowned.take_for(open));
+        list.possible_repeats = repeated.count();
         list.without_risk = open
             .without_risk
             .iter()
@@ -315,7 +326,14 @@ impl Incident {
     /// Returns the one number by which people know an incident.
     pub fn needing_attention(&self) -> usize {
         let listed: usize = self.lines.values().map(|line| line.count).sum();
-        listed - self.unpaid_checkouts - self.further_payments
+        listed - self.unpaid_checkouts - self.further_payments - self.possible_repeats
+    }
+
+    /// Counts the purchases that open payments without a finding add to the list.
+    pub fn count_others(&self, others: &[&Record], model: OrderPaymentModel) -> usize {
+        let (mut purchases, mut unowned) = (CountedPurchases::new(model), self.unowned.clone());
+        let is_new = |record| purchases.add(record) && !unowned.take_for(record);
+        others.iter().copied().map(is_new).map(usize::from).sum()
     }
 
     pub fn unescalated(&self) -> usize {
@@ -386,6 +404,7 @@ impl Incident {
         record: &Record,
         money: impl IntoIterator<Item = &'m Money>,
     ) {
+        self.unowned.note(record);
         self.records.insert(record.id.clone());
         self.orders.extend(record.order.clone());
         let line = self.lines.entry(key).or_default();

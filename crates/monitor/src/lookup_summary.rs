@@ -122,9 +122,7 @@ pub struct PaymentTally {
 impl PaymentTally {
     pub fn add(&mut self, record: &Record) {
         self.count += 1;
-        if let Some(money) = &record.money {
-            self.money.add(money);
-        }
+        self.money.add_if_known(record.money.as_ref());
     }
 }
 

@@ -12,61 +12,37 @@ use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::record::Record;
 
-/// A listed payment that has just got its charge's money, and the signal that counts it.
-struct Priced {
-    id: RecordId,
-    signal: Signal,
-    money: Money,
-}
-
 impl Snapshot {
     pub fn price_by_charges(&mut self) {
-        let priced = self.find_prices();
-        if priced.is_empty() {
+        if self.listed_records().all(|record| record.money.is_some()) {
             return;
         }
-        for Priced { signal, money, .. } in &priced {
-            let mut counts = self.signals.value_mut().into_iter().flatten();
-            if let Some(counted) = counts.find(|counted| counted.signal == *signal) {
-                counted.money.add(money);
-            }
-        }
-        let prices: HashMap<&RecordId, &Money> = priced
-            .iter()
-            .map(|payment| (&payment.id, &payment.money))
-            .collect();
-        let lists =
-            [&mut self.stuck, &mut self.unknown].map(|list| Arc::make_mut(list).value_mut());
-        for record in lists.into_iter().flatten().flatten() {
-            if let Some(money) = prices.get(&record.id) {
-                record.money = Some((*money).clone());
-            }
-        }
-    }
-
-    fn find_prices(&self) -> Vec<Priced> {
-        if self.listed_records().all(|record| record.money.is_some()) {
-            return Vec::new();
-        }
-        let charged: HashMap<&RecordId, &Money> = self
+        let charged: HashMap<RecordId, Money> = self
             .open_findings()
             .filter(|finding| finding.kind == FindingKind::NotRecorded)
-            .filter_map(|finding| finding.record.as_ref().zip(finding.money.as_ref()))
+            .filter_map(|finding| finding.record.clone().zip(finding.money.clone()))
             .collect();
         let stuck = self.stuck.value().into_iter().flatten();
         let open = self.unknown.value().into_iter().flatten();
-        stuck
+        let prices: Vec<(Signal, Option<&Money>)> = stuck
             .map(|record| (record, Signal::Stuck))
             .chain(open.map(|record| (record, self.signal_of_open(record))))
             .filter(|(record, _)| record.money.is_none())
-            .filter_map(|(record, signal)| {
-                Some(Priced {
-                    id: record.id.clone(),
-                    signal,
-                    money: (*charged.get(&record.id)?).clone(),
-                })
-            })
-            .collect()
+            .map(|(record, signal)| (signal, charged.get(&record.id)))
+            .collect();
+        for (signal, money) in prices {
+            let mut counts = self.signals.value_mut().into_iter().flatten();
+            if let Some(counted) = counts.find(|counted| counted.signal == signal) {
+                counted.money.add_if_known(money);
+            }
+        }
+        let lists =
+            [&mut self.stuck, &mut self.unknown].map(|list| Arc::make_mut(list).value_mut());
+        for record in lists.into_iter().flatten().flatten() {
+            if record.money.is_none() {
+                record.money = charged.get(&record.id).cloned();
+            }
+        }
     }
 
     fn signal_of_open(&self, record: &Record) -> Signal {

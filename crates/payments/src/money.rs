@@ -205,6 +205,14 @@ impl Totals {
         *sum = sum.saturating_add(money.minor);
     }
 
+    /// Adds an amount. One that is not known makes the totals a lower bound.
+    pub fn add_if_known(&mut self, money: Option<&Money>) {
+        match money {
+            Some(money) => self.add(money),
+            None => self.mark_as_lower_bound(),
+        }
+    }
+
     /// Adds other totals. The result is a lower bound if either is.
     pub fn merge(&mut self, other: &Self) {
         other.iter().for_each(|sum| self.add(&sum));
@@ -261,6 +269,16 @@ impl FromIterator<Money> for Totals {
     }
 }
 
+impl<'m> FromIterator<Option<&'m Money>> for Totals {
+    fn from_iter<I: IntoIterator<Item = Option<&'m Money>>>(amounts: I) -> Self {
+        let mut totals = Self::default();
+        for money in amounts {
+            totals.add_if_known(money);
+        }
+        totals
+    }
+}
+
 impl fmt::Display for Totals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (place, money) in self.iter().enumerate() {
@@ -310,7 +328,7 @@ impl ExactOrLowerBound {
 
     /// Returns the prefix that is printed before the amount: `at least ` for a lower bound, and nothing for an exact
     /// sum.
-    fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Whole => "",
             Self::AtLeast => "at least ",

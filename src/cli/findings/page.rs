@@ -10,7 +10,7 @@ use monitor::cause;
 use monitor::incident::{Incident, Subject, describe_attention};
 use payments::ids::{OrderId, RecordId};
 use payments::money::Totals;
-use payments::record::{CountedPurchases, Record};
+use payments::record::Record;
 use payments::time::{age, format_duration, format_hh_mm_dated_unless_today};
 
 /// The examples of a state end once they take this many columns.
@@ -30,11 +30,7 @@ pub fn build(
     let (found, others): (Vec<&Record>, Vec<&Record>) = stuck
         .iter()
         .partition(|record| incident.covers(Some(&record.id), record.order.as_ref()));
-    let mut purchases = CountedPurchases::new(snapshot.order_model);
-    for record in &others {
-        purchases.add(record);
-    }
-    let other_purchases = others.len() - purchases.further_payments();
+    let other_purchases = incident.count_others(&others, snapshot.order_model);
     let mut page = Document::default();
     page.details(|page| add_each_finding(page, database, orders));
     page.summary(|page| {
@@ -103,10 +99,7 @@ fn add_stuck_without_finding(page: &mut Document, stuck: &[&Record], flags: &str
     if stuck.is_empty() {
         return;
     }
-    let money: Totals = stuck
-        .iter()
-        .filter_map(|record| record.money.clone())
-        .collect();
+    let money: Totals = stuck.iter().map(|record| record.money.as_ref()).collect();
     page.add_count(Count {
         count: stuck.len(),
         label: "stuck, without a finding".into(),

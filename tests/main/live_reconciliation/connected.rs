@@ -362,3 +362,15 @@ async fn doctor_says_what_the_key_may_not_read() {
         assert!(lines.all(|line| line.starts_with("--")), "{output}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_report_does_not_know_the_undelivered_events_of_connected_accounts() {
+    for accounts in [0, 1] {
+        let shop = Shop::platform(accounts).await;
+        let place = shop.machine_for(&format!("{MAPPING}[schemas.shop.finish]\nresend = 'we_1'"));
+        // The mock has no such endpoint, which keeps the report open.
+        let report = run(&place, &["report"], 1).output;
+        let limit = "undelivered events of connected accounts are NOT KNOWN";
+        assert_eq!(report.contains(limit), accounts > 0, "{report}");
+    }
+}

@@ -29,7 +29,7 @@ failed = ["failed"]
 "#;
 
 impl Shop {
-    fn machine_for(&self, mapping: &str) -> Place {
+    pub(super) fn machine_for(&self, mapping: &str) -> Place {
         let configuration = format!(
             "[environments.shop]\nkind = 'staging'\n[providers.stripe]\nbase_url = '{}'\n{FULL_SPEED}\n{mapping}",
             self.stripe.url()
@@ -235,4 +235,38 @@ async fn the_report_counts_a_record_without_a_link_as_its_payment() {
     let place = shop.machine_for(&format!("{MAPPING}{unlinked}"));
     let report: Value = serde_json::from_str(&output(&place, &["report", "--json"])).unwrap();
     assert_eq!(report["open"].as_array().unwrap().len(), 1, "{report}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_charge_without_a_row_and_the_open_payment_that_it_may_have_paid_count_once() {
+    let mut shop = Shop::open().await;
+    shop.row(10, "", "open", HOUR).await;
+    shop.pay("stranger", None, HOUR - 2);
+    let place = shop.machine_for(MAPPING);
+    tokio::task::block_in_place(|| {
+        let mut terminal = place.in_terminal(&["findings"]).start();
+        terminal.wait_for("1 purchase needs attention");
+    });
+    let report = output(&place, &["report"]);
+    for sentence in [
+        "1 purchase needed attention: 1 charged but not recorded. That leaves out 1 open payment",
+        "NOT CLOSED: 1 purchase open or not confirmed (EUR 5.00).",
+    ] {
+        assert!(report.contains(sentence), "{report}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sum_that_lacks_an_amount_is_a_lower_bound() {
+    let mut shop = Shop::open().await;
+    shop.ground
+        .run("ALTER TABLE pays ALTER cents DROP NOT NULL")
+        .await;
+    for order in [10, 11] {
+        shop.row(order, "", "lost", HOUR).await;
+    }
+    shop.set(11, "cents = NULL").await;
+    let place = shop.machine_for(&format!("{MAPPING}unknown = ['lost']"));
+    let report = output(&place, &["report"]);
+    assert!(report.contains("| 2 | at least EUR 5.00 |"), "{report}");
 }

@@ -210,10 +210,7 @@ impl ConsoleData {
             .max(u64::try_from(unknown.len()).unwrap_or(0));
         counted.oldest = unknown.iter().map(|record| record.created_at).min();
         counted.money = if usize::try_from(counted.count.lower_bound()) == Ok(unknown.len()) {
-            unknown
-                .iter()
-                .filter_map(|record| record.money.clone())
-                .collect()
+            unknown.iter().map(|record| record.money.as_ref()).collect()
         } else {
             Totals::default()
         };

@@ -231,7 +231,7 @@ impl ProviderAccountContext {
         self.lock().state.left_out_accounts(&self.scope)
     }
 
-    pub(super) fn read_state<T>(&self, read: impl FnOnce(&ReconciliationState) -> T) -> T {
+    pub(crate) fn read_state<T>(&self, read: impl FnOnce(&ReconciliationState) -> T) -> T {
         read(&self.lock().state)
     }
 

@@ -37,6 +37,10 @@ pub(super) async fn add_events(
     let (Some(account), Some(endpoint)) = (stripe, session.store.resend_endpoint()) else {
         return BTreeSet::new();
     };
+    if account.read_state(|state| !state.connected_accounts().is_empty()) {
+        let limit = "The undelivered events of connected accounts are NOT KNOWN. Stripe's dashboard lists them.";
+        report.limits.push(limit.to_owned());
+    }
     let mut events = Vec::new();
     match account.provider().list_undelivered_events(endpoint, None, &mut events).await {
 Ok(()) => {}

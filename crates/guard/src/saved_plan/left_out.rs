@@ -326,8 +326,6 @@ impl Tally {
             money: Totals::default(),
         });
         sum.count += 1;
-        if let Some(money) = money {
-            sum.money.add(money);
-        }
+        sum.money.add_if_known(money);
     }
 }

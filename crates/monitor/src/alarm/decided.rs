@@ -98,7 +98,10 @@ fn waiting_for_service_alarm(snapshot: &Snapshot) -> Option<Alarm> {
             "The outcome is known, but your tables do not show it yet.".to_owned(),
         )),
         count: u64::try_from(waiting.len()).unwrap_or(u64::MAX),
-        money: waiting.iter().filter_map(|one| one.money.clone()).collect(),
+        money: waiting
+            .iter()
+            .map(|request| request.money.as_ref())
+            .collect(),
         since: waiting.iter().map(|decision| decision.at).min(),
         ..Alarm::new(
             WAITING_FOR_SERVICE_ALARM_KEY,

@@ -92,10 +92,7 @@ pub(super) fn fallback_count_from_payment_list(
     Some(SignalCount {
         signal,
         count: ExactOrCappedCount::Exactly(u64::try_from(found.len()).unwrap_or(u64::MAX)),
-        money: found
-            .iter()
-            .filter_map(|record| record.money.clone())
-            .collect(),
+        money: found.iter().map(|record| record.money.as_ref()).collect(),
         oldest: Some(found.iter().map(|record| record.created_at).min()?),
     })
 }

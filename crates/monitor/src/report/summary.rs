@@ -4,9 +4,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use guard::action::LoggedAction;
+use guard::payment_state::PaymentState;
 use guard::saved_plan::PlanId;
 use payments::balance::State;
 use payments::money::{Money, Totals};
+use payments::record::UnownedCharges;
 use payments::time::{age, format_duration_for_prose, format_timestamp};
 
 use super::purchases::Attention;
@@ -69,6 +71,7 @@ impl IncidentReport {
         }
         let mut purchases = self.purchases();
         purchases.retain(|purchase| purchase.owes_refund || purchase.payment.keeps_incident_open());
+        drop_possible_repeats(&mut purchases);
         let refunds = self.refunds.iter().map(|owed| Some(&owed.money));
         let problems = self.problems.iter().map(|_| None);
         let open = [
@@ -101,7 +104,19 @@ fn purchases_with(report: &IncidentReport, attention: Attention) -> Vec<Affected
 }
 
 fn needing_attention(report: &IncidentReport) -> Vec<AffectedPurchase<'_>> {
-    purchases_with(report, Attention::Needed)
+    let mut purchases = purchases_with(report, Attention::Needed);
+    drop_possible_repeats(&mut purchases);
+    purchases
+}
+
+/// Leaves out each open payment that a listed charge without a row may have paid.
+fn drop_possible_repeats(purchases: &mut Vec<AffectedPurchase<'_>>) {
+    let mut unowned = UnownedCharges::default();
+    for purchase in &*purchases {
+        unowned.note(&purchase.payment.record);
+    }
+    let not_known = AffectedPaymentOutcome::Open(PaymentState::NotKnown);
+    purchases.retain(|open| open.outcome != not_known || !unowned.take_for(&open.payment.record));
 }
 
 fn what_happened(report: &IncidentReport) -> String {
@@ -116,6 +131,12 @@ fn what_happened(report: &IncidentReport) -> String {
     let mut sentences = Vec::new();
     if !purchases.is_empty() {
         sentences.push(describe_fates(&purchases));
+    }
+    if let repeats @ 1.. = purchases_with(report, Attention::Needed).len() - purchases.len() {
+        sentences.push(format!(
+            "That leaves out {}, which a charge without a row may have paid.",
+            count(repeats, "open payment")
+        ));
     }
     sentences.extend(alarms);
     if purchases.is_empty() {
@@ -422,14 +443,9 @@ fn count(number: usize, noun: &str) -> String {
 
 /// Returns one sum for each currency, or `None` if no amount is known.
 fn sum<'a>(amounts: impl Iterator<Item = Option<&'a Money>>) -> Option<String> {
-    let amounts = amounts.collect::<Vec<_>>();
-    let totals: Totals = amounts.iter().copied().flatten().cloned().collect();
+    let totals: Totals = amounts.collect();
     let sums: Vec<String> = totals.iter().map(|sum| sum.to_string()).collect();
-    let bound = if amounts.contains(&None) {
-        "at least "
-    } else {
-        ""
-    };
+    let bound = totals.sum_completeness().as_str();
     (!sums.is_empty()).then(|| format!("{bound}{}", sums.join(" and ")))
 }
 

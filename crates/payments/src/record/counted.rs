@@ -1,9 +1,10 @@
 //! Counts payments by their purchase, because a customer whose payment hangs often tries again.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use super::Record;
 use crate::ids::{OrderId, Scope, SharedPayment};
+use crate::money::Money;
 use crate::terms::OrderPaymentModel;
 
 impl Record {
@@ -79,5 +80,33 @@ mod tests {
             }
             assert_eq!(purchases.further_payments(), further);
         }
+    }
+}
+
+/// The charges that name none of our rows, counted by their amounts.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct UnownedCharges(HashMap<Money, usize>);
+
+impl UnownedCharges {
+    /// Notes a record if it stands for such a charge.
+    pub fn note(&mut self, record: &Record) {
+        let is_unowned = record.id.as_charge().is_some() && record.order.is_none();
+        if is_unowned && let Some(money) = &record.money {
+            *self.0.entry(money.clone()).or_default() += 1;
+        }
+    }
+
+    /// Takes a charge that may be this open payment's. Both are then counted as one purchase, which is a lower bound.
+    pub fn take_for(&mut self, open: &Record) -> bool {
+        let count = match &open.money {
+            _ if open.provider_ref.is_some() => None,
+            Some(money) => self.0.get_mut(money),
+            None => self.0.values_mut().find(|count| **count > 0),
+        };
+        let Some(count) = count.filter(|count| **count > 0) else {
+            return false;
+        };
+        *count -= 1;
+        true
     }
 }

@@ -88,6 +88,10 @@ impl SummaryBuilder {
 fn beyond_headline(list: &Incident) -> Option<Line> {
     let which = match (list.unpaid_checkouts, list.further_payments) {
         _ if list.needing_attention() == 0 => return None,
+        (unpaid, further) if list.possible_repeats > 0 => {
+            let count = unpaid + further + list.possible_repeats;
+            format!("{count} of these may be unpaid or listed twice")
+        }
         (0, 0) => return None,
         (1, 0) => "1 of these is an unpaid checkout".to_owned(),
         (unpaid, 0) => format!("{unpaid} of these are unpaid checkouts"),
