@@ -293,6 +293,25 @@ async fn charges_of_an_undecided_table_put_no_abandoned_checkout_at_risk() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_status_counts_as_stuck_while_no_charge_shows_which_rows_are_paid() {
+    let ids_elsewhere = "CREATE TABLE provider_ids AS SELECT 'Payment' AS item_type, id AS item_id, stripe_id AS external_id FROM payments;
+        ALTER TABLE payments DROP stripe_id";
+    let later_status = payments("CASE WHEN n % 3 = 0 THEN 'ready' ELSE 'paid' END");
+    for (tables, verdict) in [
+        (payments("'created'"), Some("not_known")),
+        (format!("{later_status}; {ids_elsewhere}"), None),
+    ] {
+        let shop = week_of_sales(&tables).await;
+        let text = init(&shop.place);
+        let said = shop.place.run(&["check", "--json"]).json();
+        assert_eq!(said["level"], "not_known", "{}\n{text}", said["line"]);
+        if let Some(verdict) = verdict {
+            assert_eq!(shop.verdict("pi_Sale4"), verdict);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rows_that_are_no_payments_show_as_a_violated_rule_and_are_left_out() {
     let refunds = "ALTER TABLE payments ADD kind text NOT NULL DEFAULT 'sale';
         INSERT INTO payments SELECT 100 + id, status, amount_cents, currency, stripe_id, created_at, 'copy' FROM payments WHERE id IN (3, 9, 20)";

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use discover::{Change, Correction};
 use mapping::{ColumnRoleSource, Relation};
+use monitor::cause::ONE_DAY;
 use payments::record::PaymentRowState;
+use payments::terms::PaidState;
 use payments::undecided::UndecidedPart;
 use rehearsal::comparison::{Cause, Disagreement, Standing};
 
@@ -43,10 +45,12 @@ impl Doubts {
     }
 
     fn is_open(&self, group: &Disagreement) -> bool {
+        group.standing == Standing::Doubtful && self.is_unsettled(&group.cause)
+    }
+
+    fn is_unsettled(&self, cause: &Cause) -> bool {
         let is_unaccepted = |part| self.open.as_ref().is_none_or(|open| open.contains(&part));
-        group.standing == Standing::Doubtful
-            && group.cause.part().is_some_and(is_unaccepted)
-            && !self.accepted.contains(&group.cause)
+        cause.part().is_some_and(is_unaccepted) && !self.accepted.contains(cause)
     }
 }
 
@@ -166,10 +170,16 @@ impl Review<'_, '_, '_> {
     /// Writes the doubts that nobody has settled as undecided. Returns whether there were any.
     pub(super) async fn leave_undecided(&mut self, shown: &Comparison) -> Result<bool, Failure> {
         let groups = shown.sampled.disagreements.iter();
-        let open: Vec<&Cause> = groups
+        let mut open: Vec<&Cause> = groups
             .filter(|group| self.doubts.is_open(group))
             .map(|group| &group.cause)
             .collect();
+        let unproven = unproven_open_statuses(shown, &open);
+        open.extend(
+            unproven
+                .iter()
+                .filter(|cause| self.doubts.is_unsettled(cause)),
+        );
         // A file that already writes rows is a person's work, and could not be opened with an undecided part.
         if open.is_empty() || shown.mapping.finish.is_some() {
             return Ok(false);
@@ -183,6 +193,27 @@ impl Review<'_, '_, '_> {
         self.draft.set_undecided(parts)?;
         Ok(true)
     }
+}
+
+/// Returns the open statuses of a draft that recognises no payment as paid by its charge. Any of them may follow paying.
+fn unproven_open_statuses(shown: &Comparison, doubts: &[&Cause]) -> Vec<Cause> {
+    let sampled = &shown.sampled;
+    let is_lasting =
+        (sampled.from.zip(sampled.to)).is_some_and(|(from, to)| ONE_DAY.after(from) < to);
+    let lacks_state =
+        sampled.charges_with_row > 0 && shown.mapping.paid_state() == PaidState::Unmapped;
+    let lacks_ids = sampled.charges_with_row == 0
+        && (doubts.iter()).any(|cause| matches!(cause, Cause::OtherTable { .. }));
+    if !(lacks_ids || (lacks_state && is_lasting)) {
+        return Vec::new();
+    }
+    let lines = sampled.statuses.iter();
+    let open = lines.filter(|line| line.counts_as == PaymentRowState::Unfinished);
+    open.map(|line| Cause::Status {
+        status: line.status.clone(),
+        counts_as: line.counts_as,
+    })
+    .collect()
 }
 
 /// Takes the rows of the doubtful statuses out of their states, so that no signal counts them.
