@@ -3,9 +3,7 @@
 -- severity: critical
 -- cadence: 10s
 -- next: Open the record. The response that the client got does not match our database. Look the payment up at the provider before you do anything else.
--- if not payments.updated_at
--- needs: retention_s
--- end
+-- needs: retention_s unless payments.updated_at
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
 -- A record is finished by the worker that created it or took its lease. Both leave a timestamp
 -- (creation or attempt), so the record's updated_at needs no index. Rule I5 covers payments whose

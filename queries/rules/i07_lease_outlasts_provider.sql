@@ -3,9 +3,7 @@
 -- severity: critical
 -- cadence: 10s
 -- next: Make the lease longer than the provider timeout. Then look up every listed payment, because its charge may have been sent twice.
--- if not provider_calls.timeout_ms
--- needs: provider_timeout_s
--- end
+-- needs: provider_timeout_s unless provider_calls.timeout_ms
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
 -- The timeout is that of the calls made under the lease, or the policy's if there were none. Only
 -- leases shorter than the longest timeout in the time range are checked. Operators' leases are left

@@ -188,6 +188,7 @@ impl QueryProfile {
     /// there is none.
     pub(super) fn new(
         fill: impl Fn(&str) -> Result<Checked, String>,
+        is_mapped: impl Fn(&str) -> bool,
         installed: SchemaInstallLevel,
     ) -> Self {
         let mut rules = Vec::new();
@@ -199,7 +200,7 @@ impl QueryProfile {
             match fill(file) {
                 Ok(checked) => rules.push(PreparedRule {
                     rule,
-                    needs: header::needed_settings(checked.sql()),
+                    needs: header::needed_settings(text, &is_mapped),
                     checked,
                     proof,
                     coverage: RowsCheckedPerRuleRun::Window,

@@ -54,14 +54,10 @@ fn describe(query: &str) -> (String, String) {
         ("mapping", needed.collect::<Vec<_>>().join("; ")),
     ];
     if let Some(key) = header("needs") {
-        let mut needed = format!("`{}`", key.trim_end_matches("_s"));
-        let above = query
-            .lines()
-            .take_while(|line| !line.starts_with("-- needs"))
-            .last();
-        if let Some(role) = above.and_then(|line| line.strip_prefix("-- if not ")) {
-            needed = format!("{needed}, unless `{role}` is mapped");
-        }
+        let needed = match key.split_once("_s unless ") {
+            Some((key, role)) => format!("`{key}`, unless `{role}` is mapped"),
+            None => format!("`{}`", key.trim_end_matches("_s")),
+        };
         facts.push(("`[policy.rules]`", needed));
     }
     facts.extend(header("proof").map(|index| ("unique index", format!("`{index}`"))));

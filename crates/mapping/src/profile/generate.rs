@@ -56,7 +56,11 @@ pub(crate) fn cached_query_profile(schema: &Schema, installed: SchemaInstallLeve
 
 fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -> QueryProfile {
     let templates = QueryTemplates::new(schema, installed);
-    let mut profile = QueryProfile::new(|file| templates.render_file(file), installed);
+    let mut profile = QueryProfile::new(
+        |file| templates.render_file(file),
+        |role| schema.require_mapped(role).is_ok(),
+        installed,
+    );
     let off = MAPPING_NEEDED_PER_MONITORED_COUNT
         .iter()
         .filter_map(|(signal, roles)| {

@@ -33,18 +33,19 @@ pub(crate) fn parse_built_in_rule_header(file: &str, text: &str) -> Option<Built
         Some(proof) => Some(parse_enforcing_index(proof)?),
         None => None,
     };
-    Some((rule, needed_settings(text), proof))
+    Some((rule, needed_settings(text, |_| false), proof))
 }
 
-/// Returns the settings in a rule's line `needs`. That line may stand under a condition on the mapping.
-pub(crate) fn needed_settings(sql: &str) -> Vec<String> {
-    let needs = sql
-        .lines()
-        .filter_map(|line| line.strip_prefix("-- needs: "));
-    needs
-        .flat_map(|needs| needs.split(", "))
-        .map(str::to_owned)
-        .collect()
+/// Returns the setting in a rule's line `needs`, unless that line names a role which replaces it and is mapped.
+pub(crate) fn needed_settings(text: &str, is_mapped: impl Fn(&str) -> bool) -> Vec<String> {
+    let Some(needs) = sqltext::header(text, "-- needs: ") else {
+        return Vec::new();
+    };
+    match needs.split_once(" unless ") {
+        Some((_, role)) if is_mapped(role) => Vec::new(),
+        Some((setting, _)) => vec![setting.to_owned()],
+        None => vec![needs.to_owned()],
+    }
 }
 
 /// Parses an index that is written as `table (column, …) WHERE condition`.
