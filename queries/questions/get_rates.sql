@@ -5,7 +5,7 @@
 -- the start of the oldest writing transaction, but at most thirty seconds ago, so that one long
 -- batch cannot freeze the panel. A later poll reads the rest, and nothing is counted twice. A row
 -- dated in the future by a wrong clock does not delay the others.
--- The responses to GET and HEAD have a row of their own. A replacement may leave `is_read` out.
+-- Each route has its own row. Parts of a path with a digit are ids, apart from a version such as v1.
 -- roles: api_requests
 WITH horizon AS (
 -- if distributed
@@ -18,7 +18,7 @@ WITH horizon AS (
 -- end
 ),
 batch AS (
-  SELECT r.id, r.at, r.status, r.is_replayed IS TRUE AS replayed, (lower(r.method) IN ('get', 'head')) IS TRUE AS is_read
+  SELECT r.id, r.at, r.status, r.is_replayed IS TRUE AS replayed, r.method, r.route
   FROM api_requests r
   WHERE r.id > $1::bigint
   ORDER BY r.id
@@ -30,7 +30,8 @@ edge AS (
   WHERE b.at > h.at AND b.at <= now()
 ),
 settled AS (
-  SELECT b.id, b.at, b.status, b.replayed, b.is_read
+  SELECT b.id, b.at, b.status, b.replayed, b.method,
+    regexp_replace(split_part(b.route, '?', 1), '/(?!v[0-9](/|$))[^/]*[0-9][^/]*', '/*', 'g') AS route
   FROM batch b, edge e
   WHERE e.id IS NULL OR b.id < e.id
 )
@@ -44,8 +45,9 @@ SELECT
   count(*) FILTER (WHERE NOT s.replayed AND s.status = 503) AS unavailable,
   count(*) FILTER (WHERE NOT s.replayed AND s.status >= 500 AND s.status <> 503) AS failed,
   (SELECT max(m.id)::bigint FROM settled m) AS next_id,
-  s.is_read
+  s.method,
+  s.route
 FROM settled s
-GROUP BY date_trunc('minute', s.at), s.is_read
-ORDER BY minute, s.is_read
-LIMIT 1000
+GROUP BY date_trunc('minute', s.at), s.method, s.route
+ORDER BY minute, s.method, s.route
+LIMIT $2::bigint

@@ -156,8 +156,6 @@ impl NamedQuery {
     pub(crate) fn optional_columns(self) -> &'static [&'static str] {
         if self == Self::Traffic {
             &["paid", "failed"]
-        } else if self == Self::Rates {
-            &["is_read"]
         } else {
             &[]
         }

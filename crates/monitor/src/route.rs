@@ -4,7 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-const METHODS: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
+/// Other methods are counted together, because a client can send any word.
+const METHODS: [&str; 5] = ["GET", "HEAD", "POST", "PUT", "PATCH"];
 const MAX_SEGMENTS: usize = 6;
 const MAX_WORD_LENGTH: usize = 24;
 const ID: &str = "*";

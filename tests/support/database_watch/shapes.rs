@@ -227,6 +227,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "select",
     "sha256",
     "starts_with",
+    "regexp_replace",
     "split_part",
     "string_agg",
     "strpos",

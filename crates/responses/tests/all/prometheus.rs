@@ -146,7 +146,7 @@ async fn the_series_of_each_route_are_counted_alone_too() {
     });
     let mut counts = count(MetricValueKind::Counter, &all).await.unwrap();
     assert_eq!(recent(&counts), (60, 20, 0));
-    let posts = monitor::route::Route::new(Some("POST"), None);
+    let posts = monitor::route::Route::new(Some("POST"), Some("/pay"));
     counts.rates = counts.rates.by_route(20, now()).remove(&posts).unwrap();
     assert_eq!(recent(&counts), (20, 20, 0));
 }

@@ -3,6 +3,7 @@
 use super::ResultRowReader;
 use super::column::Field;
 use monitor::rates::ResponseCounts;
+use monitor::route::Route;
 use monitor::snapshot::{Signal, SignalCount};
 use monitor::store_error::StoreError;
 use payments::money::{ExactOrCappedCount, Money, MoneyAtRisk, Totals};
@@ -166,17 +167,18 @@ pub(crate) struct RequestsPerMinuteRow {
     pub(crate) counts: ResponseCounts,
     /// The request id to pass to the next `get_rates` query as its starting point.
     pub(crate) next_id: i64,
-    /// Whether these are the minute's responses to GET and HEAD.
-    pub(crate) is_read: bool,
+    pub(crate) route: Route,
 }
 
 impl Field for RequestsPerMinuteRow {
     fn field(reader: &ResultRowReader<'_>, _: &str) -> Result<Self, StoreError> {
+        let method: Option<String> = reader.get("method")?;
+        let path: Option<String> = reader.get("route")?;
         Ok(Self {
             minute: reader.get("minute")?,
             counts: reader.get("counts")?,
             next_id: reader.get("next_id")?,
-            is_read: reader.get_if_present("is_read")?.unwrap_or(false),
+            route: Route::new(method.as_deref(), path.as_deref()),
         })
     }
 }

@@ -16,7 +16,6 @@ use crate::sql::reading::{SqlParameter, StatementRequest, expect_single_row};
 use mapping::named_query::NamedQuery;
 use monitor::rates::ResponseCountsPerMinute;
 use monitor::responses::QUIET_SAMPLE_SIZE;
-use monitor::route::Route;
 use monitor::store_error::StoreError;
 use payments::time::{Instant, Seconds};
 
@@ -104,8 +103,9 @@ impl RequestRateCache {
 
 fn add_line(rates: &mut ResponseCountsPerMinute, line: &RequestsPerMinuteRow, now: Instant) {
     rates.add(line.minute, line.counts, now);
-    let route = Route::new(line.is_read.then_some("GET"), None);
-    rates.routes.add(route, line.minute, line.counts);
+    rates
+        .routes
+        .add(line.route.clone(), line.minute, line.counts);
 }
 
 /// Returns the first query that [`read_newest_request_counts`] will run.
@@ -277,7 +277,7 @@ mod tests {
                 ..ResponseCounts::default()
             },
             next_id,
-            is_read: false,
+            route: monitor::route::Route::new(None, None),
         }
     }
 
