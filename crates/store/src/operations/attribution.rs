@@ -316,9 +316,44 @@ impl PgStore {
     ) -> Result<Vec<LinkedRowIds>, StoreError> {
         let mut named = Vec::with_capacity(charges.len());
         for batch in charges.chunks_mut(MAX_CHARGES_PER_QUERY) {
-            named.extend(self.attribute_batch(batch, links).await?);
+            let mut rows = self.attribute_batch(batch, links).await?;
+            self.try_further_links(batch, &mut rows, links).await?;
+            named.extend(rows);
         }
         Ok(named)
+    }
+
+    /// Reads the further links of the charges whose links have named no row, because their fields hold other text.
+    async fn try_further_links(
+        &self,
+        charges: &mut [ObservedCharge],
+        named: &mut [LinkedRowIds],
+        links: &ChargeFieldLinks,
+    ) -> Result<(), StoreError> {
+        let mut unnamed: Vec<_> = charges.iter_mut().zip(named).collect();
+        unnamed.retain(|(charge, rows)| {
+            let is_named = rows.order.is_some() || rows.payment.is_some() || rows.is_ambiguous;
+            !is_named
+                && charge.details.stored_by.is_empty()
+                && !charge.details.further_ids.is_empty()
+        });
+        if unnamed.is_empty() {
+            return Ok(());
+        }
+        let without_links = unnamed.iter().map(|(charge, _)| ObservedCharge {
+            order: None,
+            reference: None,
+            ..ObservedCharge::clone(charge)
+        });
+        let mut bare: Vec<_> = without_links.collect();
+        let found = self.attribute_batch(&mut bare, links).await?;
+        for ((charge, rows), (bare, found)) in unnamed.into_iter().zip(bare.into_iter().zip(found))
+        {
+            if found.order.is_some() {
+                (*charge, *rows) = (bare, found);
+            }
+        }
+        Ok(())
     }
 
     async fn attribute_batch(
