@@ -6,7 +6,7 @@ use payments::money::Money;
 
 use crate::support::command::Place;
 use crate::support::model::alarms::{assess, line};
-use crate::support::store::{Ground, Tables};
+use crate::support::store::{Ground, Tables, checked};
 
 #[tokio::test]
 async fn rows_that_row_security_hides_are_not_none() {
@@ -97,7 +97,7 @@ async fn a_row_from_the_future_is_not_known() {
     ground
         .run("UPDATE payments SET status = 'pending', created_at = now() + interval '1 day' WHERE id = 'P-103'")
         .await;
-    let snapshot = ground.store().poll().await.unwrap();
+    let snapshot = checked(&ground.store()).await;
     assert_eq!(
         snapshot
             .signal_count(Signal::Pending)

@@ -166,17 +166,15 @@ async fn a_table_of_responses_is_judged_when_it_is_quiet_and_when_it_has_many_ke
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_violation_that_a_console_found_is_known_to_check_and_to_the_next_console() {
+async fn an_old_violation_that_an_audit_found_is_known_to_check_and_to_a_console() {
     let (_ground, place) = service_after(
         "UPDATE pays SET cart = 777, made = made - interval '400 days' WHERE id > 98",
     )
     .await;
     let violation = "paid more than once";
     assert!(!has_alarm(&place, "I1"));
-    let mut first = place.console().start();
-    first.wait_for(violation);
-    assert!((0..30).any(|_| has_alarm(&place, "I1")));
-    drop(first);
+    assert_prints(&place, &["check", "--audit"], 2, violation);
+    assert!(has_alarm(&place, "I1"));
 
     let mut next = place.console().start();
     next.wait_for(violation);

@@ -198,7 +198,7 @@ async fn a_charge_that_names_nothing_of_ours_may_be_another_applications() {
 async fn the_two_records_of_a_payment_are_resumed_one_after_the_other() {
     let stripe = Stripe::start().await;
     let config = format!(
-        "{MAPPING}{RECORDS}in_progress = ['running']\n{FINISH}\nidempotency_keys = {{ state = 'done' }}"
+        "[environments.demo]\nkind = 'demo'\n{MAPPING}{RECORDS}in_progress = ['running']\n{FINISH}\nidempotency_keys = {{ state = 'done' }}"
     );
     let builder = ShopBuilder::new(&format!("{TABLES}; {REQUESTS}"), &config).await;
     let mut builder = builder.with_stripe(&stripe, "");
@@ -215,8 +215,8 @@ async fn the_two_records_of_a_payment_are_resumed_one_after_the_other() {
     let report = output(&place, &["report", "--json"]);
     let report: Value = serde_json::from_str(&report).unwrap();
     assert_eq!(report["open"].as_array().unwrap().len(), 1, "{report}");
-    for states in ["done running", "done done"] {
-        let id = plan(&place, 0)["plan"].as_str().unwrap().to_owned();
+    for (exit_code, states) in [(1, "done running"), (0, "done done")] {
+        let id = plan(&place, exit_code)["plan"].as_str().unwrap().to_owned();
         let words = [&["resume", "--apply", &id, "--act"], &ACKNOWLEDGE[..]].concat();
         let printed = output(&place, &words);
         let read = "SELECT string_agg(state, ' ' ORDER BY key) FROM requests";

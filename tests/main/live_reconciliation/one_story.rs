@@ -254,18 +254,17 @@ async fn a_customer_whose_order_was_paid_in_another_way_is_not_told_to_pay_again
     let place = shop.machine(
         "[schemas.shop.tables.orders]\nfrom = 'public.carts'\nid = 'cart'\nstatus = 'state'\npaid = ['paid']",
     );
-    for (order, is_called_unpaid, may_pay) in [
-        ("ord-11", true, true),
-        ("ord-12", false, false),
-        ("ord-13", true, false),
-    ] {
+    let paid = run(&place, &["triage", "ord-12", "--lookup", "--json"], 3).json();
+    assert_eq!(paid["verdict"], "not_known");
+    assert!(!paid["customer_text"].to_string().contains("can pay again"));
+    for (order, may_pay) in [("ord-11", true), ("ord-13", false)] {
         let ticket = run(&place, &["triage", order, "--lookup", "--json"], 0).json();
         let reply = ticket["customer_text"].as_str().unwrap();
         assert!(
             reply.contains(order) && reply.contains("declined"),
             "{reply}"
         );
-        assert_eq!(reply.contains("is not paid"), is_called_unpaid, "{reply}");
+        assert!(reply.contains("is not paid"), "{reply}");
         assert_eq!(reply.contains("can pay again"), may_pay, "{reply}");
     }
 }

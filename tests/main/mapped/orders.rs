@@ -163,12 +163,13 @@ async fn a_ticket_stays_open_until_the_order_is_paid() {
 async fn paid_twice_counts_charges_and_not_rows() {
     let tables = format!(
         "{TABLES}; UPDATE payments SET charge = 'ch_' || id;
-         INSERT INTO payments (id, order_id, charge) VALUES (31, 1, 'ch_1'), (35, 5, 'ch_35'), (39, 9, 'ch_39')"
+         INSERT INTO payments (id, order_id, charge) VALUES (31, 1, 'ch_1'), (35, 5, 'ch_35'), (39, 9, 'ch_39'), (42, 42, 'ch_16')"
     );
     let (_ground, store) = opened(&tables, MAPPING).await;
     let snapshot = audited(&store).await;
     assert_eq!(violating_orders(&snapshot, "I1"), [5]);
-    assert_eq!(violating_orders(&snapshot, "I4"), [1]);
+    // The two rows of order 1 may be the lines of a cart, which only their charge can show.
+    assert_eq!(violating_orders(&snapshot, "I4"), [42]);
     let mut alarms = assess(&snapshot).alarms.into_iter();
     let alarm = alarms.find(|alarm| alarm.rule.as_deref() == Some("I1"));
     assert!(!alarm.unwrap().money.is_empty());

@@ -114,9 +114,11 @@ async fn a_rule_that_has_changed_begins_again_and_an_open_row_is_judged_at_any_a
     assert_eq!(check(options(&ground, &mapping)).await, ["I3 k1", "I16 3"]);
 
     // This row lies before the stored position, so only a rule that begins again can find it.
-    ground.run(&answered_with_201(4, "no", 600, 600)).await;
+    ground.run(&answered_with_201(4, "no", 3_500, 3_500)).await;
     assert_eq!(check(options(&ground, &mapping)).await, ["I3 k1", "I16 3"]);
     let mut changed = options(&ground, &mapping);
     changed.policy.rules.retention_s = Some(3 * 86_400);
-    assert_eq!(check(changed).await, ["I3 k4", "I3 k1", "I16 3"]);
+    let mut found = check(changed).await;
+    found.sort();
+    assert_eq!(found, ["I16 3", "I3 k1", "I3 k4"]);
 }

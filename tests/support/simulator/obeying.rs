@@ -176,7 +176,10 @@ impl Incident {
                 if state == ChargeState::RefundFailed
                     || matches!(
                         story,
-                        Story::PaidButCancelled | Story::CardVerified | Story::PaidByLink
+                        Story::PaidButCancelled
+                            | Story::CardVerified
+                            | Story::PaidByLink
+                            | Story::PaidAgainJustNow
                     ) =>
             {
                 let ticket = printed(

@@ -145,9 +145,19 @@ fn open_payments_without_a_known_error_are_one_group_and_old_ones_another() {
     ]
     .map(|(count, cause)| (count, cause.to_owned()));
     assert_eq!(reported(&groups(&snapshot)), expected);
-    snapshot.stuck =
-        DatabaseQueryOutcome::known(vec![open("a key of one of them", 600, "stripe")], noon())
-            .into();
+    let unlinked = Record {
+        payment: None,
+        payment_status: None,
+        ..record(
+            "shop",
+            "a key of one of them",
+            "0",
+            500,
+            600,
+            RecoveryPoint::ProviderCalled,
+        )
+    };
+    snapshot.stuck = DatabaseQueryOutcome::known(vec![unlinked], noon()).into();
     assert_eq!(
         reported(&groups(&snapshot)),
         expected,

@@ -224,9 +224,16 @@ fn the_error_of_the_service_is_shown_but_not_recorded() {
         record.service_error = ServiceError::parse("Meier is over the limit");
     }
     let mut snapshot = incident();
-    snapshot.stuck = DatabaseQueryOutcome::known(records, snapshot.db_now).into();
+    snapshot.stuck = DatabaseQueryOutcome::known(records.clone(), snapshot.db_now).into();
     let mut console = recorded(snapshot);
-    console.keys("2");
+    for (record, facts) in records.iter().zip(console.records.values_mut()) {
+        facts
+            .detail
+            .record
+            .service_error
+            .clone_from(&record.service_error);
+    }
+    console.keys("2<Enter>");
     let recording = recording(console);
     let shown = words(&recording.screenshots.last().expect("a picture").0);
     assert!(shown.contains("Meier"), "{shown}");

@@ -50,11 +50,12 @@ pub fn select_bulk_steps(
 
 /// Leaves only one step for a payment with several records, because that step changes the rows of the others.
 fn defer_further_records(proposals: &mut [ProposedRecoveryStep]) {
-    let mut payments = BTreeSet::new();
+    let mut first_records = BTreeMap::new();
     for proposal in proposals {
+        let id = proposal.record.id.clone();
         if proposal.planned.is_some()
             && let Some(payment) = proposal.record.shared_payment()
-            && !payments.insert(payment)
+            && *first_records.entry(payment).or_insert_with(|| id.clone()) != id
         {
             let why =
                 "Another record of this payment comes first. Plan again once that is finished.";

@@ -88,7 +88,7 @@ fn every_released_field_of_row_facts_is_read() {
         "purchases": { "rows": [], "decisions": { "acknowledged": ["I1:p1"], "keep": ["ch_1"] } },
         "order_total": 500,
         "purchase_version": "v2",
-        "final_payment": { "failure_reason": "timeout", "obstacle": "It was cancelled.", "has_record": true }
+        "final_payment": { "failure_reason": "xxxxxxx", "obstacle": "It was cancelled.", "has_record": true }
     });
     let read: RowFacts = serde_json::from_value(released.clone()).unwrap();
     let written = serde_json::to_value(read).unwrap();

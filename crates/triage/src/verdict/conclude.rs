@@ -111,7 +111,7 @@ pub(super) fn judge_purchase(
         verdict: verdict_within_coverage(found, balance),
     };
     let mut objections = Vec::new();
-    if found == DoubleChargeVerdict::NotCharged
+    if ticket.verdict == DoubleChargeVerdict::NotCharged
         && let Some(objection) = order::paid_in_another_way(ticket)
     {
         ticket.verdict = DoubleChargeVerdict::NotKnown;

@@ -368,6 +368,12 @@ impl Console {
         let mut record_facts = self.records.get(id).cloned()?;
         record_facts.at = self.now.0;
         aged(&mut record_facts, self.now.0);
+        // A film masks the details of a timeline, and is compared with the real picture.
+        if let (Some(_), DatabaseQueryOutcome::Known { value, .. }) =
+            (&self.recorded, &mut record_facts.timeline)
+        {
+            value.iter_mut().for_each(|line| line.detail = None);
+        }
         Some(record_facts)
     }
 
