@@ -9,7 +9,8 @@ mod ownership;
 use std::sync::Arc;
 
 use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
-use engine::lookup::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
+use engine::lookup::ask_provider::ask_provider_about_payments;
+use engine::lookup::mode::LookupMode;
 use engine::service_store::ServiceStore;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::{Operator, RecordId};
@@ -128,7 +129,7 @@ impl Shop {
             &self.store,
             &ProviderAccountContext::new(setup),
             &[query],
-            EvidenceFreshness::Fresh,
+            LookupMode::FRESH,
         )
         .await
         .remove(0)

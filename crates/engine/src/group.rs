@@ -12,7 +12,7 @@ mod left_out;
 mod planning;
 mod watcher;
 
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::mode::{EvidenceFreshness, LookupMode, LookupPurpose};
 use payments::resume::ResumeKind;
 
 pub use applying::{
@@ -27,10 +27,12 @@ pub use planning::{BulkProposals, PlanningJob, ProofPause};
 pub const BATCH_SIZE: usize = 100;
 
 /// Returns how fresh the provider lookups must be when a plan with these steps is approved or run.
-fn freshness_for_steps(mut steps: impl ExactSizeIterator<Item = ResumeKind>) -> EvidenceFreshness {
+fn lookup_mode_for_steps(
+    mut steps: impl ExactSizeIterator<Item = ResumeKind>,
+) -> LookupMode<'static> {
     if steps.len() > applying::SMALL_PLAN_MAX_STEPS && steps.all(ResumeKind::records_a_charge) {
-        EvidenceFreshness::FreshInBulk
+        LookupMode::new(EvidenceFreshness::Fresh, LookupPurpose::LargePlan)
     } else {
-        EvidenceFreshness::Fresh
+        LookupMode::FRESH
     }
 }

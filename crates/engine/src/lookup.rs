@@ -9,6 +9,7 @@ pub mod ask_provider;
 pub mod calibration;
 pub(crate) mod connected;
 pub(crate) mod missed_event;
+pub mod mode;
 pub(crate) mod other_purchases;
 pub(crate) mod paid_siblings;
 mod repeats;
@@ -22,8 +23,9 @@ use futures_util::future::BoxFuture;
 
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
+use crate::lookup::ask_provider::ask_provider_about_payments;
 use crate::lookup::missed_event::{FinishedLookup, add_events};
+use crate::lookup::mode::{LookupMode, LookupPurpose};
 use crate::lookup::paid_siblings::add_charges_of_paid_siblings;
 use crate::service_store::ServiceStore;
 use guard::record_history::RecordWithHistory;
@@ -125,7 +127,7 @@ pub async fn look_up_payments(
     store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     requests: Vec<LookupRequest<'_>>,
-    freshness: EvidenceFreshness,
+    mode: LookupMode<'_>,
 ) -> Vec<Result<Evidence, LookupError>> {
     let mut results = Vec::with_capacity(requests.len());
     let mut rest: Vec<_> = requests.into_iter().enumerate().collect();
@@ -136,8 +138,7 @@ pub async fn look_up_payments(
             })
             .unzip();
         // Without the concrete type, callers stay within the compiler's recursion limit.
-        let asking: BoxFuture<'_, _> =
-            Box::pin(look_up_at_provider(store, provider, own, freshness));
+        let asking: BoxFuture<'_, _> = Box::pin(look_up_at_provider(store, provider, own, mode));
         let found = asking.await;
         results.extend(positions.into_iter().zip(found.into_iter().map(Ok)));
     }
@@ -157,14 +158,14 @@ pub async fn look_up_idempotency_records(
     providers: &[Arc<ProviderAccountContext>],
     operator: &Operator,
     mut records: Vec<RecordWithHistory>,
-    freshness: EvidenceFreshness,
+    mode: LookupMode<'_>,
 ) -> Vec<RecordWithLookup> {
     let elapsed = clock::stopwatch();
     let requests = records
         .iter_mut()
         .map(|record| LookupRequest::for_idempotency_record(store, record, operator))
         .collect();
-    let results = look_up_payments(store, providers, requests, freshness).await;
+    let results = look_up_payments(store, providers, requests, mode).await;
     // A lookup must not seem to lie in the future of the record that it is judged with.
     let passed = chrono::TimeDelta::from_std(elapsed()).unwrap_or_default();
     let advance = |(mut record, evidence): (RecordWithHistory, _)| {
@@ -208,20 +209,17 @@ async fn look_up_at_provider(
     store: &ServiceStore,
     account: &ProviderAccountContext,
     mut requests: Vec<LookupRequest<'_>>,
-    freshness: EvidenceFreshness,
+    mode: LookupMode<'_>,
 ) -> Vec<Evidence> {
     let queries: Vec<ProviderLookUpQuery> = requests
         .iter()
         .map(|request| request.query.clone())
         .collect();
-    let mut results = ask_provider_about_payments(store, account, &queries, freshness).await;
-    repeat_with_new_ids(
-        store,
-        account,
-        pair_results_with_records(&mut requests, &mut results),
-        freshness,
-    )
-    .await;
+    let mut results = ask_provider_about_payments(store, account, &queries, mode).await;
+    let firsts = pair_results_with_records(&mut requests, &mut results);
+    // What was read ahead is used only once.
+    let again = LookupMode::new(mode.freshness, mode.purpose);
+    repeat_with_new_ids(store, account, firsts, again).await;
     let provider = account.provider();
     for (request, evidence) in requests.iter().zip(&mut results) {
         if let Some(record) = &request.record {
@@ -244,7 +242,7 @@ async fn look_up_at_provider(
             evidence,
         });
     }
-    if freshness != EvidenceFreshness::Rehearsed {
+    if mode.purpose != LookupPurpose::Rehearsal {
         Box::pin(repeats::note_repeats(store, account, &mut lookups)).await;
     }
     Box::pin(add_events(store, provider, lookups)).await;
@@ -268,14 +266,14 @@ async fn repeat_with_new_ids(
     store: &ServiceStore,
     account: &ProviderAccountContext,
     all: Vec<LookupInProgress<'_>>,
-    freshness: EvidenceFreshness,
+    mode: LookupMode<'_>,
 ) {
     let mut repeated = reread_payments_with_new_ids(store, all).await;
     let queries: Vec<ProviderLookUpQuery> = repeated
         .iter()
         .map(|(record, first)| provider_query_for_record(store, record, &first.operator))
         .collect();
-    let results = ask_provider_about_payments(store, account, &queries, freshness).await;
+    let results = ask_provider_about_payments(store, account, &queries, mode).await;
     for ((_, evidence), second) in repeated.iter_mut().zip(results) {
         if second.charges().is_empty() {
             let why = format!("a second request gave: {}", second.outcome.as_str());

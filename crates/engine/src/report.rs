@@ -4,7 +4,7 @@
 mod refunded_doubles;
 mod undelivered;
 
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::mode::LookupMode;
 use std::collections::{BTreeMap, BTreeSet};
 
 use guard::payment_state::PaymentState;
@@ -457,7 +457,7 @@ async fn add_looked_up_payments(
             &session.providers,
             &session.context.operator,
             records,
-            EvidenceFreshness::Saved,
+            LookupMode::SAVED,
         )
         .await;
         let current: Vec<RecordWithHistory> = looked_up

@@ -223,7 +223,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "a read for a refund sheet, which is no action",
     ),
     (
-        "crates/engine/src/lookup/ask_provider/from_lists.rs",
+        "crates/engine/src/lookup/ask_provider/shared/lists.rs",
         "finish_needs_whole_charge",
         "reads the mapping, which changes nothing",
     ),
@@ -243,17 +243,17 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "a read for a ticket, which is no action",
     ),
     (
-        "crates/engine/src/lookup/ask_provider.rs",
+        "crates/engine/src/lookup/ask_provider/batch.rs",
         "ensure_state_loaded",
         "reads the saved evidence, whose requests are steps",
     ),
     (
-        "crates/engine/src/lookup/ask_provider.rs",
+        "crates/engine/src/lookup/ask_provider/batch.rs",
         "add_evidence",
         "saves the evidence, which changes no payment",
     ),
     (
-        "crates/engine/src/lookup/ask_provider/order_search.rs",
+        "crates/engine/src/lookup/ask_provider/batch.rs",
         "listing",
         "runs steps of live reconciliation, whose requests are steps",
     ),
@@ -283,7 +283,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/lookup/ask_provider/fresh_list.rs",
+        "crates/engine/src/lookup/ask_provider/shared/fresh_list.rs",
         "concat",
         "runs calls that lead on at the same time",
     ),
@@ -323,7 +323,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "the lookups or the changes of a batch, whose requests are steps",
     ),
     (
-        "crates/engine/src/lookup/ask_provider/from_lists.rs",
+        "crates/engine/src/lookup/ask_provider/shared/lists.rs",
         "join",
         "runs calls that lead on at the same time",
     ),
@@ -333,18 +333,13 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/lookup/ask_provider.rs",
+        "crates/engine/src/lookup/ask_provider/shared/ahead.rs",
         "join",
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/lookup/ask_provider/ahead.rs",
-        "join",
-        "runs calls that lead on at the same time",
-    ),
-    (
-        "crates/engine/src/lookup/ask_provider/from_searches.rs",
-        "join",
+        "crates/engine/src/lookup/ask_provider/shared/searches.rs",
+        "join3",
         "runs calls that lead on at the same time",
     ),
     (

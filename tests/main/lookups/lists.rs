@@ -6,8 +6,9 @@ use engine::act::executor::LookupStorage;
 use engine::act::session::OperatorSession;
 use engine::group::PlanningJob;
 use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
-use engine::lookup::ask_provider::{EvidenceFreshness, ask_provider_about_payments};
+use engine::lookup::ask_provider::ask_provider_about_payments;
 use engine::lookup::look_up_idempotency_records;
+use engine::lookup::mode::{EvidenceFreshness, LookupMode, LookupPurpose};
 use payments::evidence::{ChargeStatusClass, Evidence};
 use payments::ids::{Operator, ProviderRef, RecordId};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
@@ -51,7 +52,7 @@ async fn after_a_crash() -> (Shop, Arc<ProviderAccountContext>) {
 async fn look_up_all(
     shop: &Shop,
     account: &ProviderAccountContext,
-    basis: EvidenceFreshness,
+    basis: LookupMode<'_>,
 ) -> Vec<Evidence> {
     look_up_some(shop, account, STUCK, basis).await
 }
@@ -60,7 +61,7 @@ async fn look_up_some(
     shop: &Shop,
     account: &ProviderAccountContext,
     payments: std::ops::Range<i32>,
-    basis: EvidenceFreshness,
+    basis: LookupMode<'_>,
 ) -> Vec<Evidence> {
     let mut queries = Vec::new();
     for number in payments {
@@ -82,13 +83,18 @@ async fn look_up_some(
 #[tokio::test]
 async fn a_batch_reads_its_charges_again_from_one_list() {
     let (shop, account) = after_a_crash().await;
-    let planned = look_up_all(&shop, &account, EvidenceFreshness::Saved).await;
+    let planned = look_up_all(&shop, &account, LookupMode::SAVED).await;
     for evidence in &planned {
         assert!(evidence.is_from_saved_evidence(), "{evidence:?}");
     }
     shop.stripe.take_requests();
 
-    let read = look_up_all(&shop, &account, EvidenceFreshness::FreshInBulk).await;
+    let read = look_up_all(
+        &shop,
+        &account,
+        LookupMode::new(EvidenceFreshness::Fresh, LookupPurpose::LargePlan),
+    )
+    .await;
     for (number, evidence) in STUCK.zip(&read) {
         assert_eq!(charges(evidence), [format!("pi_{number} Succeeded")]);
         assert!(!evidence.is_from_saved_evidence());
@@ -100,11 +106,16 @@ async fn a_batch_reads_its_charges_again_from_one_list() {
 #[tokio::test]
 async fn a_refund_or_a_second_charge_after_the_plan_is_seen_by_the_batch() {
     let (shop, account) = after_a_crash().await;
-    look_up_all(&shop, &account, EvidenceFreshness::Saved).await;
+    look_up_all(&shop, &account, LookupMode::SAVED).await;
     shop.stripe.refund("10", 4_900);
     shop.pay("again", 0, &fields_for(11));
 
-    let read = look_up_all(&shop, &account, EvidenceFreshness::FreshInBulk).await;
+    let read = look_up_all(
+        &shop,
+        &account,
+        LookupMode::new(EvidenceFreshness::Fresh, LookupPurpose::LargePlan),
+    )
+    .await;
     assert_eq!(read[0].charges()[0].class, ChargeStatusClass::Reversed);
     assert_eq!(read[1].charges().len(), 2, "{:?}", read[1]);
     assert_eq!(charges(&read[2]), ["pi_12 Succeeded"]);
@@ -154,7 +165,7 @@ async fn a_busy_shop_is_not_listed_for_a_few_payments() {
     sell_since_the_crash(&mut shop, 1_600).await;
 
     let few = STUCK.start..STUCK.start + 10;
-    let planned = look_up_some(&shop, &account, few.clone(), EvidenceFreshness::Saved).await;
+    let planned = look_up_some(&shop, &account, few.clone(), LookupMode::SAVED).await;
     for (number, evidence) in few.zip(&planned) {
         assert_eq!(charges(evidence), [format!("pi_{number} Succeeded")]);
         assert!(!evidence.is_from_saved_evidence(), "{evidence:?}");
@@ -179,7 +190,7 @@ async fn a_lookup_after_a_slow_read_is_not_in_the_future_of_its_record() {
         &[account],
         &operator,
         vec![record],
-        EvidenceFreshness::Saved,
+        LookupMode::SAVED,
     )
     .await;
     let record = all.remove(0).into_record();
@@ -228,11 +239,11 @@ async fn a_shared_search_speaks_only_for_the_payments_between_those_that_it_foun
     for number in [52, 56, 60, 61] {
         shop.pay(&number.to_string(), 20, &fields_for(number));
     }
-    look_up_some(&shop, &account, 58..66, EvidenceFreshness::Fresh).await;
+    look_up_some(&shop, &account, 58..66, LookupMode::FRESH).await;
     let mut searches = Vec::new();
     for (payments, paid) in [(50..58, [2, 6]), (58..66, [2, 3])] {
         shop.stripe.take_requests();
-        let lookups = look_up_some(&shop, &account, payments, EvidenceFreshness::Fresh).await;
+        let lookups = look_up_some(&shop, &account, payments, LookupMode::FRESH).await;
         for (place, lookup) in lookups.iter().enumerate() {
             assert_eq!(lookup.charges().len(), usize::from(paid.contains(&place)));
         }

@@ -10,7 +10,7 @@ use std::mem::discriminant;
 use super::finish_command::{CommandEnvironment, run_command_with_timeout};
 use super::session::OperatorSession;
 use super::statement::Answer;
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::mode::LookupMode;
 use crate::lookup::{LookupError, LookupRequest, has_adapter, look_up_payments};
 use futures_util::future::join_all;
 use guard::log::Outcome;
@@ -35,10 +35,10 @@ pub enum LookupStorage {
 impl LookupStorage {
     /// Returns how fresh the provider data in a lookup must be. A lookup that is stored in the database can authorise
     /// a change, so it never uses data saved from earlier requests.
-    pub(crate) fn required_freshness(self) -> EvidenceFreshness {
+    pub(crate) fn lookup_mode(self) -> LookupMode<'static> {
         match self {
-            Self::Database => EvidenceFreshness::Fresh,
-            Self::Memory => EvidenceFreshness::Saved,
+            Self::Database => LookupMode::FRESH,
+            Self::Memory => LookupMode::SAVED,
         }
     }
 }
@@ -76,11 +76,11 @@ enum Objection {
 }
 
 /// Selects which provider lookup serves as the last check before a resume.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) enum FinalProviderCheck {
     /// A separate provider lookup is made just before the resume, because a refund or a late charge can arrive after
     /// the lookup that authorised it.
-    Separate(EvidenceFreshness),
+    Separate(LookupMode<'static>),
     /// The provider lookup that was just made and stored for this batch of payments is reused as the last check before
     /// the resume.
     StoredLookup,
@@ -124,7 +124,7 @@ impl OperatorSession {
         check: FinalProviderCheck,
     ) -> BTreeMap<usize, Objection> {
         let mut objections = BTreeMap::new();
-        let FinalProviderCheck::Separate(freshness) = check else {
+        let FinalProviderCheck::Separate(mode) = check else {
             return objections;
         };
         let mut to_check = Vec::new();
@@ -136,7 +136,7 @@ impl OperatorSession {
                 ids.push(armed.record_id());
             }
         }
-        let responses = Box::pin(self.run_final_provider_check(&ids, freshness)).await;
+        let responses = Box::pin(self.run_final_provider_check(&ids, mode)).await;
         for ((position, armed), response) in to_check.into_iter().zip(responses) {
             let objection = match response {
                 Ok(evidence) if armed.matches_final_provider_look_up(&evidence) => continue,
@@ -152,7 +152,7 @@ impl OperatorSession {
     async fn run_final_provider_check(
         &self,
         ids: &[RecordId],
-        freshness: EvidenceFreshness,
+        mode: LookupMode<'_>,
     ) -> Vec<Result<Evidence, LookupError>> {
         let mut records = match self.store.load_records(ids, RecordUse::OwnRows).await {
             Ok(records) => records,
@@ -165,8 +165,7 @@ impl OperatorSession {
                 LookupRequest::for_idempotency_record(&self.store, history, &self.context.operator)
             })
             .collect();
-        let mut responses =
-            look_up_payments(&self.store, &self.providers, requests, freshness).await;
+        let mut responses = look_up_payments(&self.store, &self.providers, requests, mode).await;
         let answers = records.iter().flatten().zip(&mut responses);
         let answers = answers.map(|(record, evidence)| Answer { record, evidence });
         Box::pin(self.add_statements(answers.collect())).await;
@@ -296,9 +295,9 @@ impl OperatorSession {
         let asking = async {
             let operator = &self.context.operator;
             let request = LookupRequest::for_idempotency_record(&self.store, &mut record, operator);
-            let freshness = storage.required_freshness();
+            let mode = storage.lookup_mode();
             let mut results =
-                look_up_payments(&self.store, &self.providers, vec![request], freshness).await;
+                look_up_payments(&self.store, &self.providers, vec![request], mode).await;
             let mut result = results.pop().unwrap_or(Err(LookupError::NoRecord));
             let (record, evidence) = (&record, &mut result);
             Box::pin(self.add_statements(vec![Answer { record, evidence }])).await;

@@ -8,7 +8,8 @@ use crate::act::executor::{LookupStorage, find_stored_lookup};
 use crate::batches::{Batches, Remedy};
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::ask_provider::{EvidenceFreshness, load_state_and_calibrate};
+use crate::lookup::ask_provider::load_state_and_calibrate;
+use crate::lookup::mode::LookupMode;
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records, rowless};
 use crate::service_store::ServiceStore;
 use futures_util::future::join;
@@ -250,20 +251,17 @@ impl OperatorSession {
     pub(crate) async fn calibrate_during<T>(
         &self,
         reading: impl Future<Output = T>,
-        freshness: EvidenceFreshness,
+        mode: LookupMode<'_>,
     ) -> T {
         let [account] = self.providers.as_slice() else {
             return reading.await;
         };
-        let calibrating = Box::pin(load_state_and_calibrate(&self.store, account, freshness));
+        let calibrating = Box::pin(load_state_and_calibrate(
+            &self.store,
+            account,
+            mode.freshness,
+        ));
         join(calibrating, reading).await.1
-    }
-
-    /// Announces that the next lookup is a batch of a plan, which has `later` more payments after it.
-    pub(crate) fn expect_more_lookups(&self, batch: usize, later: usize) {
-        for account in &self.providers {
-            account.expect_batches(later.div_ceil(batch.max(1)));
-        }
     }
 
     /// Looks up several idempotency records at their providers together, and returns the results in the same order.
@@ -271,7 +269,7 @@ impl OperatorSession {
         &self,
         records: Vec<RecordWithHistory>,
         storage: LookupStorage,
-        freshness: EvidenceFreshness,
+        mode: LookupMode<'_>,
     ) -> Vec<RecordLookupResult> {
         if let [only] = records.as_slice() {
             return vec![Box::pin(self.look_up_single_record(only, storage)).await];
@@ -281,7 +279,7 @@ impl OperatorSession {
             &self.providers,
             &self.context.operator,
             records,
-            freshness,
+            mode,
         )
         .await;
         let answers = looked_up

@@ -10,7 +10,7 @@ use super::executor::{
 };
 use super::session::OperatorSession;
 use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::mode::LookupMode;
 use crate::service_store::ServiceStore;
 use crate::support::find_charge::search_database_then_providers;
 use crate::support::inquiry::SupportCaseData;
@@ -317,10 +317,7 @@ impl Worker {
             return session.execute_lookup(armed, storage).await;
         }
         let mut results = session
-            .execute_validated_changes(
-                vec![armed],
-                FinalProviderCheck::Separate(EvidenceFreshness::Fresh),
-            )
+            .execute_validated_changes(vec![armed], FinalProviderCheck::Separate(LookupMode::FRESH))
             .await;
         results.pop().unwrap_or_else(|| {
             let why = "the action returned no result".to_owned();

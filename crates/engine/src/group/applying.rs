@@ -31,11 +31,11 @@ use store::{MAX_SHARED_RESUMES, RecordUse, WriteSessionKeeper};
 
 use super::canary::blocking_reason_from_earlier_runs;
 use super::watcher::BatchProgressReporter;
-use super::{BATCH_SIZE, freshness_for_steps};
+use super::{BATCH_SIZE, lookup_mode_for_steps};
 use crate::act::executor::LookupStorage;
 use crate::act::session::{OperatorSession, RecordLookupResult, is_provider_unreachable};
 use crate::clock;
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::mode::{EvidenceFreshness, LookupMode};
 use crate::lookup::other_purchases;
 use ahead::{BATCHES_AHEAD, BatchesAhead, LaterBatch, Rows, alongside, read_rows};
 use resending::RESEND_BATCH_SIZE;
@@ -304,7 +304,7 @@ impl<'a> ApplyPlanJob<'a> {
         if self.objection.is_some() || may_only_ask || self.rest.iter().any(has_command) {
             return Vec::new();
         }
-        let shares_readings = self.required_freshness() == EvidenceFreshness::FreshInBulk;
+        let shares_readings = self.lookup_mode().is_for_large_plan();
         let charge_of = |step: &'a SavedPlanStep| {
             if !shares_readings || self.applied.contains(&step.hash) {
                 return None;
@@ -329,8 +329,8 @@ impl<'a> ApplyPlanJob<'a> {
             && !self.plan.only_requests_approval(&[])
     }
 
-    fn required_freshness(&self) -> EvidenceFreshness {
-        freshness_for_steps(self.plan.steps().iter().map(|step| step.step))
+    fn lookup_mode(&self) -> LookupMode<'static> {
+        lookup_mode_for_steps(self.plan.steps().iter().map(|step| step.step))
     }
 
     fn first_or_continued_run(&self) -> FirstOrContinuedRun {
@@ -354,32 +354,33 @@ impl<'a> ApplyPlanJob<'a> {
     ) {
         let session = self.session;
         let steps: Vec<&SavedPlanStep> = slots.iter().map(|slot| slot.step).collect();
-        let rows = match ahead.take(session, &steps).await {
-            Some(rows) => rows,
+        let (rows, readings) = match ahead.take(&steps).await {
+            Some(read) => read,
             None if self.will_look_up_many() => {
                 let reading = read_rows(session, &steps);
-                Box::pin(session.calibrate_during(reading, self.required_freshness())).await
+                let rows = Box::pin(session.calibrate_during(reading, self.lookup_mode())).await;
+                (rows, Vec::new())
             }
-            None => read_rows(session, &steps).await,
+            None => (read_rows(session, &steps).await, Vec::new()),
         };
         let (due, records) = ahead
             .during(Box::pin(self.precheck_steps(slots, rows)))
             .await;
-        let mut freshness = self.required_freshness();
-        if freshness == EvidenceFreshness::FreshInBulk && self.plan.only_requests_approval(&records)
-        {
+        let mut mode = LookupMode {
+            ahead: &readings,
+            ..self.lookup_mode().for_batch(records.len(), self.rest.len())
+        };
+        if mode.is_for_large_plan() && self.plan.only_requests_approval(&records) {
             // The approver's lookup and the run's own will be fresh.
-            freshness = EvidenceFreshness::Proposal;
+            mode.freshness = EvidenceFreshness::Saved;
         }
-        session.expect_more_lookups(records.len(), self.rest.len());
         if records.len() < FIRST_BATCH_SIZE {
-            let asking = session.look_up_at_providers(records, LookupStorage::Database, freshness);
+            let asking = session.look_up_at_providers(records, LookupStorage::Database, mode);
             let answers = ahead.during(Box::pin(asking)).await;
             let writing = self.plan_again_and_write(due, answers);
             return ahead.during(Box::pin(writing)).await;
         }
-        let asking =
-            Box::pin(session.look_up_at_providers(records, LookupStorage::Memory, freshness));
+        let asking = Box::pin(session.look_up_at_providers(records, LookupStorage::Memory, mode));
         let mut answers = if self.write_session.is_some() {
             ahead.during(asking).await
         } else {

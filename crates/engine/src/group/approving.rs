@@ -9,7 +9,7 @@ use guard::saved_plan::{
 use payments::ids::RecordId;
 
 use super::watcher::BatchProgressReporter;
-use super::{BATCH_SIZE, freshness_for_steps};
+use super::{BATCH_SIZE, lookup_mode_for_steps};
 use crate::act::executor::LookupStorage;
 use crate::act::session::{OperatorSession, RecordProcessingError};
 
@@ -100,11 +100,11 @@ impl<'a> BulkApprovalJob<'a> {
         let (mut slots, mut records) = record_errors_and_keep_successes(slots, read);
         if self.ruling.verdict() == ApprovalVerdict::Approve {
             let requests = self.ruling.requests().iter();
-            let freshness = freshness_for_steps(
+            let mode = lookup_mode_for_steps(
                 requests.map(|request| request.action.parse().unwrap_or_default()),
             );
             let answers = session
-                .look_up_at_providers(records, LookupStorage::Database, freshness)
+                .look_up_at_providers(records, LookupStorage::Database, mode)
                 .await;
             let answers = answers
                 .into_iter()

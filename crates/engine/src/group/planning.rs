@@ -18,7 +18,7 @@ use super::BATCH_SIZE;
 use crate::act::executor::LookupStorage;
 use crate::act::session::{OperatorSession, RecordLookupResult};
 use crate::clock;
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::mode::{LookupMode, LookupPurpose};
 use crate::lookup::other_purchases;
 use reconcile::ReconciliationFinding;
 
@@ -59,7 +59,7 @@ pub struct BulkProposals {
 pub struct PlanningJob<'a> {
     session: &'a OperatorSession,
     storage: LookupStorage,
-    freshness: EvidenceFreshness,
+    mode: LookupMode<'static>,
     /// The payments that are still to be looked up, oldest first.
     ids: Vec<RecordId>,
     named: Option<NamedStep>,
@@ -75,7 +75,7 @@ impl<'a> PlanningJob<'a> {
         Self {
             session,
             storage,
-            freshness: storage.required_freshness(),
+            mode: storage.lookup_mode(),
             ids: ids.to_vec(),
             named: None,
             proving: None,
@@ -92,7 +92,7 @@ impl<'a> PlanningJob<'a> {
         if self.storage == LookupStorage::Memory
             && self.session.resume_unavailable_reason().is_none()
         {
-            self.freshness = EvidenceFreshness::Proposal;
+            self.mode.purpose = LookupPurpose::LargePlan;
         }
         self
     }
@@ -150,7 +150,7 @@ impl<'a> PlanningJob<'a> {
         Self {
             proving: Some(proving),
             storage: LookupStorage::Database,
-            freshness: LookupStorage::Database.required_freshness(),
+            mode: LookupStorage::Database.lookup_mode(),
             ..self
         }
     }
@@ -246,13 +246,12 @@ impl<'a> PlanningJob<'a> {
             return None;
         }
         let ids: Vec<RecordId> = self.ids.drain(..self.at_once.min(self.ids.len())).collect();
-        self.session.expect_more_lookups(ids.len(), self.ids.len());
         let context = &self.session.context;
         let mut records = Vec::new();
         let mut results = Vec::with_capacity(ids.len());
         let reading = self.session.read_records(&ids);
         let rows = if ids.len() > BATCH_SIZE {
-            Box::pin(self.session.calibrate_during(reading, self.freshness)).await
+            Box::pin(self.session.calibrate_during(reading, self.mode)).await
         } else {
             reading.await
         };
@@ -268,7 +267,7 @@ impl<'a> PlanningJob<'a> {
         let mut answers = Box::pin(self.session.look_up_at_providers(
             records.clone(),
             self.storage,
-            self.freshness,
+            self.mode.for_batch(ids.len(), self.ids.len()),
         ))
         .await;
         Box::pin(other_purchases::search_after(

@@ -8,7 +8,7 @@ use reconcile::{DatabaseRowMatches, ReconciliationState};
 
 use super::databases::MAX_CHARGES_PER_QUERY;
 use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::mode::EvidenceFreshness;
 use crate::lookup::request_keys::{can_tie, find_ties, is_unlinked};
 
 /// `matches` holds what each database has returned for `charges`. A tie is never saved, so it ends if a second row

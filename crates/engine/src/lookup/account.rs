@@ -23,7 +23,6 @@ use reconcile::{
 
 use crate::clock;
 use crate::live::{ReconciliationPersistence, ReconciliationStorage, SharedDatabases};
-use crate::lookup::ask_provider::ReadAhead;
 use crate::lookup::repeats::RecentPurchases;
 use crate::lookup::request_keys::RecentTies;
 
@@ -63,12 +62,8 @@ struct SharedState {
     /// state.
     added: Option<ProviderChargeCache>,
     is_loaded: bool,
-    /// The charges that were read ahead for the next batch of a plan. They are never saved.
-    readings: ReadAhead,
     /// The periods of a busy shop whose payments this process has found by shared searches.
     searched_periods: Vec<TimeWindow>,
-    /// The number of batches that follow the next lookup, and will use what it lists.
-    later_batches: usize,
     /// The connected accounts on which this process has found charges that it was asked about, by each of their ids.
     found_on: BTreeMap<ProviderRef, ProviderAccount>,
     /// The ids for which this process has asked the connected accounts in vain.
@@ -134,9 +129,7 @@ impl ProviderAccountContext {
                 state: ReconciliationState::new(&scope),
                 added: None,
                 is_loaded: false,
-                readings: ReadAhead::default(),
                 searched_periods: Vec::new(),
-                later_batches: 0,
                 found_on: BTreeMap::new(),
                 not_found: BTreeSet::new(),
             }),
@@ -265,15 +258,6 @@ impl ProviderAccountContext {
         state.has_position() && open_payments > state.findings().count() + least
     }
 
-    pub(crate) fn keep_readings(&self, readings: ReadAhead) {
-        self.lock().readings = readings;
-    }
-
-    /// Removes and returns what was read ahead, so that a reading is used only once.
-    pub(crate) fn take_readings(&self) -> ReadAhead {
-        std::mem::take(&mut self.lock().readings)
-    }
-
     pub(crate) fn searched_periods(&self) -> Vec<TimeWindow> {
         self.lock().searched_periods.clone()
     }
@@ -281,14 +265,6 @@ impl ProviderAccountContext {
     pub(crate) fn note_searched_periods(&self, periods: Vec<TimeWindow>) {
         let known = &mut self.lock().searched_periods;
         *known = merge_touching_windows(known.drain(..).chain(periods));
-    }
-
-    pub(crate) fn expect_batches(&self, later: usize) {
-        self.lock().later_batches = later;
-    }
-
-    pub(crate) fn take_later_batches(&self) -> usize {
-        std::mem::take(&mut self.lock().later_batches)
     }
 
     fn lock(&self) -> MutexGuard<'_, SharedState> {

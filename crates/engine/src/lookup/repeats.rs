@@ -20,7 +20,7 @@ use payments::time::{Instant, Seconds};
 use provider::{ChargeListCursor, HttpProvider};
 
 use super::account::ProviderAccountContext;
-use super::ask_provider::MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
+use super::ask_provider::MIN_PAYMENTS_TO_SHARE;
 use super::missed_event::{FinishedLookup, may_be_finished};
 use super::rowless::CONCURRENT_READS;
 use crate::clock;
@@ -106,7 +106,7 @@ pub(crate) async fn note_repeats(
     if !provider.can_list_charges_of_customer() {
         return;
     }
-    let is_group = lookups.len() >= MIN_PAYMENTS_TO_USE_CHARGE_LISTS;
+    let is_group = lookups.len() >= MIN_PAYMENTS_TO_SHARE;
     // The charges of a group may come from saved evidence, which holds no payer.
     let may_lack_payers = is_group
         && !lookups

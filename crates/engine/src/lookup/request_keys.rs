@@ -22,7 +22,7 @@ use reconcile::AccountCharge;
 use store::operations::key_senders::KeySenders;
 
 use super::account::ProviderAccountContext;
-use super::ask_provider::EvidenceFreshness;
+use super::mode::EvidenceFreshness;
 use crate::clock;
 use crate::service_store::ServiceStore;
 
@@ -88,7 +88,7 @@ pub(crate) async fn find_ties(
     }
     let mut requests = Box::pin(account.provider().find_creating_requests(charges)).await;
     let mut ties = KeyTies::new();
-    if freshness.accepts_saved() {
+    if freshness == EvidenceFreshness::Saved {
         for (id, answer) in account.key_ties.current().iter() {
             if let (Some(_), Some(tie)) = (requests.remove(id), &answer.tie) {
                 ties.insert(id.clone(), tie.clone());

@@ -3,7 +3,7 @@
 
 use crate::lookup;
 use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::mode::LookupMode;
 use crate::lookup::{LookupRequest, has_adapter};
 use crate::service_store::ServiceStore;
 use guard::record_history::RecordWithHistory;
@@ -205,8 +205,7 @@ pub async fn look_up_support_case_payments(
             }
         }
     }
-    let results =
-        lookup::look_up_payments(store, providers, requests, EvidenceFreshness::Saved).await;
+    let results = lookup::look_up_payments(store, providers, requests, LookupMode::SAVED).await;
     for ((id, provider, asked), result) in waiting.into_iter().zip(results) {
         match result {
             Ok(evidence) => {

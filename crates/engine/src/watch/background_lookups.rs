@@ -1,7 +1,7 @@
 //! Looks up the open payments in the background, so that the first screen can say what happened
 //! to their money. The results are kept in memory, and no change is ever based on them.
 
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::mode::LookupMode;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -236,7 +236,7 @@ impl LookupWorker {
             &self.providers,
             &self.context.operator,
             records,
-            EvidenceFreshness::Saved,
+            LookupMode::SAVED,
         )
         .await;
         let mut records: Vec<_> = looked_up

@@ -51,9 +51,8 @@ impl Evidence {
         }
         self.steps.retain(|step| step.order_search.is_none());
         let why = "nothing links this record to its payment. Search by the order, or map `record` on the payments";
-        let search = OrderChargeSearchCoverage::Incomplete {
+        self.record_order_search(OrderChargeSearchCoverage::Incomplete {
             why: why.to_owned(),
-        };
-        *self = self.clone().with_order_search(search);
+        });
     }
 }

@@ -76,6 +76,15 @@ impl Evidence {
         }
     }
 
+    /// Records a step that is not a request of this lookup.
+    pub fn note_step(&mut self, asked: &str, answered: String) {
+        self.steps.push(LookupTraceEntry {
+            asked: LookupSubject::described(asked),
+            answered,
+            ..LookupTraceEntry::default()
+        });
+    }
+
     /// Records that a charge was taken from saved evidence, and was not read again.
     pub fn mark_as_from_saved_evidence(&mut self) {
         self.steps.push(LookupTraceEntry {

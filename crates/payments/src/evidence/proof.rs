@@ -127,13 +127,19 @@ impl Evidence {
         })
     }
 
-    /// Records the search. After an incomplete one, the lookup can have missed any charge.
-    ///
-    /// A complete one shows all money that moved, but not the checkouts that can still be paid. So
-    /// it makes a lookup consistent only if the payment's charge was found.
-    #[must_use]
-    pub fn with_order_search(mut self, search: OrderChargeSearchCoverage) -> Self {
-        let has_found_money = self.has_charge_that_moved_money();
+    /// A proof shows all money that moved, but not the checkouts that can still be paid. So it makes a lookup consistent
+    /// only if that has found a charge with money.
+    pub fn rule_out_other_charges(&mut self, proof: &AbsenceProof) {
+        if self.has_charge_that_moved_money()
+            && proof.covered_until_if_provider_lags().is_none()
+            && let LookupOutcome::Found { others, .. } = &mut self.outcome
+        {
+            *others = AbsenceCertainty::Consistent;
+        }
+    }
+
+    /// After an incomplete search, the lookup can have missed any charge.
+    pub fn record_order_search(&mut self, search: OrderChargeSearchCoverage) {
         match (&mut self.outcome, &search) {
             (LookupOutcome::Found { others, .. }, OrderChargeSearchCoverage::Incomplete { .. }) => {
                 *others = AbsenceCertainty::MayHaveMissed;
@@ -145,11 +151,6 @@ impl Evidence {
                 *absence = AbsenceCertainty::MayHaveMissed;
                 *why = format!("{why}; {reason}");
             }
-            (LookupOutcome::Found { others, .. }, OrderChargeSearchCoverage::Complete(proof))
-                if has_found_money && proof.covered_until_if_provider_lags().is_none() =>
-            {
-                *others = AbsenceCertainty::Consistent;
-            }
             _ => {}
         }
         self.steps.push(LookupTraceEntry {
@@ -158,6 +159,5 @@ impl Evidence {
             order_search: Some(search),
             ..LookupTraceEntry::default()
         });
-        self
     }
 }

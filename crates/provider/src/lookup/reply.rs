@@ -32,6 +32,17 @@ pub struct LookUpReply {
     pub unlinked_declines: Vec<ObservedCharge>,
 }
 
+impl From<Evidence> for LookUpReply {
+    fn from(evidence: Evidence) -> Self {
+        Self {
+            evidence,
+            search: None,
+            unconfirmed: Vec::new(),
+            unlinked_declines: Vec::new(),
+        }
+    }
+}
+
 /// Whether the response comes from asking the search index for an id. A list by time asks for no id.
 fn is_search(response: &LookupResponse<'_>) -> bool {
     response.lookup.consistency == LookupConsistency::Search && !response.lookup.is_by_time()

@@ -42,23 +42,15 @@ impl<'a> BatchesAhead<'a> {
         self.0.len()
     }
 
-    /// Waits for the charges of these steps, leaves them with their accounts for the next lookup, and returns the rows.
-    /// If other steps were expected next, everything is dropped.
-    pub async fn take(
-        &mut self,
-        session: &OperatorSession,
-        steps: &[&SavedPlanStep],
-    ) -> Option<Rows> {
+    /// Waits for the rows and charges of these steps. If other steps were expected next, everything is dropped.
+    pub async fn take(&mut self, steps: &[&SavedPlanStep]) -> Option<(Rows, Vec<ReadAhead>)> {
         let next = self.0.pop_front()?;
         let expected = next.steps.iter().map(|step| &step.id);
         if !expected.eq(steps.iter().map(|step| &step.id)) {
             self.0.clear();
             return None;
         }
-        for (account, read) in session.providers.iter().zip(next.reading.await) {
-            account.keep_readings(read);
-        }
-        Some(next.rows)
+        Some((next.rows, next.reading.await))
     }
 
     /// Reads the rows of these batches, and queues the reading of their charges.

@@ -51,7 +51,7 @@ impl<'a> ApplyPlanJob<'a> {
                 Trial::Working { .. } => (at_once, 0),
             };
             let check = if self.trial == Trial::Untried || lookup_age() > MAX_LOOKUP_AGE {
-                FinalProviderCheck::Separate(self.required_freshness())
+                FinalProviderCheck::Separate(self.lookup_mode())
             } else {
                 self.final_check_in_batch()
             };

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::act::executor::FinalProviderCheck;
 use crate::group::canary::{CanaryCheck, RulesSatisfiedBeforeChange};
-use crate::lookup::ask_provider::EvidenceFreshness;
+use crate::lookup::mode::LookupMode;
 
 impl<'a> ApplyPlanJob<'a> {
     pub(super) async fn apply_changes(
@@ -67,7 +67,7 @@ impl<'a> ApplyPlanJob<'a> {
 
     pub(super) fn final_check_in_batch(&self) -> FinalProviderCheck {
         if self.plan.steps().len() <= SMALL_PLAN_MAX_STEPS {
-            FinalProviderCheck::Separate(EvidenceFreshness::Fresh)
+            FinalProviderCheck::Separate(LookupMode::FRESH)
         } else {
             FinalProviderCheck::StoredLookup
         }
@@ -84,7 +84,7 @@ impl<'a> ApplyPlanJob<'a> {
         } else {
             Some(RulesSatisfiedBeforeChange::read_before_change(self.session, &step.id).await)
         };
-        let check = FinalProviderCheck::Separate(self.required_freshness());
+        let check = FinalProviderCheck::Separate(self.lookup_mode());
         self.execute_and_verify(vec![&mut *slot], vec![armed], check)
             .await;
         if has_command {

@@ -3,20 +3,20 @@
 use payments::evidence::{LookupOutcome, ObservedCharge, SerialIds};
 use payments::links::ChargeLinkColumn;
 
-use super::{BatchLookup, PartialLookup};
+use super::{BatchLookup, OrderCharges};
 
 /// The number of provider lookups whose charges are matched to payment rows in one database query.
 const CHARGE_MATCHING_BATCH_SIZE: usize = 500;
 
 impl BatchLookup<'_> {
-    pub(super) async fn attribute_charges_to_payments(
+    pub(super) async fn attribute_to_rows<'q>(
         &self,
-        all: &mut [PartialLookup<'_>],
+        mut all: Vec<OrderCharges<'q>>,
         serial_ids: &SerialIds,
-    ) {
+    ) -> Vec<OrderCharges<'q>> {
         let is_translated = self.links.has_link_for_column(ChargeLinkColumn::OrderCode)
             || self.links.has_link_for_column(ChargeLinkColumn::Reference);
-        let is_doubtful = |found: &&mut PartialLookup<'_>| {
+        let is_doubtful = |found: &&mut OrderCharges<'_>| {
             let stored = found.subject.own.provider_ref.as_ref();
             let mut charges = found.evidence.charges().iter();
             let is_rowless = found.subject.own.id.as_charge().is_some();
@@ -24,18 +24,18 @@ impl BatchLookup<'_> {
                 is_translated || is_rowless || !stored.is_some_and(|id| hit.is_known_by_id(id))
             })
         };
-        let mut doubtful: Vec<&mut PartialLookup<'_>> =
-            all.iter_mut().filter(is_doubtful).collect();
+        let mut doubtful: Vec<&mut OrderCharges<'_>> = all.iter_mut().filter(is_doubtful).collect();
         for some in doubtful.chunks_mut(CHARGE_MATCHING_BATCH_SIZE) {
             self.match_charges_to_payments(some, serial_ids).await;
         }
+        all
     }
 
     /// Maps the order codes and references on the provider's charges to our own ids, and drops the
     /// charges of other payments.
     async fn match_charges_to_payments(
         &self,
-        all: &mut [&mut PartialLookup<'_>],
+        all: &mut [&mut OrderCharges<'_>],
         serial_ids: &SerialIds,
     ) {
         let mut charges: Vec<ObservedCharge> = Vec::new();
@@ -48,7 +48,7 @@ impl BatchLookup<'_> {
             .await;
         let mut charges = charges.into_iter();
         let mut first = 0;
-        for PartialLookup {
+        for OrderCharges {
             subject, evidence, ..
         } in all.iter_mut().map(|found| &mut **found)
         {

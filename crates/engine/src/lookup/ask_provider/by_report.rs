@@ -10,14 +10,18 @@ use payments::ids::{PaymentId, ProviderRef};
 use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
 
-use super::{BatchLookup, EvidenceFreshness, PartialLookup};
+use super::{BatchLookup, OwnCharges};
+use crate::lookup::mode::LookupPurpose;
 
 impl BatchLookup<'_> {
-    pub(super) async fn add_reported_charges(&self, all: &mut [PartialLookup<'_>]) {
+    pub(super) async fn with_reported_charges<'q>(
+        &self,
+        mut all: Vec<OwnCharges<'q>>,
+    ) -> Vec<OwnCharges<'q>> {
         let provider = self.account.provider();
         // A rehearsal asks whether the provider alone leads to the charge.
-        if self.freshness == EvidenceFreshness::Rehearsed || !provider.can_fetch_charge_by_id() {
-            return;
+        if self.mode.purpose == LookupPurpose::Rehearsal || !provider.can_fetch_charge_by_id() {
+            return all;
         }
         let named: Vec<Option<&PaymentId>> =
             all.iter().map(|found| self.id_to_search(found)).collect();
@@ -42,7 +46,7 @@ impl BatchLookup<'_> {
             }
         }
         if queries.is_empty() {
-            return;
+            return all;
         }
         let readings = Box::pin(provider.fetch_current_charge_states(&queries)).await;
         for ((position, id), reading) in wanted.into_iter().zip(readings) {
@@ -50,23 +54,21 @@ impl BatchLookup<'_> {
                 found.add_reported_charge(id, reading, self.store.policy().skew);
             }
         }
+        all
     }
 
     /// Returns the id of a payment that has no charge of its own, unless a report may mean something else by it.
-    fn id_to_search<'q>(&self, found: &PartialLookup<'q>) -> Option<&'q PaymentId> {
-        let (own, sent) = (found.subject.own, &found.subject.sent);
-        let is_paid = found.evidence.charges().iter().any(|charge| {
-            charge.class.has_ever_moved_money() && charge.has_any_id_from_query(sent)
-        });
+    fn id_to_search<'q>(&self, found: &OwnCharges<'q>) -> Option<&'q PaymentId> {
+        let own = found.subject.own;
         let payment = own.payment.as_ref()?;
         // A row number is as likely that of an order, or of a payment in another database.
         let is_number = payment.as_str().bytes().all(|byte| byte.is_ascii_digit());
         let is_ambiguous = is_number && (own.order.is_some() || !self.account.has_one_database());
-        (!is_paid && !is_ambiguous).then_some(payment)
+        (!found.is_paid() && !is_ambiguous).then_some(payment)
     }
 }
 
-impl PartialLookup<'_> {
+impl OwnCharges<'_> {
     fn add_reported_charge(&mut self, id: &ProviderRef, reading: Evidence, skew: Seconds) {
         let read = (reading.charges().iter()).find(|charge| charge.is_known_by_id(id));
         let Some(mut charge) = read.cloned() else {

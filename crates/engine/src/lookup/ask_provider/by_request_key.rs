@@ -2,56 +2,78 @@
 
 use std::collections::BTreeMap;
 
-use payments::evidence::{
-    ChargeMatchBasis, LookupOutcome, LookupSubject, LookupTraceEntry, ObservedCharge,
-};
+use payments::evidence::{ChargeMatchBasis, LookupOutcome, ObservedCharge};
 use payments::ids::{PaymentId, ProviderRef};
 use payments::links::ChargeLinkColumn;
-use reconcile::{AccountCharge, CandidateCharge};
+use reconcile::AccountCharge;
 
-use super::{BatchLookup, PartialLookup, PaymentBeingLookedUp};
+use super::{BatchLookup, OrderCharges, Subject};
 use crate::lookup::request_keys::{KeyTie, KeyTies, can_tie, find_ties, is_unlinked};
 
 impl BatchLookup<'_> {
-    pub(super) async fn tie_by_request_keys(&self, all: &mut [PartialLookup<'_>]) {
-        let ties = self.read_key_ties(all).await;
-        for found in all {
-            let subject = &found.subject;
-            let mut own = Vec::new();
-            if let LookupOutcome::Found { observed, .. } = &mut found.evidence.outcome {
-                for charge in observed {
-                    if charge.is_matched_only_by_amount_and_time()
-                        && let Some(tie) = ties.get(&charge.provider_ref)
-                    {
-                        if self.is_own(tie, subject) {
-                            own.push((charge.clone(), tie));
-                        } else {
-                            self.name_other_row(charge, tie, subject);
-                        }
+    pub(super) async fn tie_by_request_keys<'q>(
+        &self,
+        mut all: Vec<OrderCharges<'q>>,
+    ) -> Vec<OrderCharges<'q>> {
+        let mut charges = Vec::new();
+        for order in &all {
+            let listed = (order.evidence.charges().iter())
+                .filter(|charge| charge.is_matched_only_by_amount_and_time());
+            let doubtful = listed.chain(&order.unlinked_declines);
+            charges.extend(doubtful.map(|charge| (&order.subject, charge)));
+        }
+        let ties = Box::pin(self.find_key_ties(charges)).await;
+        for order in &mut all {
+            self.apply_ties(order, &ties);
+        }
+        all
+    }
+
+    fn apply_ties(&self, order: &mut OrderCharges<'_>, ties: &KeyTies) {
+        let subject = &order.subject;
+        let mut own = Vec::new();
+        if let LookupOutcome::Found { observed, .. } = &mut order.evidence.outcome {
+            for charge in observed {
+                if charge.is_matched_only_by_amount_and_time()
+                    && let Some(tie) = ties.get(&charge.provider_ref)
+                {
+                    if self.is_own(tie, subject) {
+                        own.push((charge.clone(), tie));
+                    } else {
+                        self.name_other_row(charge, tie, subject);
                     }
                 }
             }
-            for charge in std::mem::take(&mut found.unlinked_declines) {
-                if let Some(tie) = ties.get(&charge.provider_ref)
-                    && self.is_own(tie, subject)
-                    && own.iter().all(|(known, _)| !known.is_same_charge(&charge))
-                {
-                    own.push((charge, tie));
-                }
+        }
+        for charge in &order.unlinked_declines {
+            if let Some(tie) = ties.get(&charge.provider_ref)
+                && self.is_own(tie, subject)
+                && own.iter().all(|(known, _)| !known.is_same_charge(charge))
+            {
+                own.push((charge.clone(), tie));
             }
-            for (charge, tie) in own {
-                found.add_own_charge(charge, tie);
-            }
+        }
+        for (mut charge, tie) in own {
+            order.evidence.note_step(
+                &format!("the event of the creation of {}", charge.provider_ref),
+                "its request had this payment's idempotency key".to_owned(),
+            );
+            charge.provider_key = Some(tie.key.clone());
+            charge.details.found_by = ChargeMatchBasis::Id;
+            order.evidence.add_charge(charge);
         }
     }
 
     /// Finds the rows of the unlinked charges that no row stores.
-    async fn find_key_ties<'c>(
+    pub(super) async fn find_key_ties(
         &self,
-        charges: impl Iterator<Item = (&'c PaymentBeingLookedUp<'c>, &'c ObservedCharge)>,
+        charges: Vec<(&Subject<'_>, &ObservedCharge)>,
     ) -> KeyTies {
         let mut unlinked: BTreeMap<ProviderRef, AccountCharge> = BTreeMap::new();
-        for (subject, charge) in charges.filter(|(_, charge)| is_unlinked(charge)) {
+        for (subject, charge) in charges
+            .into_iter()
+            .filter(|(_, charge)| is_unlinked(charge))
+        {
             let id = charge.provider_ref.clone();
             unlinked.entry(id).or_insert_with(|| AccountCharge {
                 charge: charge.clone(),
@@ -75,45 +97,16 @@ impl BatchLookup<'_> {
             unlinked.remove(&charge.provider_ref);
         }
         let unlinked: Vec<AccountCharge> = unlinked.into_values().collect();
-        find_ties(self.account, &unlinked, self.freshness).await
+        find_ties(self.account, &unlinked, self.mode.freshness).await
     }
 
-    async fn read_key_ties(&self, all: &[PartialLookup<'_>]) -> KeyTies {
-        let mut charges = Vec::new();
-        for found in all {
-            let listed = (found.evidence.charges().iter())
-                .filter(|charge| charge.is_matched_only_by_amount_and_time());
-            let doubtful = listed.chain(&found.unlinked_declines);
-            charges.extend(doubtful.map(|charge| (&found.subject, charge)));
-        }
-        Box::pin(self.find_key_ties(charges.into_iter())).await
-    }
-
-    pub(super) async fn read_key_ties_of_candidates(
-        &self,
-        all: &[PartialLookup<'_>],
-        candidates: &[Vec<CandidateCharge>],
-    ) -> KeyTies {
-        let mut charges = Vec::new();
-        for (found, candidates) in all.iter().zip(candidates) {
-            let listed = candidates.iter().map(|candidate| &candidate.charge);
-            charges.extend(listed.map(|charge| (&found.subject, charge)));
-        }
-        Box::pin(self.find_key_ties(charges.into_iter())).await
-    }
-
-    fn is_own(&self, tie: &KeyTie, subject: &PaymentBeingLookedUp<'_>) -> bool {
+    fn is_own(&self, tie: &KeyTie, subject: &Subject<'_>) -> bool {
         tie.database == self.account.index_of_database(self.store)
             && subject.own.provider_key.as_ref() == Some(&tie.key)
     }
 
     /// Notes the other row on the charge, so that the attribution treats it like one that carries that row's id.
-    fn name_other_row(
-        &self,
-        charge: &mut ObservedCharge,
-        tie: &KeyTie,
-        subject: &PaymentBeingLookedUp<'_>,
-    ) {
+    fn name_other_row(&self, charge: &mut ObservedCharge, tie: &KeyTie, subject: &Subject<'_>) {
         // The lookup of a payment whose record is gone has no key, and tenants may share an id.
         if tie.payment.is_some() && tie.payment == subject.own.payment {
             return;
@@ -132,21 +125,5 @@ impl BatchLookup<'_> {
             return None;
         }
         tie.payment.as_ref()
-    }
-}
-
-impl PartialLookup<'_> {
-    fn add_own_charge(&mut self, mut charge: ObservedCharge, tie: &KeyTie) {
-        self.evidence.steps.push(LookupTraceEntry {
-            asked: LookupSubject::described(format!(
-                "the event of the creation of {}",
-                charge.provider_ref
-            )),
-            answered: "its request had this payment's idempotency key".to_owned(),
-            ..LookupTraceEntry::default()
-        });
-        charge.provider_key = Some(tie.key.clone());
-        charge.details.found_by = ChargeMatchBasis::Id;
-        self.evidence.add_charge(charge);
     }
 }

@@ -1,103 +1,84 @@
-//! Adds the open charges that may belong to a payment's order to its lookup, each as it is now.
+//! Reads the open charges that may belong to a payment's order, and those of its own that may be out of date, as they are now.
 
 use std::collections::BTreeMap;
 
-use payments::evidence::{
-    ChargeMatchBasis, Evidence, LookupOutcome, ObservedCharge, OrderChargeSearchCoverage,
-};
+use payments::evidence::{ChargeMatchBasis, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use reconcile::{CandidateCharge, CandidateMatchStrength};
 
-use super::{BatchLookup, PartialLookup};
+use super::{BatchLookup, OwnCharges};
 
 /// The maximum number of open charges that are fetched from the provider during the lookup of one payment.
 const MAX_OPEN_CHARGES_READ: usize = 25;
 
-type ReadingsById = BTreeMap<(Option<ProviderAccount>, ProviderRef), Evidence>;
+/// The listed charges that no paid row records, and that may belong to one payment's order.
+pub(super) type OpenCharges = Vec<CandidateCharge>;
+
+pub(super) type ReadingsById = BTreeMap<(Option<ProviderAccount>, ProviderRef), Evidence>;
 
 impl BatchLookup<'_> {
-    pub(super) async fn add_unmatched_charges(&mut self, all: &mut [PartialLookup<'_>]) {
-        let mut candidates: Vec<Vec<CandidateCharge>> = all
-            .iter()
-            .map(|found| self.unmatched_charge_candidates(found))
-            .collect();
-        self.drop_charges_of_other_payments(all, &mut candidates)
-            .await;
+    pub(super) async fn read_open_charges(
+        &self,
+        all: &[OwnCharges<'_>],
+    ) -> (Vec<OpenCharges>, ReadingsById) {
+        let mut open: Vec<OpenCharges> = all.iter().map(|found| self.open_charges(found)).collect();
+        self.drop_charges_of_other_payments(all, &mut open).await;
         let mut queries = BTreeMap::new();
-        for (found, candidates) in all.iter_mut().zip(&mut candidates) {
-            let unread = candidates.split_off(candidates.len().min(MAX_OPEN_CHARGES_READ));
-            if unread
-                .iter()
-                .any(|one| one.claim > CandidateMatchStrength::SamePayerOnly)
-            {
-                found.order_search = Some(OrderChargeSearchCoverage::Incomplete {
-                    why: format!(
-                        "more than {MAX_OPEN_CHARGES_READ} charges that no payment records may be this \
-                         order's. If your application sends its order number, name that field in \
-                         `links` under [providers]"
-                    ),
-                });
-            }
+        for (found, open) in all.iter().zip(&open) {
             let sent = &found.subject.sent;
-            for charge in unconfirmed_charges(found).chain(candidates.iter().map(|one| &one.charge))
+            let open = open.iter().take(MAX_OPEN_CHARGES_READ);
+            for charge in found
+                .unconfirmed_charges()
+                .chain(open.map(|open| &open.charge))
             {
                 let key = (sent.account.clone(), charge.provider_ref.clone());
                 queries.insert(key, sent.for_single_charge(charge));
             }
         }
         let (keys, queries): (Vec<_>, Vec<_>) = queries.into_iter().unzip();
-        let read = Box::pin(
-            self.account
-                .provider()
-                .fetch_current_charge_states(&queries),
-        )
-        .await;
-        let readings: ReadingsById = keys.into_iter().zip(read).collect();
-        for (found, candidates) in all.iter_mut().zip(candidates) {
-            refresh_charges_from_search_index(found, &readings);
-            for candidate in candidates {
-                self.add_candidate_charge(found, candidate, &readings);
-            }
-        }
+        let provider = self.account.provider();
+        let readings = Box::pin(provider.fetch_current_charge_states(&queries)).await;
+        (open, keys.into_iter().zip(readings).collect())
     }
 
-    fn unmatched_charge_candidates(&self, found: &PartialLookup<'_>) -> Vec<CandidateCharge> {
-        if found.order_search.is_none() || self.account.scope.capabilities.list.is_none() {
+    fn open_charges(&self, found: &OwnCharges<'_>) -> OpenCharges {
+        if !self.searches_order_of(found) || self.account.scope.capabilities.list.is_none() {
             return Vec::new();
         }
         let charges = found.evidence.charges();
-        let mut candidates = self
-            .known
-            .candidate_charges(&self.candidate_charge_query(&found.subject));
-        let has_payer = charges
-            .iter()
-            .any(|hit| !hit.is_matched_only_by_amount_and_time())
-            || candidates
-                .iter()
-                .any(|one| one.claim >= CandidateMatchStrength::OfOrder);
-        candidates.retain(|one| {
-            (has_payer || one.claim > CandidateMatchStrength::SamePayerOnly)
-                && !charges.iter().any(|hit| hit.is_same_charge_as(&one.charge))
+        let query = self.candidate_query(&found.subject);
+        let mut open = self.known.candidate_charges(&query);
+        let has_payer = (charges.iter()).any(|hit| !hit.is_matched_only_by_amount_and_time())
+            || (open.iter()).any(|open| open.claim >= CandidateMatchStrength::OfOrder);
+        open.retain(|open| {
+            (has_payer || open.claim > CandidateMatchStrength::SamePayerOnly)
+                && !charges
+                    .iter()
+                    .any(|hit| hit.is_same_charge_as(&open.charge))
         });
-        candidates
+        open
     }
 
     /// Drops the candidate charges that belong to other payment rows, which may have recorded them since they were
     /// listed. If the database does not answer, all candidates stay.
     async fn drop_charges_of_other_payments(
         &self,
-        all: &[PartialLookup<'_>],
-        candidates: &mut [Vec<CandidateCharge>],
+        all: &[OwnCharges<'_>],
+        candidates: &mut [OpenCharges],
     ) {
         let unowned = candidates.iter().flatten();
         let unowned: BTreeMap<ProviderRef, ObservedCharge> = unowned
-            .filter(|one| one.claim < CandidateMatchStrength::OfOrder)
-            .map(|one| (one.charge.provider_ref.clone(), one.charge.clone()))
+            .filter(|open| open.claim < CandidateMatchStrength::OfOrder)
+            .map(|open| (open.charge.provider_ref.clone(), open.charge.clone()))
             .collect();
         let (ids, mut charges): (Vec<ProviderRef>, Vec<ObservedCharge>) =
             unowned.into_iter().unzip();
         // An outage in a shop with one price leaves more unlinked charges than a lookup reads.
-        let ties = self.read_key_ties_of_candidates(all, candidates).await;
+        let mut listed = Vec::new();
+        for (found, open) in all.iter().zip(&*candidates) {
+            listed.extend(open.iter().map(|open| (&found.subject, &open.charge)));
+        }
+        let ties = Box::pin(self.find_key_ties(listed)).await;
         for charge in &mut charges {
             if let Some(tie) = ties.get(&charge.provider_ref) {
                 charge.reference = self.payment_to_name(tie).cloned();
@@ -112,9 +93,9 @@ impl BatchLookup<'_> {
         };
         let owners: BTreeMap<_, _> = ids.iter().zip(charges.iter().zip(&named)).collect();
         for (found, candidates) in all.iter().zip(candidates) {
-            candidates.retain(|one| {
-                let owner = owners.get(&one.charge.provider_ref);
-                one.claim >= CandidateMatchStrength::OfOrder
+            candidates.retain(|open| {
+                let owner = owners.get(&open.charge.provider_ref);
+                open.claim >= CandidateMatchStrength::OfOrder
                     || owner.is_none_or(|(charge, named)| {
                         let own = found.subject.own;
                         (own.payment.is_some() && charge.reference == own.payment)
@@ -124,13 +105,38 @@ impl BatchLookup<'_> {
         }
     }
 
-    fn add_candidate_charge(
+    /// Adds the open charges to a payment's evidence. Returns the reason if one that may be the order's was not read.
+    pub(super) fn add_open_charges(
         &mut self,
-        found: &mut PartialLookup<'_>,
+        found: &mut OwnCharges<'_>,
+        mut open: OpenCharges,
+        readings: &ReadingsById,
+    ) -> Option<String> {
+        let unread = open.split_off(open.len().min(MAX_OPEN_CHARGES_READ));
+        let mut gap = None;
+        if (unread.iter()).any(|open| open.claim > CandidateMatchStrength::SamePayerOnly) {
+            gap = Some(format!(
+                "more than {MAX_OPEN_CHARGES_READ} charges that no payment records may be this \
+                 order's. If your application sends its order number, name that field in \
+                 `links` under [providers]"
+            ));
+        }
+        for candidate in open {
+            gap = self
+                .add_open_charge(found, candidate, readings)
+                .err()
+                .or(gap);
+        }
+        gap
+    }
+
+    fn add_open_charge(
+        &mut self,
+        found: &mut OwnCharges<'_>,
         candidate: CandidateCharge,
         readings: &ReadingsById,
-    ) {
-        let mut charge = match current_charge_state(found, &candidate.charge, readings) {
+    ) -> Result<(), String> {
+        let mut charge = match found.current_state(&candidate.charge, readings) {
             Ok(mut charge) => {
                 charge.fill_ids_from_earlier_fetch(&candidate.charge);
                 let account = found.subject.sent.account.clone();
@@ -139,12 +145,12 @@ impl BatchLookup<'_> {
                 charge
             }
             Err(_) if candidate.read_at >= self.asked_at => candidate.charge,
-            Err(_) if candidate.claim == CandidateMatchStrength::SamePayerOnly => return,
+            Err(_) if candidate.claim == CandidateMatchStrength::SamePayerOnly => return Ok(()),
             Err(why) => {
                 let id = &candidate.charge.provider_ref;
-                let why = format!("{id} may be this order's charge, and could not be read: {why}");
-                found.order_search = Some(OrderChargeSearchCoverage::Incomplete { why });
-                return;
+                return Err(format!(
+                    "{id} may be this order's charge, and could not be read: {why}"
+                ));
             }
         };
         let mut own = found.evidence.charges().iter();
@@ -153,7 +159,7 @@ impl BatchLookup<'_> {
                 !hit.is_matched_only_by_amount_and_time() && hit.has_same_payer_as(&charge)
             })
         {
-            return;
+            return Ok(());
         }
         // The database ties those of the order to it, and drops those of other rows.
         charge.details.found_by = match candidate.claim {
@@ -163,50 +169,46 @@ impl BatchLookup<'_> {
             | CandidateMatchStrength::SamePayerOnly => ChargeMatchBasis::AmountAndTime,
         };
         found.evidence.add_charge(charge);
+        Ok(())
     }
 }
 
-fn unconfirmed_charges<'f>(
-    found: &'f PartialLookup<'_>,
-) -> impl Iterator<Item = &'f ObservedCharge> {
-    let charges = found.evidence.charges().iter();
-    charges.filter(|hit| found.unconfirmed.contains(&hit.provider_ref))
-}
+impl OwnCharges<'_> {
+    fn unconfirmed_charges(&self) -> impl Iterator<Item = &ObservedCharge> {
+        let charges = self.evidence.charges().iter();
+        charges.filter(|hit| self.unconfirmed.contains(&hit.provider_ref))
+    }
 
-/// Replaces each charge that came from a search index with the same charge as it was just read by its id.
-fn refresh_charges_from_search_index(found: &mut PartialLookup<'_>, readings: &ReadingsById) {
-    let indexed: Vec<ObservedCharge> = unconfirmed_charges(found).cloned().collect();
-    for charge in indexed {
-        match current_charge_state(found, &charge, readings) {
-            Ok(current) => found.evidence.add_charge(current),
-            Err(why) => {
-                let why = format!("{} could not be read by its id: {why}", charge.provider_ref);
-                found.evidence.mark_incomplete(&why);
+    /// Replaces each charge that may be out of date with the same charge as it was just read by its id.
+    pub(super) fn confirm_charges(&mut self, readings: &ReadingsById) {
+        let unconfirmed: Vec<ObservedCharge> = self.unconfirmed_charges().cloned().collect();
+        for charge in unconfirmed {
+            match self.current_state(&charge, readings) {
+                Ok(current) => self.evidence.add_charge(current),
+                Err(why) => {
+                    let why = format!("{} could not be read by its id: {why}", charge.provider_ref);
+                    self.evidence.mark_incomplete(&why);
+                }
             }
         }
     }
-}
 
-/// Returns a charge as the provider has it now, and adds the requests that read it to the lookup result.
-fn current_charge_state(
-    found: &mut PartialLookup<'_>,
-    charge: &ObservedCharge,
-    readings: &ReadingsById,
-) -> Result<ObservedCharge, String> {
-    let key = (
-        found.subject.sent.account.clone(),
-        charge.provider_ref.clone(),
-    );
-    let reading = readings.get(&key).ok_or("it was not asked for")?;
-    found.evidence.steps.extend(reading.steps.iter().cloned());
-    let current = reading
-        .charges()
-        .iter()
-        .find(|one| one.is_known_by_id(&charge.provider_ref));
-    current.cloned().ok_or_else(|| match &reading.outcome {
-        LookupOutcome::Unreachable { why, .. } => why.clone(),
-        LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
-            "the provider does not know that id".to_owned()
-        }
-    })
+    /// Returns a charge as the provider has it now, and adds the requests that read it to the evidence.
+    fn current_state(
+        &mut self,
+        charge: &ObservedCharge,
+        readings: &ReadingsById,
+    ) -> Result<ObservedCharge, String> {
+        let id = &charge.provider_ref;
+        let key = (self.subject.sent.account.clone(), id.clone());
+        let reading = readings.get(&key).ok_or("it was not asked for")?;
+        self.evidence.steps.extend(reading.steps.iter().cloned());
+        let current = reading.charges().iter().find(|hit| hit.is_known_by_id(id));
+        current.cloned().ok_or_else(|| match &reading.outcome {
+            LookupOutcome::Unreachable { why, .. } => why.clone(),
+            LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
+                "the provider does not know that id".to_owned()
+            }
+        })
+    }
 }

@@ -2,7 +2,6 @@
 //! evidence lacks, and calibrates the search or the list.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use payments::calibration::probe::PaidPaymentSample;
 use payments::evidence::{LookUpCalibrationResult, ObservedCharge, OrderChargeSearchCoverage};
@@ -15,17 +14,9 @@ use reconcile::{
     ListFailureKind, OrderSearchResult, ReconciliationFailure,
 };
 
-use super::from_searches::SharedSearch;
-use super::{BatchLookup, EvidenceFreshness, PartialLookup, PaymentBeingLookedUp};
-use crate::live::list_charges_for_lookup;
-
-/// The longest time that a provider lookup for a support ticket spends listing charges from periods that were not
-/// listed before. The next lookup continues where this one stopped.
-const TICKET_CHARGE_LISTING_TIME_LIMIT: Duration = Duration::from_secs(20);
-
-/// The time limit for listing charges in the provider lookup that precedes a change to a payment. The limit exists
-/// because that lookup must still be recent when the change is made.
-const FRESH_LOOK_UP_TIME_LIMIT: Duration = Duration::from_secs(45);
+use super::own_charges::NewestCharges;
+use super::{BatchLookup, OwnCharges, Subject};
+use crate::lookup::mode::LookupPurpose;
 
 /// A rehearsal searches for further charges of the paid orders that began within this period before its newest one. That
 /// tries the provider's list without reading weeks of it.
@@ -44,9 +35,9 @@ const CALIBRATION_SAMPLE_COUNT: usize = 2;
 const CALIBRATION_WINDOW_MARGIN: Seconds = Seconds(900);
 
 impl BatchLookup<'_> {
-    pub(super) fn inputs_for_no_charge_proof<'s>(
+    pub(super) fn proof_request<'s>(
         &self,
-        subject: &'s PaymentBeingLookedUp<'_>,
+        subject: &'s Subject<'_>,
         search: Option<OrderSearchResult>,
         accepts: ChargeListingOrigin,
     ) -> AbsenceProofRequest<'s> {
@@ -60,30 +51,29 @@ impl BatchLookup<'_> {
         }
     }
 
-    fn proof_request_after_lookup<'s>(
-        &self,
-        found: &'s PartialLookup<'_>,
-    ) -> AbsenceProofRequest<'s> {
+    fn proof_request_after_lookup<'s>(&self, found: &'s OwnCharges<'_>) -> AbsenceProofRequest<'s> {
         // A paid charge that was just read authorises its own adoption. Any other change rests on
         // the proof.
-        let accepts = if !self.freshness.accepts_saved()
+        let accepts = if self.mode.is_fresh()
             && (!found.evidence.has_charge_that_moved_money()
-                || found.has_only_charges_of_siblings())
+                || found.subject.is_paid_only_by_sibling(&found.evidence))
         {
             ChargeListingOrigin::ThisProcess
         } else {
             ChargeListingOrigin::Saved
         };
-        self.inputs_for_no_charge_proof(&found.subject, found.search, accepts)
+        self.proof_request(&found.subject, found.search, accepts)
     }
 
-    /// Searches for the other charges of each payment's order, where the provider responded, and records how complete
-    /// that search was.
-    pub(super) async fn search_order_charges(&mut self, all: &mut [PartialLookup<'_>]) {
-        let answered: Vec<&PartialLookup<'_>> = all
-            .iter()
-            .filter(|found| found.provider_responded())
-            .collect();
+    pub(super) fn searches_order_of(&self, found: &OwnCharges<'_>) -> bool {
+        found.provider_responded()
+            && !matches!(self.calibration, LookUpCalibrationResult::Failed { .. })
+    }
+
+    /// Lists and calibrates what [`Self::coverage`] still needs for these payments.
+    pub(super) async fn list_missing_periods(&mut self, all: &[OwnCharges<'_>]) {
+        let answered: Vec<&OwnCharges<'_>> =
+            (all.iter().filter(|found| self.searches_order_of(found))).collect();
         self.calibrate_charge_search(&answered).await;
         self.forget_periods_with_changed_rows(&answered).await;
         let mut missing: BTreeMap<
@@ -94,8 +84,7 @@ impl BatchLookup<'_> {
         let newest = beginnings.max();
         let mut backlog_start = None;
         for found in &answered {
-            // The run lists the charges that are too new for the index.
-            let is_left_to_run = found.shared_search == Some(SharedSearch::IndexOnly);
+            let is_left_to_run = found.newest_charges == NewestCharges::LeftToRun;
             if is_left_to_run || self.is_settled_history(found, newest) {
                 continue;
             }
@@ -114,14 +103,13 @@ impl BatchLookup<'_> {
                     periods.extend((from < gap.to).then_some(TimeWindow { from, ..gap }));
                 }
             }
-            let own = found.evidence.charges().iter();
-            charges.extend(own.filter(|hit| hit.has_any_id_from_query(&found.subject.sent)));
+            charges.extend(found.named_charges());
         }
         for (account, (periods, charges)) in missing {
             self.list_charges_within(self.listing_time_limit(), account, periods, &charges)
                 .await;
         }
-        let lacks_calibration = |found: &&PartialLookup<'_>| {
+        let lacks_calibration = |found: &&OwnCharges<'_>| {
             let proof = self
                 .known
                 .prove_all_charges_seen(&self.proof_request_after_lookup(found));
@@ -130,18 +118,46 @@ impl BatchLookup<'_> {
         if answered.iter().any(lacks_calibration) {
             self.calibrate_charge_list().await;
         }
-        for found in all.iter_mut().filter(|found| found.provider_responded()) {
-            found.order_search = Some(
-                match self
-                    .known
-                    .prove_all_charges_seen(&self.proof_request_after_lookup(found))
-                {
-                    Ok(proof) => OrderChargeSearchCoverage::Complete(proof),
-                    Err(missing) => self.coverage_of_incomplete_order_search(&missing),
-                },
-            );
-            self.require_newest_charges(found);
+    }
+
+    /// Says how completely the search and the lists cover the charges of a payment's order.
+    pub(super) fn coverage(&self, found: &OwnCharges<'_>) -> Option<OrderChargeSearchCoverage> {
+        if !self.searches_order_of(found) {
+            return None;
         }
+        let request = self.proof_request_after_lookup(found);
+        let proof = match self.known.prove_all_charges_seen(&request) {
+            Ok(proof) => proof,
+            Err(missing) => return Some(self.coverage_of_incomplete_order_search(&missing)),
+        };
+        // A search alone rules out no new charge.
+        if found.newest_charges == NewestCharges::Wanted
+            && self.list_failure.is_some()
+            && !self.is_list_rejected()
+            && let Some(why) = self.why_newest_are_unlisted(found)
+        {
+            return Some(OrderChargeSearchCoverage::Incomplete { why });
+        }
+        Some(OrderChargeSearchCoverage::Complete(proof))
+    }
+
+    /// Says why a change has to wait, if it may be made only once the newest charges have been listed.
+    pub(super) fn missing_required_list(&self, found: &OwnCharges<'_>) -> Option<String> {
+        match found.newest_charges {
+            NewestCharges::Required => self.why_newest_are_unlisted(found),
+            NewestCharges::Wanted | NewestCharges::LeftToRun => None,
+        }
+    }
+
+    fn why_newest_are_unlisted(&self, found: &OwnCharges<'_>) -> Option<String> {
+        let request = self.proof_request_after_lookup(found);
+        if self.known.periods_to_list(&request).is_empty() {
+            return None;
+        }
+        Some(match &self.list_failure {
+            Some(why) => format!("the newest charges could not be listed: {why}"),
+            None => "there was no time to list the newest charges".to_owned(),
+        })
     }
 
     /// Returns the start of the newest part of `period` that a few requests can list.
@@ -163,31 +179,6 @@ impl BatchLookup<'_> {
         Instant::MIN_UTC
     }
 
-    /// A search alone rules out no new charge. If the list of those has failed, another charge is not ruled out.
-    ///
-    /// A plan that rests on searches has promised that its run rules out a second charge. So a change waits until the
-    /// charges that are too new for the index have been listed.
-    fn require_newest_charges(&self, found: &mut PartialLookup<'_>) {
-        let request = self.proof_request_after_lookup(found);
-        let is_listed = self.known.periods_to_list(&request).is_empty();
-        if is_listed || found.shared_search == Some(SharedSearch::IndexOnly) {
-            return;
-        }
-        let why = match &self.list_failure {
-            Some(why) => format!("the newest charges could not be listed: {why}"),
-            None => "there was no time to list the newest charges".to_owned(),
-        };
-        let is_proven = matches!(
-            found.order_search,
-            Some(OrderChargeSearchCoverage::Complete(_))
-        );
-        if !self.freshness.accepts_saved() && found.shared_search.is_some() {
-            found.evidence.mark_incomplete(&why);
-        } else if is_proven && self.list_failure.is_some() && !self.is_list_rejected() {
-            found.order_search = Some(OrderChargeSearchCoverage::Incomplete { why });
-        }
-    }
-
     /// Whether the provider has turned out to have no list by time.
     fn is_list_rejected(&self) -> bool {
         matches!(
@@ -200,19 +191,15 @@ impl BatchLookup<'_> {
     }
 
     /// Whether a rehearsal has found the paid charge of a payment that is much older than its newest one.
-    fn is_settled_history(&self, found: &PartialLookup<'_>, newest: Option<Instant>) -> bool {
-        let subject = &found.subject;
-        let is_own_and_paid = |hit: &ObservedCharge| {
-            hit.class.has_ever_moved_money() && hit.has_any_id_from_query(&subject.sent)
-        };
-        self.freshness == EvidenceFreshness::Rehearsed
-            && newest.is_some_and(|at| REHEARSED_PERIOD.after(subject.life.began_at) < at)
-            && found.evidence.charges().iter().any(is_own_and_paid)
+    fn is_settled_history(&self, found: &OwnCharges<'_>, newest: Option<Instant>) -> bool {
+        self.mode.purpose == LookupPurpose::Rehearsal
+            && newest.is_some_and(|at| REHEARSED_PERIOD.after(found.subject.life.began_at) < at)
+            && found.is_paid()
     }
 
     /// Where only lists rule out a further charge, checks that the paid rows of the saved periods are still those that
     /// were compared. After a restore, a charge that one of them recorded may belong to nobody.
-    async fn forget_periods_with_changed_rows(&mut self, all: &[&PartialLookup<'_>]) {
+    async fn forget_periods_with_changed_rows(&mut self, all: &[&OwnCharges<'_>]) {
         let unsearched = all
             .iter()
             .filter(|found| found.search.is_none() && found.evidence.request_count() > 0);
@@ -234,39 +221,6 @@ impl BatchLookup<'_> {
         };
         for window in outdated {
             self.known.forget_period(window);
-        }
-    }
-
-    pub(super) fn listing_time_limit(&self) -> Duration {
-        match self.freshness {
-            EvidenceFreshness::Saved | EvidenceFreshness::Proposal => {
-                TICKET_CHARGE_LISTING_TIME_LIMIT
-            }
-            EvidenceFreshness::Fresh
-            | EvidenceFreshness::FreshInBulk
-            | EvidenceFreshness::Rehearsed => FRESH_LOOK_UP_TIME_LIMIT,
-        }
-    }
-
-    /// Lists the provider's charges in these periods, and adds them to the evidence.
-    pub(super) async fn list_charges_within(
-        &mut self,
-        budget: Duration,
-        account: Option<ProviderAccount>,
-        periods: Vec<TimeWindow>,
-        found: &[&ObservedCharge],
-    ) {
-        if periods.is_empty() || self.list_failure.is_some() {
-            return;
-        }
-        let listing =
-            list_charges_for_lookup(self.account, &self.state, account, periods, found, budget);
-        match Box::pin(listing).await {
-            Ok(listed) => {
-                self.known.merge_all(&listed);
-                self.learned.merge_all(&listed);
-            }
-            Err(problem) => self.list_failure = Some(problem),
         }
     }
 
@@ -296,11 +250,9 @@ impl BatchLookup<'_> {
         rows
     }
 
-    async fn calibrate_charge_search(&mut self, all: &[&PartialLookup<'_>]) {
-        let is_paid = |found: &&PartialLookup<'_>| {
-            matches!(found.search, Some(OrderSearchResult::Paid { .. }))
-        };
-        let is_needed = |found: &&PartialLookup<'_>| {
+    pub(super) async fn calibrate_charge_search(&mut self, all: &[&OwnCharges<'_>]) {
+        let is_paid = |search| matches!(search, Some(OrderSearchResult::Paid { .. }));
+        let is_needed = |found: &&OwnCharges<'_>| {
             found.search.is_some()
                 && !self.known.has_query_method_passed_test(
                     ChargeQueryMethod::Search,
@@ -311,23 +263,19 @@ impl BatchLookup<'_> {
             return;
         }
         let provider = self.account.provider();
-        let mut has_found = all.iter().any(is_paid);
+        let mut has_found = all.iter().any(|found| is_paid(found.search));
         if !has_found {
-            let samples = self
-                .calibration_samples(
-                    ChargeQueryMethod::Search,
-                    provider.key_retention_and_delays().settle,
-                )
-                .await;
+            let delay = provider.key_retention_and_delays().settle;
             let mut queries = Vec::new();
-            for row in samples {
+            for row in self
+                .calibration_samples(ChargeQueryMethod::Search, delay)
+                .await
+            {
                 queries.push(row.provider_query_without_charge_id(&self.links));
             }
             let replies =
                 Box::pin(provider.lookup_many(&queries, AttemptPeriodListing::Skip)).await;
-            let mut searches = replies.iter().map(|reply| reply.search);
-            has_found =
-                searches.any(|search| matches!(search, Some(OrderSearchResult::Paid { .. })));
+            has_found = replies.iter().any(|reply| is_paid(reply.search));
         }
         if has_found {
             self.known

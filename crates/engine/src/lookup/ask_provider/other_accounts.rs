@@ -5,15 +5,16 @@
 
 use std::collections::BTreeSet;
 
-use super::{BatchLookup, PartialLookup, PaymentBeingLookedUp};
+use super::{BatchLookup, OwnCharges, Subject};
 use crate::clock;
 use crate::live::list_accounts_for_lookup;
 use crate::lookup::connected::{ID_SEARCH_TIME_LIMIT, KnownAccounts};
+use crate::lookup::mode::EvidenceFreshness;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 use reconcile::{AccountTurn, CandidateMatchStrength, ChargeListingOrigin};
 
-impl<'q> PartialLookup<'q> {
+impl OwnCharges<'_> {
     /// A row without an account does not say where its charge is. Only a charge of the payment itself shows that.
     fn may_be_on_other_account(&self) -> bool {
         let sent = &self.subject.sent;
@@ -27,29 +28,26 @@ impl<'q> PartialLookup<'q> {
         let is_paid_here = !sent.has_paid_sibling && self.evidence.has_charge_that_moved_money();
         !is_paid_here && !charges.any(|charge| charge.has_any_id_from_query(sent))
     }
-
-    fn moved_to(&self, account: ProviderAccount) -> PaymentBeingLookedUp<'q> {
-        let mut subject = self.subject.clone();
-        subject.sent.account = Some(account);
-        subject
-    }
 }
 
 impl BatchLookup<'_> {
     /// Looks each payment up again on the connected account that has its charge, or notes which accounts were left out.
-    pub(super) async fn follow_to_other_accounts(&mut self, all: &mut [PartialLookup<'_>]) {
-        let mut strays: Vec<&mut PartialLookup<'_>> = all
+    pub(super) async fn follow_to_other_accounts<'q>(
+        &mut self,
+        mut all: Vec<OwnCharges<'q>>,
+    ) -> Vec<OwnCharges<'q>> {
+        let mut strays: Vec<&mut OwnCharges<'q>> = all
             .iter_mut()
             .filter(|found| found.may_be_on_other_account())
             .collect();
         if strays.is_empty() {
-            return;
+            return all;
         }
         let known = Box::pin(self.account.connected_accounts()).await;
         if known.accounts.is_empty() && known.gap.is_none() {
-            return;
+            return all;
         }
-        Box::pin(self.list_other_accounts(&strays, &known)).await;
+        let failure = Box::pin(self.list_other_accounts(&strays, &known)).await;
         let elapsed = clock::stopwatch();
         let (mut moved, mut subjects) = (Vec::new(), Vec::new());
         for found in &mut strays {
@@ -62,41 +60,40 @@ impl BatchLookup<'_> {
                 }
                 self.account.account_of_charge(id)
             } else {
-                self.account_with_candidates(found, &known)
+                found.left_out = self.describe_left_out(&found.subject, &known, failure.as_deref());
+                self.account_with_candidates(found)
             };
             if let Some(account) = account {
-                subjects.push(found.moved_to(account));
+                found.subject.sent.account = Some(account);
+                subjects.push(found.subject.clone());
                 moved.push(found);
             }
         }
-        let again = Box::pin(self.find_each_payments_charges(subjects)).await;
+        let again = Box::pin(self.ask_about_each(subjects)).await;
         for (found, mut again) in moved.into_iter().zip(again) {
             again.left_out = found.left_out.take();
             **found = again;
         }
+        all
     }
 
     /// Returns the parts of the life of a payment's order that have not been listed on one account.
-    fn unlisted_on(
-        &self,
-        account: &ProviderAccount,
-        subject: &PaymentBeingLookedUp<'_>,
-    ) -> Vec<TimeWindow> {
-        let accepted = if self.freshness.accepts_saved() {
-            ChargeListingOrigin::Saved
-        } else {
-            ChargeListingOrigin::ThisProcess
+    fn unlisted_on(&self, account: &ProviderAccount, subject: &Subject<'_>) -> Vec<TimeWindow> {
+        let accepted = match self.mode.freshness {
+            EvidenceFreshness::Saved => ChargeListingOrigin::Saved,
+            EvidenceFreshness::Fresh => ChargeListingOrigin::ThisProcess,
         };
-        let mut request = self.inputs_for_no_charge_proof(subject, None, accepted);
+        let mut request = self.proof_request(subject, None, accepted);
         request.account = Some(account);
         self.known.periods_to_list(&request)
     }
 
+    /// Returns the reason why an account could not be listed, if there is one.
     async fn list_other_accounts(
         &mut self,
-        strays: &[&mut PartialLookup<'_>],
+        strays: &[&mut OwnCharges<'_>],
         known: &KnownAccounts,
-    ) {
+    ) -> Option<String> {
         let mut turns = Vec::new();
         for account in &known.accounts {
             let subjects = strays.iter().map(|found| &found.subject);
@@ -116,29 +113,23 @@ impl BatchLookup<'_> {
             }));
         }
         if turns.is_empty() {
-            return;
+            return None;
         }
         let (elapsed, budget) = (clock::stopwatch(), self.listing_time_limit());
         let listing = list_accounts_for_lookup(self.account, &self.state, turns, budget);
         let listed = Box::pin(listing).await;
-        self.known.merge_all(&listed.evidence);
-        self.learned.merge_all(&listed.evidence);
-        self.account_failure = listed.failure;
+        self.learn(&listed.evidence);
         for turn in listed.too_long {
             let left = budget.saturating_sub(elapsed());
             self.list_charges_within(left, turn.account, vec![turn.window], &[])
                 .await;
         }
+        listed.failure
     }
 
     /// Returns the account to look a payment without a stored id up on, if all its likely charges are there.
-    fn account_with_candidates(
-        &self,
-        found: &mut PartialLookup<'_>,
-        known: &KnownAccounts,
-    ) -> Option<ProviderAccount> {
-        found.left_out = self.describe_left_out(&found.subject, known);
-        let query = self.candidate_charge_query(&found.subject);
+    fn account_with_candidates(&self, found: &mut OwnCharges<'_>) -> Option<ProviderAccount> {
+        let query = self.candidate_query(&found.subject);
         let candidates = self.known.candidates_on_all_accounts(&query);
         let best = candidates.iter().map(|(claim, _)| *claim).max()?;
         let likely = candidates.iter().filter(|(claim, _)| {
@@ -162,8 +153,9 @@ impl BatchLookup<'_> {
 
     fn describe_left_out(
         &self,
-        subject: &PaymentBeingLookedUp<'_>,
+        subject: &Subject<'_>,
         known: &KnownAccounts,
+        failure: Option<&str>,
     ) -> Option<String> {
         if let Some(gap) = &known.gap {
             return Some(format!("the provider was not fully searched: {gap}"));
@@ -173,7 +165,7 @@ impl BatchLookup<'_> {
             .filter(|account| !self.unlisted_on(account, subject).is_empty())
             .count();
         let all = known.accounts.len();
-        match &self.account_failure {
+        match failure {
             _ if unlisted == 0 => None,
             Some(why) => Some(format!(
                 "{unlisted} of {all} connected accounts could not be searched: {why}"

@@ -4,11 +4,12 @@
 use futures_util::future::join;
 
 use payments::evidence::ObservedCharge;
-use payments::ids::ProviderRef;
+use payments::ids::{ProviderName, ProviderRef};
 use payments::query::ProviderLookUpQuery;
 
+use super::BatchLookup;
 use super::fresh_list::{ChargeReadings, read_from_list};
-use super::from_searches::{PaymentSearches, is_searchable, search_and_read};
+use super::searches::{PaymentSearches, is_searchable, search_and_read};
 use crate::lookup::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 
@@ -25,8 +26,9 @@ pub(crate) struct ReadAheadRequest {
     searches: Vec<ProviderLookUpQuery>,
 }
 
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(crate) struct ReadAhead {
+    provider: ProviderName,
     pub(super) listed: ChargeReadings,
     pub(super) searched: PaymentSearches,
 }
@@ -71,6 +73,16 @@ impl ReadAheadRequest {
             Box::pin(search_and_read(provider, self.searches)),
         )
         .await;
-        ReadAhead { listed, searched }
+        ReadAhead {
+            provider: account.name().clone(),
+            listed,
+            searched,
+        }
+    }
+}
+
+impl BatchLookup<'_> {
+    pub(super) fn read_ahead(&self) -> Option<&ReadAhead> {
+        (self.mode.ahead.iter()).find(|ahead| ahead.provider == *self.account.name())
     }
 }

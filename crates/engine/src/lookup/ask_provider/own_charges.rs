@@ -1,0 +1,167 @@
+//! Asks the provider about each payment by its ids, and for the charges from the time of its attempts.
+//!
+//! That hour is listed even where saved evidence covers it. The list also shows checkouts that can still be paid, and the
+//! payer, which is never saved.
+
+use monitor::store_error::StoreError;
+use payments::evidence::{Evidence, LookupOutcome, ObservedCharge, OrderTimeSpan};
+use payments::ids::ProviderRef;
+use payments::query::ProviderLookUpQuery;
+use payments::time::Instant;
+use provider::{AttemptPeriodListing, LookUpReply};
+use reconcile::{CandidateMatchStrength, LookedUpPayment, OrderSearchResult};
+
+use super::BatchLookup;
+
+/// A payment that is being looked up.
+#[derive(Clone)]
+pub(super) struct Subject<'q> {
+    pub own: &'q ProviderLookUpQuery,
+    /// The same query, with its ids in the form in which the service sent them to the provider.
+    pub sent: ProviderLookUpQuery,
+    pub life: OrderTimeSpan,
+    pub first_row_at: Option<Instant>,
+}
+
+/// What the provider has shown for one payment.
+pub(super) struct OwnCharges<'q> {
+    pub subject: Subject<'q>,
+    pub evidence: Evidence,
+    /// What the provider's own search for the order's charges returned, if it was read completely.
+    pub search: Option<OrderSearchResult>,
+    /// The charges whose data may be out of date, so that they have to be read by their ids.
+    pub unconfirmed: Vec<ProviderRef>,
+    pub unlinked_declines: Vec<ObservedCharge>,
+    pub newest_charges: NewestCharges,
+    /// The reason why a connected account may have a charge that this lookup has not seen.
+    pub left_out: Option<String>,
+}
+
+/// How much a lookup depends on the list of the charges that are too new for the search index.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum NewestCharges {
+    /// Without the list, another charge is not ruled out.
+    Wanted,
+    /// Without the list, no change may be made. The plan has promised that its run rules out a second charge.
+    Required,
+    LeftToRun,
+}
+
+impl Subject<'_> {
+    /// Whether the order is paid by another payment, and no charge carries an id of this one.
+    pub fn is_paid_only_by_sibling(&self, evidence: &Evidence) -> bool {
+        self.own.has_paid_sibling
+            && !evidence.charges().iter().any(|charge| {
+                charge.has_any_id_from_query(self.own) || charge.has_any_id_from_query(&self.sent)
+            })
+    }
+}
+
+impl<'q> OwnCharges<'q> {
+    pub fn new(subject: Subject<'q>, reply: LookUpReply) -> Self {
+        Self {
+            subject,
+            evidence: reply.evidence,
+            search: reply.search,
+            unconfirmed: reply.unconfirmed,
+            unlinked_declines: reply.unlinked_declines,
+            newest_charges: NewestCharges::Wanted,
+            left_out: None,
+        }
+    }
+
+    pub fn provider_responded(&self) -> bool {
+        !matches!(self.evidence.outcome, LookupOutcome::Unreachable { .. })
+    }
+
+    /// Returns the charges that carry an id of the payment itself.
+    pub fn named_charges(&self) -> impl Iterator<Item = &ObservedCharge> {
+        let charges = self.evidence.charges().iter();
+        charges.filter(|charge| charge.has_any_id_from_query(&self.subject.sent))
+    }
+
+    pub fn is_paid(&self) -> bool {
+        (self.named_charges()).any(|charge| charge.class.has_ever_moved_money())
+    }
+}
+
+impl BatchLookup<'_> {
+    pub(super) async fn read_subjects<'q>(
+        &self,
+        queries: &'q [ProviderLookUpQuery],
+    ) -> Result<Vec<Subject<'q>>, StoreError> {
+        let reading = (self.store).read_provider_ids_and_order_times(queries, &self.links);
+        let all_sent = reading.await?;
+        // An order without times may have been charged at any time. The extra day keeps the margins before `began_at`
+        // after the epoch, and with the earlier `changed_at` no list counts as outdated by a change of the order.
+        let always = OrderTimeSpan {
+            began_at: Instant::UNIX_EPOCH + chrono::TimeDelta::days(1),
+            changed_at: Instant::UNIX_EPOCH,
+        };
+        let mut subjects = Vec::new();
+        for (own, mut sent) in queries.iter().zip(all_sent) {
+            if let (None, Some(id)) = (&sent.query.account, &own.provider_ref) {
+                sent.query.account = self.account.account_of_charge(id);
+            }
+            subjects.push(Subject {
+                own,
+                sent: sent.query,
+                life: sent.life.unwrap_or(always),
+                first_row_at: sent.first_row_at,
+            });
+        }
+        Ok(subjects)
+    }
+
+    pub(super) async fn ask_about_each<'q>(
+        &self,
+        subjects: Vec<Subject<'q>>,
+    ) -> Vec<OwnCharges<'q>> {
+        let (mut listing, mut skipping) = (Vec::new(), Vec::new());
+        for (position, subject) in subjects.into_iter().enumerate() {
+            if self.may_skip_attempt_period(&subject) {
+                skipping.push((position, subject));
+            } else {
+                listing.push((position, subject));
+            }
+        }
+        let mut all = Vec::new();
+        for (period, subjects) in [
+            (AttemptPeriodListing::List, listing),
+            (AttemptPeriodListing::Skip, skipping),
+        ] {
+            let sent: Vec<_> = (subjects.iter().map(|(_, subject)| subject.sent.clone())).collect();
+            let replies = Box::pin(self.account.provider().lookup_many(&sent, period)).await;
+            for ((position, subject), reply) in subjects.into_iter().zip(replies) {
+                all.push((position, OwnCharges::new(subject, reply)));
+            }
+        }
+        all.sort_by_key(|(position, _)| *position);
+        all.into_iter().map(|(_, found)| found).collect()
+    }
+
+    /// In a busy shop, the list of the time of the attempts takes hundreds of pages. It is skipped there, and in the run of
+    /// a large plan, once the payment's charge is known.
+    fn may_skip_attempt_period(&self, subject: &Subject<'_>) -> bool {
+        let is_large_run = self.mode.is_fresh() && self.mode.is_for_large_plan();
+        if !self.state.is_high_volume_shop() && !is_large_run {
+            return false;
+        }
+        let candidates = self.known.candidate_charges(&self.candidate_query(subject));
+        candidates.iter().any(|candidate| {
+            candidate.claim == CandidateMatchStrength::Named
+                && candidate.charge.class.has_ever_moved_money()
+        })
+    }
+
+    pub(super) fn candidate_query<'q>(&'q self, subject: &'q Subject<'q>) -> LookedUpPayment<'q> {
+        LookedUpPayment {
+            own: subject.own,
+            sent: &subject.sent,
+            life: subject.life,
+            database: self.account.index_of_database(self.store),
+            links: &self.links,
+            has_unseen_databases: !self.account.has_all_databases(),
+        }
+    }
+}

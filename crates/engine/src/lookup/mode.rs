@@ -1,0 +1,64 @@
+//! What a caller says about a lookup: how fresh it has to be, and what it is for.
+
+use super::ask_provider::ReadAhead;
+
+/// Selects whether a lookup may rely on saved charge evidence, which any operator can overwrite.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EvidenceFreshness {
+    /// Charges that were fetched and saved earlier may be used. This is enough for screens, tickets and planning.
+    Saved,
+    /// Every charge is read from the provider now, and the absence of a charge is proven only by lists that this
+    /// process has fetched. This is required for changing a payment or approving a change.
+    Fresh,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LookupPurpose {
+    Ordinary,
+    /// A large plan, or its run. A paid charge may come from a list or a search that the payments share.
+    LargePlan,
+    /// Payments that the service finished, perhaps weeks ago. Once a paid charge is found, the weeks since are not
+    /// listed, which a resume at the time would not have had to do either.
+    Rehearsal,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct LookupMode<'a> {
+    pub(crate) freshness: EvidenceFreshness,
+    pub(crate) purpose: LookupPurpose,
+    /// The number of batches of the same plan that follow this one, and will use what it lists.
+    pub(crate) later_batches: usize,
+    /// What was read for this batch at each provider while earlier batches were written.
+    pub(crate) ahead: &'a [ReadAhead],
+}
+
+impl LookupMode<'static> {
+    pub const SAVED: Self = Self::new(EvidenceFreshness::Saved, LookupPurpose::Ordinary);
+    pub const FRESH: Self = Self::new(EvidenceFreshness::Fresh, LookupPurpose::Ordinary);
+
+    pub const fn new(freshness: EvidenceFreshness, purpose: LookupPurpose) -> Self {
+        Self {
+            freshness,
+            purpose,
+            later_batches: 0,
+            ahead: &[],
+        }
+    }
+}
+
+impl LookupMode<'_> {
+    /// Makes this the lookup of one batch of a plan, which has `later` more payments after it.
+    pub(crate) fn for_batch(mut self, size: usize, later: usize) -> Self {
+        self.later_batches = later.div_ceil(size.max(1));
+        self
+    }
+
+    /// Whether a change may be made or approved on this lookup.
+    pub(crate) fn is_fresh(self) -> bool {
+        self.freshness == EvidenceFreshness::Fresh
+    }
+
+    pub(crate) fn is_for_large_plan(self) -> bool {
+        self.purpose == LookupPurpose::LargePlan
+    }
+}
