@@ -6,9 +6,10 @@ use reconcile::{AccountListFailure, AccountPage, AccountSource};
 
 use crate::adapter::template::percent_encoded;
 use crate::http::HttpProvider;
-use crate::response::answer::{classify_response, outage_meaning};
-use crate::response::json::{Json, JsonPointer};
+use crate::json::{Json, JsonPointer};
+use crate::response::answer::classify_response;
 use crate::response::page::json_list_at;
+use crate::transport::reply::outage_meaning;
 
 /// The list is empty for a shop that is no platform.
 pub(crate) const STRIPE_ACCOUNTS_PATH: &str = "/v1/accounts?limit=100";

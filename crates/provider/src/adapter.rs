@@ -6,15 +6,18 @@
 pub(crate) mod address;
 pub(crate) mod amount;
 pub(crate) mod auth;
-pub(crate) mod capabilities;
 pub(crate) mod condition;
 pub(crate) mod dashboard;
+pub(crate) mod events;
 pub(crate) mod file;
 pub(crate) mod fingerprint;
+pub(crate) mod limits;
 pub(crate) mod linking;
 pub(crate) mod object;
 pub(crate) mod optional;
-pub(crate) mod requests;
+pub(crate) mod refund_list;
+pub(crate) mod safe_id;
+pub(crate) mod secret_source;
 pub(crate) mod template;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,11 +35,12 @@ use payments::time::Seconds;
 use crate::adapter::amount::ProviderAmountFormat;
 use crate::adapter::auth::{Auth, ProviderAuthScheme};
 use crate::adapter::condition::JsonFieldCondition;
+use crate::adapter::events::EventListSettings;
+use crate::adapter::limits::{ProviderLimitationWarnings, ProviderRequestCapacity};
 use crate::adapter::object::ProviderObjectKind;
+use crate::adapter::secret_source::SecretSource;
 use crate::adapter::template::{AllowedIdCharacters, LookupIdKind, RequestPathTemplate};
-use crate::events::EventListSettings;
-use crate::lookup::caveats::ProviderLimitationWarnings;
-use crate::response::json::{Json, JsonPointer};
+use crate::json::{Json, JsonPointer};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Adapter {
@@ -94,7 +98,7 @@ pub struct Adapter {
     pub locations: BTreeSet<String>,
     /// The time after which an authorisation hold lapses, where the responses do not say so.
     pub hold_life: Option<Seconds>,
-    pub capacity: crate::transport::rate_limit::ProviderRequestCapacity,
+    pub capacity: ProviderRequestCapacity,
     /// The provider's notation for amounts.
     pub counting: ProviderAmountFormat,
     /// The currency of a provider whose responses name none.
@@ -238,7 +242,7 @@ impl Adapter {
 
     /// Returns the adapter, changed to read its API secret from `source` unless the environment variable is set.
     #[must_use]
-    pub fn with_secret_source(mut self, source: crate::SecretSource) -> Self {
+    pub fn with_secret_source(mut self, source: SecretSource) -> Self {
         if let Some(auth) = &mut self.auth {
             auth.source = Some(source);
         }

@@ -3,9 +3,7 @@
 mod locations;
 mod saved;
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
@@ -33,17 +31,6 @@ use crate::lookup::ask::LookupRequestLog;
 /// The number of sampled paid payments that calibration also looks up without their stored charge id.
 const SAMPLES_CHECKED_WITHOUT_CHARGE_ID: usize = 2;
 
-/// The cached results of calibration (a test search for known paid payments) for one provider account.
-#[derive(Debug)]
-pub(super) struct ProviderCalibrationCache {
-    /// The provider's adapter, extended with the charge fields in which the last successful calibration found our ids.
-    pub adapter: Arc<Adapter>,
-    /// The calibration report of each database.
-    pub reports: BTreeMap<String, ProviderCalibrationReport>,
-    /// The directory in which a calibration is saved, for a provider that does not allow it to be repeated immediately.
-    pub directory: Option<PathBuf>,
-}
-
 /// The mode, live or test, that charges are expected to be in.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ExpectedLiveOrTestMode {
@@ -55,18 +42,6 @@ pub struct ExpectedLiveOrTestMode {
 }
 
 impl HttpProvider {
-    fn lock_calibrations(&self) -> MutexGuard<'_, ProviderCalibrationCache> {
-        self.calibrations
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Returns the provider adapter with the results of calibration applied, including the provider fields that were
-    /// found to hold our ids.
-    pub(super) fn adapter_with_detected_id_fields(&self) -> Arc<Adapter> {
-        Arc::clone(&self.lock_calibrations().adapter)
-    }
-
     pub(super) fn has_confirmed_calibration(&self) -> bool {
         let calibrations = self.lock_calibrations();
         let mut reports = calibrations.reports.values();

@@ -7,8 +7,8 @@ use payments::query::TimeWindow;
 use crate::adapter::template::{AllowedIdCharacters, percent_encoded};
 use crate::events::ListNotRead;
 use crate::http::HttpProvider;
+use crate::json::{Json, JsonPointer};
 use crate::lookup::ask::Completeness;
-use crate::response::json::{Json, JsonPointer};
 
 /// The most pages that are read for one customer and period.
 const MAX_PAGES: usize = 3;

@@ -11,52 +11,21 @@ use payments::evidence::EventSearch;
 use payments::ids::ProviderAccount;
 use payments::time::Instant;
 
-use crate::adapter::template::{RequestPathTemplate, percent_encoded};
+use crate::adapter::events::EventListSettings;
+use crate::adapter::template::percent_encoded;
 use crate::http::HttpProvider;
+use crate::json::{Json, JsonPointer};
 use crate::response::answer::classify_response;
-use crate::response::json::{Json, JsonPointer};
 use crate::transport::breaker::Unanswered;
 use crate::transport::get_only::{
     LookupRequestKind, OnRateLimit, PacedRequest, ProviderHttpResponse,
 };
 
 pub(crate) use endpoints::STRIPE_ENDPOINTS_PATH;
-pub use request_keys::CreatingRequest;
-pub(crate) use request_keys::RequestKeyCache;
 pub use search::{EventQuery, EventsWanted};
 
 /// The number of pages that are read of one list of events. What lies beyond them is not known.
 pub const MAX_EVENT_PAGES: usize = 100;
-
-/// The `[events]` section of an adapter, which says how to list and read the provider's events.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct EventListSettings {
-    /// The path of the request that lists the provider's events of a period.
-    pub path: RequestPathTemplate,
-    /// The name of the query parameter that filters the event list by type. It is repeated for each wanted event type.
-    pub type_parameter: String,
-    /// The query parameter that takes the id of a page's last event.
-    pub page_parameter: String,
-    pub items: JsonPointer,
-    pub more: JsonPointer,
-    pub id: JsonPointer,
-    pub kind: JsonPointer,
-    /// The fields of a provider event that identify its charge. They may hold any of the charge's ids.
-    pub charge: Vec<JsonPointer>,
-    /// The field with the number of an event's deliveries that have not succeeded.
-    pub undelivered: Option<JsonPointer>,
-    /// The event types that announce a paid charge, the most specific first.
-    pub paid: Vec<PaidEventType>,
-    /// A sentence that explains how to have the provider send an event again.
-    pub resend: Option<String>,
-}
-
-/// An event type that announces a paid charge. It applies to charges that have an id with the given prefix.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PaidEventType {
-    pub kind: String,
-    pub id_prefix: String,
-}
 
 /// Why a list of events or of webhook endpoints could not be read to its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

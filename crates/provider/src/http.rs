@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
 use reqwest::Url;
 
+use payments::calibration::ProviderCalibrationReport;
 use payments::environment::LiveOrTestMode;
 use payments::evidence::Evidence;
 use payments::fingerprint::join_length_prefixed;
@@ -19,71 +21,19 @@ use reconcile::{ChangeListPage, ChangeListRequest, ListFailure, ListFailureKind}
 
 use crate::adapter::fingerprint::account_fingerprint;
 use crate::adapter::{Adapter, ChargeListTimeFilter, address};
-use crate::calibrate::ProviderCalibrationCache;
-use crate::events::RequestKeyCache;
 use crate::lookup::ask::{
     ChargeListCursor, ChargePageBatch, Completeness, LookupRequestLog, LookupRunner,
     MAX_CONCURRENT_LOOKUPS, RefundAndDisputeListResult,
 };
 use crate::lookup::reply::{AttemptPeriodListing, LookUpReply};
+use crate::request_key_cache::RequestKeyCache;
 use crate::transport::breaker::Outage;
 use crate::transport::credentials::Credentials;
 use crate::transport::get_only::{ProviderRequestLimits, ReadOnlyHttpClient};
 use crate::transport::rate_limit::ProviderRateLimiters;
+use crate::transport::setup_error::ProviderSetupError;
 
 const TYPICAL_PAGE_SIZE: usize = 100;
-
-/// The reason why a configured provider cannot be used. It never holds a secret.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ProviderSetupError {
-    /// Neither the adapter nor the configuration has an address.
-    #[error("provider {0} has no address: set `base_url` in [providers.{0}]")]
-    NoAddress(ProviderName),
-    #[error("provider {name}: `base_url` {why}")]
-    BadAddress { name: ProviderName, why: String },
-    #[error(
-        "provider {name} needs a read-only key in the environment variable {variable}, which is not set"
-    )]
-    SecretMissing {
-        name: ProviderName,
-        variable: String,
-    },
-    /// The configured file or command did not give a key.
-    #[error("provider {name}: {why}")]
-    SecretUnreadable { name: ProviderName, why: String },
-    #[error(
-        "provider {name}: the key in {variable} begins with {prefix}, so it may do more than read; \
-         use a restricted, read-only key"
-    )]
-    SecretTooStrong {
-        name: ProviderName,
-        variable: String,
-        prefix: String,
-    },
-    /// The secret is not a valid header value.
-    #[error(
-        "provider {name}: the key in {variable} contains characters that cannot be sent, \
-         such as a line break"
-    )]
-    SecretUnusable {
-        name: ProviderName,
-        variable: String,
-    },
-    /// The environment variable for the second credential, such as a client id, is not set or has the wrong format.
-    #[error("provider {name}: the environment variable {variable} must hold {expected}")]
-    UserUnusable {
-        name: ProviderName,
-        variable: String,
-        expected: &'static str,
-    },
-    #[error("provider {0}: `auth.header` is not a valid HTTP header name")]
-    BadHeader(ProviderName),
-    /// TLS cannot be set up on this machine.
-    #[error(
-        "provider {0}: no trusted certificates were found on this machine; install ca-certificates"
-    )]
-    NoTls(ProviderName),
-}
 
 /// A provider's HTTP API, as its adapter describes it. It supports only lookups.
 pub struct HttpProvider {
@@ -96,6 +46,17 @@ pub struct HttpProvider {
     pub(super) request_keys: RequestKeyCache,
     pub(super) client: ReadOnlyHttpClient,
     limits: ProviderRequestLimits,
+}
+
+/// The cached results of calibration (a test search for known paid payments) for one provider account.
+#[derive(Debug)]
+pub(super) struct ProviderCalibrationCache {
+    /// The provider's adapter, extended with the charge fields in which the last successful calibration found our ids.
+    pub adapter: Arc<Adapter>,
+    /// The calibration report of each database.
+    pub reports: BTreeMap<String, ProviderCalibrationReport>,
+    /// The directory in which a calibration is saved, for a provider that does not allow it to be repeated immediately.
+    pub directory: Option<PathBuf>,
 }
 
 impl fmt::Debug for HttpProvider {
@@ -153,6 +114,18 @@ impl HttpProvider {
             client,
             limits,
         })
+    }
+
+    pub(super) fn lock_calibrations(&self) -> MutexGuard<'_, ProviderCalibrationCache> {
+        self.calibrations
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the provider adapter with the results of calibration applied, including the provider fields that were
+    /// found to hold our ids.
+    pub(super) fn adapter_with_detected_id_fields(&self) -> Arc<Adapter> {
+        Arc::clone(&self.lock_calibrations().adapter)
     }
 
     /// Returns the provider's guarantees about key retention and delays.

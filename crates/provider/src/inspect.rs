@@ -13,18 +13,8 @@ use crate::adapter::object::ProviderObjectKind;
 use crate::clock;
 use crate::http::HttpProvider;
 use crate::lookup::ask::{Completeness, LookupRunner, no_response};
+use crate::lookup::reply::KeyReadPermission;
 use crate::response::checkout;
-
-/// Whether the API key may read one kind of provider object.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KeyReadPermission {
-    /// The name of the provider list that was requested to test the API key, such as "charges by time".
-    pub list: String,
-    /// Whether this shop's provider lookups or live reconciliation need permission to read this provider list.
-    pub is_needed: bool,
-    /// The reason why the list could not be read.
-    pub refusal: Option<String>,
-}
 
 impl HttpProvider {
     /// Reads one charge by any of its ids. `None`: the provider says that it has no such object.

@@ -6,6 +6,8 @@
 //! empty result proves anything. To add a provider, add a file and a line in [`BUILT_IN_ADAPTERS`], or name
 //! a file of your own in the configuration.
 //!
+//! Each module uses only those that are listed above it, which a test checks.
+//!
 //! ```no_run
 //! use provider::{HttpProvider, ProviderRequestLimits, built_in_adapter};
 //! let lab = built_in_adapter("lab").unwrap().with_base_address("http://127.0.0.1:4010");
@@ -13,39 +15,61 @@
 //! let provider = HttpProvider::open(lab, &variable, ProviderRequestLimits::default());
 //! ```
 
-mod accounts;
-mod adapter;
-mod calibrate;
+// Values
 mod clock;
-mod customer;
-mod lookup;
-mod response;
+mod json;
+mod time;
+
+// What a provider is like
+mod adapter;
+
+// Sending a request
 mod transport;
-pub use ::declared;
-mod events;
+
+// Reading its response
+mod response;
+
+// Which requests a payment needs, and what their answers prove
+mod lookup;
+mod request_key_cache;
+
+// An opened provider
 mod http;
+
+// What else it can be asked
+mod accounts;
+mod capabilities;
+mod events;
 mod inspect;
 mod sample;
 
+mod calibrate;
+mod customer;
+
+// Every request that those can send
+mod requests;
+
+pub use ::declared;
 pub use adapter::address::validate_base_url as check_address;
 pub use adapter::file::parse_adapter_file as read_adapter;
 pub use adapter::optional::{
     LookUpFilterConsistency, MissingOptionalLookUpError, OptionalChargeSearchFilter,
 };
+pub use adapter::secret_source::SecretSource;
 pub use adapter::{Adapter, SecondCredentialUnsupported};
 pub use calibrate::ExpectedLiveOrTestMode;
-pub use events::{CreatingRequest, EventQuery, EventsWanted, ListNotRead, MAX_EVENT_PAGES};
-pub use http::{HttpProvider, ProviderSetupError};
-pub use inspect::KeyReadPermission;
+pub use events::{EventQuery, EventsWanted, ListNotRead, MAX_EVENT_PAGES};
+pub use http::HttpProvider;
 pub use lookup::ask::{
     ChargeListCursor, ChargePageBatch, MAX_REFUND_OR_DISPUTE_LIST_PAGES, RefundAndDisputeListResult,
 };
-pub use lookup::reply::{AttemptPeriodListing, LookUpReply};
+pub use lookup::reply::{AttemptPeriodListing, KeyReadPermission, LookUpReply};
 pub use payments::calibration::probe::InspectedCharge;
+pub use request_key_cache::CreatingRequest;
 pub use sample::{ChargeSample, SAMPLE_REACH};
 pub use transport::breaker::Outage;
 pub use transport::get_only::ProviderRequestLimits;
-pub use transport::secret_source::SecretSource;
+pub use transport::setup_error::ProviderSetupError;
 
 /// The adapters that come with the console, by the name in `adapter = "…"`.
 pub const BUILT_IN_ADAPTERS: &[(&str, &str)] = &[

@@ -2,7 +2,5 @@
 
 pub(crate) mod answer;
 pub(crate) mod checkout;
-pub(crate) mod json;
 pub(crate) mod page;
 pub(crate) mod read;
-pub(crate) mod refund_list;

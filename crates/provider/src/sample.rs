@@ -6,8 +6,8 @@ use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
 use reconcile::{ListFailure, ListedCharge};
 
-use crate::ChargeListCursor;
 use crate::http::HttpProvider;
+use crate::lookup::ask::ChargeListCursor;
 
 const DAY: u64 = 86_400;
 

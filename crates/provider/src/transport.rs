@@ -5,4 +5,5 @@ pub(crate) mod credentials;
 pub(crate) mod fixed;
 pub(crate) mod get_only;
 pub(crate) mod rate_limit;
-pub(crate) mod secret_source;
+pub(crate) mod reply;
+pub(crate) mod setup_error;

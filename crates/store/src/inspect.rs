@@ -1,8 +1,6 @@
 //! Finds out what a database has: its tables, privileges and history.
 
-pub(crate) mod connect;
 pub(crate) mod introspection;
-pub(crate) mod key_stores;
 pub mod readiness;
 pub mod record_checks;
 pub mod service_history;

@@ -5,7 +5,9 @@
 //! tell sqlx to trust it. Every other statement is a literal.
 //!
 //! A change to a table of schema `unstuck` needs a file in `queries/install/migrations`, and a new number in
-//! [`schema::version`].
+//! `connect/version.rs`.
+//!
+//! Each module uses only those that are listed above it, which a test checks.
 
 use std::sync::Arc;
 
@@ -13,16 +15,29 @@ use mapping::statement::Checked;
 use sqlx::{AssertSqlSafe, SqlSafeStr, SqlStr};
 use tokio::time::Instant;
 
+// Values
+pub mod options;
+pub mod rows;
+
+// Statements on one connection
+pub mod sql;
+
+// What is read on connecting, and in each poll
+mod connect;
+mod poll;
+
+// The store, which owns the connections
+pub mod postgres;
+
+// Writing
 mod act;
+pub mod schema;
+
+// What else the store can be asked
 pub mod audit;
 pub mod comparing;
 pub mod inspect;
 pub mod operations;
-pub mod options;
-pub mod postgres;
-pub mod rows;
-pub mod schema;
-pub mod sql;
 pub mod watch;
 
 pub use act::shared::MAX_SHARED_RESUMES;
@@ -30,7 +45,7 @@ pub use act::write_session::WriteSessionKeeper;
 pub use audit::history::MAX_ACTIONS_PER_REPORT;
 pub use operations::case::MAX_CASE_ROWS_PER_SOURCE;
 pub use operations::record_history::{MAX_LOOKUPS_PER_RECORD, MAX_TIMELINE_EVENTS, RecordUse};
-pub use watch::poll::MAX_REPLICA_LAG;
+pub use poll::MAX_REPLICA_LAG;
 
 /// Returns the text of a checked statement as SQL that sqlx will send.
 fn trusted_statement_sql(checked: &Checked) -> SqlStr {

@@ -11,7 +11,11 @@ use mapping::own_rules::RuleSettings;
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
 use payments::policy::Policy;
+use payments::time::Seconds;
 use pgconnect::{ConnectError, ConnectionPoolingMode, DatabaseSession, PgConnectionSettings};
+
+/// How far back the first poll counts HTTP requests. A background task counts the rest of the last hour.
+pub(crate) const INITIAL_REQUEST_RATE_LOOKBACK: Seconds = Seconds(120);
 
 /// The application name of every console connection.
 pub const CONSOLE_APPLICATION_NAME: &str = "unstuck";
@@ -152,7 +156,7 @@ impl StoreOptions {
             act_within: Duration::from_secs(15),
             page: 200,
             longest_page: 10_000,
-            rates_back: crate::watch::poll::rates::INITIAL_REQUEST_RATE_LOOKBACK,
+            rates_back: INITIAL_REQUEST_RATE_LOOKBACK,
             look_again: Duration::from_secs(10),
             own_choices: OnceLock::new(),
         }

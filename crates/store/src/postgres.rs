@@ -3,6 +3,8 @@
 //! Polls, interactive reads and background work each have their own connection, and so do guarded
 //! calls. None waits for another while the server has free connections.
 
+mod scanning;
+
 use std::collections::VecDeque;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Weak};
@@ -11,24 +13,26 @@ use std::time::Duration;
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
-use crate::act::cut_off::InterruptedGuardedCall;
-use crate::act::write_session::IdleSession;
-use crate::inspect::connect;
-use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
+use crate::connect;
+use crate::connect::{DatabaseInspection, QueryTransaction};
+use crate::lock_ignoring_poison;
+use crate::monotonic_now;
 use crate::options::{AccessCheck, StoreClientKind, StoreOptions};
+use crate::poll;
+use crate::poll::scan::scan_tables;
+use crate::poll::{PollState, SharedPollingState};
 use crate::rows::Field;
 use crate::sql::reading::{
     LONG_READ_TIMEOUT, PrefetchRequests, QueryPlanCaching, ReadOnlyConnection,
     SqlFitsCurrentTables, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
-use crate::watch::poll;
-use crate::watch::poll::{PollState, SharedPollingState};
-use crate::{lock_ignoring_poison, monotonic_now};
 use guard::server::DatabaseServerInfo;
 use mapping::named_query::NamedQuery;
 use monitor::checking::FirstRead;
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::store_error::StoreError;
+use payments::ids::PlanHash;
+use pgconnect::DatabaseSession;
 
 /// The PostgreSQL store, through which all queries run. It connects on first use, and again after it loses the server.
 pub struct PgStore {
@@ -50,6 +54,17 @@ pub struct PgStore {
     polling: Mutex<Option<(ReadOnlyConnection, PollState)>>,
     interactive_connection: Mutex<Option<ReadOnlyConnection>>,
 }
+
+/// A guarded call that lost its connection. It is identified by its plan hash, because the response with the audit log
+/// id of its intent may have been lost.
+#[derive(Clone)]
+pub(crate) struct InterruptedGuardedCall {
+    pub plan: PlanHash,
+    pub due: Instant,
+}
+
+/// A connection between two uses, with the time of the last one.
+pub(crate) type IdleSession = std::sync::Mutex<Option<(Instant, DatabaseSession)>>;
 
 #[derive(Clone, Copy)]
 enum InspectionPurpose {
@@ -364,10 +379,14 @@ impl PgStore {
                 .is_due(&bound);
             if is_due {
                 let work = async |reading: &mut ReadOnlyConnection| {
-                    self.scan_tables(&mut QueryTransaction {
-                        bound: &bound,
-                        reading,
-                    })
+                    scan_tables(
+                        &self.options,
+                        &self.shared_state,
+                        &mut QueryTransaction {
+                            bound: &bound,
+                            reading,
+                        },
+                    )
                     .await
                 };
                 let ahead = PrefetchRequests::default();

@@ -3,5 +3,3 @@
 pub(crate) mod indexes;
 pub mod install;
 pub mod installed;
-pub(crate) mod operator_role;
-pub mod version;

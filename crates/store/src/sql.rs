@@ -3,5 +3,6 @@
 pub(crate) mod batch;
 pub(crate) mod citus;
 pub(crate) mod error;
+pub(crate) mod operator_role;
 pub mod reading;
 pub(crate) mod working_set;

@@ -1,14 +1,42 @@
-//! Each module of `payments` uses only those that its `lib.rs` lists above it.
+//! Each module of these crates uses only those that its `lib.rs` lists above it.
 
 use super::root;
 use super::rules::pattern;
 use crate::support::source::{Source, read, rust_files};
 
-const CRATE: &str = "crates/payments/src/";
+/// Each crate's sources, and its main layers from the bottom up.
+const ORDERED_CRATES: &[(&str, &[&str])] = &[
+    (
+        "crates/payments/src/",
+        &[
+            "money",
+            "evidence",
+            "record",
+            "balance",
+            "recovery",
+            "next_step",
+        ],
+    ),
+    (
+        "crates/provider/src/",
+        &[
+            "adapter",
+            "transport",
+            "response",
+            "lookup",
+            "http",
+            "calibrate",
+        ],
+    ),
+    (
+        "crates/store/src/",
+        &["rows", "sql", "connect", "poll", "postgres", "act"],
+    ),
+];
 
 /// Returns the modules that a file uses although they come after its own.
-fn later_modules(source: &Source, order: &[&str]) -> Vec<String> {
-    let Some(path) = source.path.strip_prefix(CRATE) else {
+fn later_modules(source: &Source, folder: &str, order: &[&str]) -> Vec<String> {
+    let Some(path) = source.path.strip_prefix(folder) else {
         return Vec::new();
     };
     let own = path.split(['/', '.']).next().unwrap();
@@ -23,37 +51,36 @@ fn later_modules(source: &Source, order: &[&str]) -> Vec<String> {
     paths
         .captures_iter(&source.code)
         .map(|found| found[1].to_owned())
-        // A group in braces could hide any module.
-        .filter(|module| module == "{" || later.contains(&module.as_str()))
+        // A group in braces could hide any module, and so could a type that the crate's root exports.
+        .filter(|module| {
+            module == "{"
+                || module.starts_with(char::is_uppercase)
+                || later.contains(&module.as_str())
+        })
         .map(|module| format!("{} uses {module}", source.path))
         .collect()
 }
 
 #[test]
-fn the_rules_about_money_depend_in_one_direction() {
-    let lib = read(&root(), &format!("{CRATE}lib.rs"));
-    let order: Vec<&str> = lib
-        .lines()
-        .filter_map(|line| line.strip_prefix("pub mod ")?.strip_suffix(';'))
-        .collect();
-    let mut listed = order.iter();
-    for layer in [
-        "money",
-        "evidence",
-        "record",
-        "balance",
-        "recovery",
-        "next_step",
-    ] {
-        assert!(
-            listed.any(|module| *module == layer),
-            "{layer} is out of order"
-        );
+fn modules_depend_in_one_direction() {
+    let sources = rust_files(&root());
+    let declaration = pattern(r"(?m)^(?:pub )?mod (\w+);");
+    let mut wrong = Vec::new();
+    for (folder, layers) in ORDERED_CRATES {
+        let lib = read(&root(), &format!("{folder}lib.rs"));
+        let modules = declaration.captures_iter(&lib);
+        let order: Vec<&str> = modules.map(|found| found.extract::<1>().1[0]).collect();
+        let mut listed = order.iter();
+        for layer in *layers {
+            assert!(
+                listed.any(|module| module == layer),
+                "{folder}{layer} is out of order"
+            );
+        }
+        for source in &sources {
+            wrong.extend(later_modules(source, folder, &order));
+        }
     }
-    let wrong: Vec<String> = rust_files(&root())
-        .iter()
-        .flat_map(|source| later_modules(source, &order))
-        .collect();
     assert_eq!(wrong, Vec::<String>::new());
 }
 
@@ -64,12 +91,13 @@ fn an_import_against_the_direction_is_found() {
         ("record.rs", "use super::balance::Row;", 1),
         ("record/rows.rs", "use super::super::balance::Row;", 1),
         ("record/rows.rs", "use crate::{balance, ids};", 1),
+        ("record/rows.rs", "use crate::Row;", 1),
         ("record/rows.rs", "use super::balance;", 0),
         ("balance.rs", "use crate::record::Record;", 0),
     ] {
-        let source = Source::new(&format!("{CRATE}{path}"), code);
+        let source = Source::new(&format!("src/{path}"), code);
         assert_eq!(
-            later_modules(&source, &["record", "balance"]).len(),
+            later_modules(&source, "src/", &["record", "balance"]).len(),
             count,
             "{path}: {code}"
         );

@@ -61,14 +61,14 @@ static HIDDEN_ROWS: LazyLock<String> = LazyLock::new(|| {
 /// Looks at the catalogue: files of ours that no team can lay another over.
 const OWN_FILES: &[&str] = &[
     installed::OBJECT_HASHES_SQL,
-    include_str!("../../../crates/store/src/schema/version.sql"),
+    include_str!("../../../crates/store/src/connect/version.sql"),
     include_str!("../../../crates/mapping/src/catalog.sql"),
     include_str!("../../../crates/mapping/src/citus.sql"),
     include_str!("../../../crates/discover/src/sample/shards.sql"),
     include_str!("../../../crates/store/src/watch/enforcing_index.sql"),
     include_str!("../../../crates/store/src/sql/locker.sql"),
     include_str!("../../../crates/store/src/act/further_locks.sql"),
-    include_str!("../../../crates/store/src/inspect/key_stores.sql"),
+    include_str!("../../../crates/store/src/connect/key_stores.sql"),
     include_str!("../../../crates/mapping/src/hidden_tables.sql"),
     include_str!("../../../crates/discover/src/sample/names.sql"),
     include_str!("../../../crates/discover/src/sample/tables.sql"),

@@ -7,10 +7,10 @@
 //!
 //! | part | is read | by |
 //! |---|---|---|
-//! | the keys of open and changed rows, where no index finds them | by a scan, as often as its cost allows | `store::sql::working_set` |
-//! | signal counts, the newest responses | in every poll, in one read-only transaction | `store::watch::poll` |
-//! | the lists of stuck and unknown payments | when a count has changed, and otherwise every 10 s to 3 min | `store::watch::poll` |
-//! | the audit log, approvals, providers, locks, settlement breaks | every 5 s | `store::watch::poll` |
+//! | the keys of open and changed rows, where no index finds them | by a scan, as often as its cost allows | `store::poll::scan` |
+//! | signal counts, the newest responses | in every poll, in one read-only transaction | `store::poll` |
+//! | the lists of stuck and unknown payments | when a count has changed, and otherwise every 10 s to 3 min | `store::poll` |
+//! | the audit log, approvals, providers, locks, settlement breaks | every 5 s | `store::poll` |
 //! | the last hour of responses | in short transactions on another connection | `store::watch::background` |
 //! | the rules | once by a command, and beside the polls of a console when they are due | `rule_checker` |
 //! | live reconciliation, `[responses]`, `[changes]` | in background tasks | `sources` |

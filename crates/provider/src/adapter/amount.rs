@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use payments::money::{Currency, Money};
 
-use crate::response::json::Json;
+use crate::json::Json;
 
 /// A provider's notation for amounts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use payments::environment::LiveOrTestMode;
 
-use crate::transport::fixed::{SignedStatusQuery, TokenLoginKind};
+use super::secret_source::SecretSource;
 
 /// How requests to a provider are authenticated. It holds the names of the environment variables with the credentials,
 /// and never their values.
@@ -11,7 +11,7 @@ pub struct Auth {
     pub scheme: ProviderAuthScheme,
     pub variable: String,
     /// Where the secret is read if the variable is not set.
-    pub source: Option<crate::SecretSource>,
+    pub source: Option<SecretSource>,
     /// The name of the environment variable that holds a second credential besides the secret, such as a client id or a
     /// merchant code.
     pub user_variable: Option<String>,
@@ -39,6 +39,21 @@ pub enum ProviderAuthScheme {
     Login(TokenLoginKind),
     /// The secret signs a status query and is never sent.
     Signed(SignedStatusQuery),
+}
+
+/// A request that exchanges the credentials for a bearer token.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TokenLoginKind {
+    PayPal,
+    Airwallex,
+}
+
+/// A signed request for the status of one payment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SignedStatusQuery {
+    VnPay,
+    MoMo,
+    ZaloPay,
 }
 
 impl Auth {

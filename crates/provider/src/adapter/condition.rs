@@ -1,8 +1,8 @@
 //! Conditions on the fields of a response, as an adapter writes them in `when`.
 
 use crate::clock;
-use crate::response::json::{Json, JsonPointer};
-use crate::response::read::parse_json_time;
+use crate::json::{Json, JsonPointer};
+use crate::time::parse_json_time;
 
 /// A condition on a JSON response. It holds if the field at every pointer has one of the values listed for it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

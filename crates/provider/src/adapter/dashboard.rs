@@ -4,7 +4,7 @@ use payments::environment::LiveOrTestMode;
 use payments::ids::ProviderRef;
 
 use super::template::percent_encoded;
-use crate::response::json::{Json, JsonPointer};
+use crate::json::{Json, JsonPointer};
 
 /// The URL templates for one kind of object in the provider's dashboard.
 #[derive(Debug, Clone, PartialEq, Eq)]

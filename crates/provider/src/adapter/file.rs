@@ -26,10 +26,10 @@ use super::condition::JsonFieldCondition;
 use super::object::ProviderObjectKind;
 use super::template::LookupIdKind;
 use super::{Adapter, CustomerFeeHandling, KeyEncoding, UncapturedAmountPolicy, address};
+use crate::adapter::limits::ProviderLimitationWarnings;
 use crate::declared;
 use crate::declared::{TomlFileError, TomlReader, TomlSection};
-use crate::lookup::caveats::ProviderLimitationWarnings;
-use crate::response::json::JsonPointer;
+use crate::json::JsonPointer;
 use lookup::LookupPurpose;
 
 pub fn parse_adapter_file(text: &str) -> Result<Adapter, Vec<TomlFileError>> {

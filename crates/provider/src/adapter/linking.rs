@@ -13,7 +13,7 @@ use super::{
     Adapter, LookupConsistency, LookupDefinition, LookupResponseShape, WhoRetriesDeclinedIntent,
 };
 use crate::declared::TomlSection;
-use crate::response::json::JsonPointer;
+use crate::json::JsonPointer;
 
 impl Adapter {
     /// Reads the keys of `[providers.NAME]` that change how the provider is asked.

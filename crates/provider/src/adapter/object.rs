@@ -16,8 +16,8 @@ use super::condition::JsonFieldCondition;
 use super::dashboard::DashboardUrls;
 use super::template::RequestPathTemplate;
 use super::{MultiFieldStatusRule, NotFoundPattern, Paging};
-use crate::response::json::{Json, JsonPointer};
-use crate::response::refund_list::RefundListSettings;
+use crate::adapter::refund_list::RefundListSettings;
+use crate::json::{Json, JsonPointer};
 
 /// The name of the object kind that the adapter reads for the refunds of a charge. `DISPUTE_OBJECT_NAME` names the one
 /// for its disputes.

@@ -9,7 +9,7 @@ use payments::links::LinkedIdKind;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 
 use super::KeyEncoding;
-use crate::transport::fixed::InjectionSafeId;
+use crate::adapter::safe_id::InjectionSafeId;
 
 /// The kind of id by which a payment can be looked up at the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]

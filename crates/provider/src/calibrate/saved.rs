@@ -17,9 +17,9 @@ use payments::fingerprint::join_length_prefixed;
 use payments::links::ChargeLinkColumn;
 
 use crate::adapter::auth::ProviderAuthScheme;
+use crate::adapter::auth::SignedStatusQuery;
 use crate::clock;
 use crate::http::HttpProvider;
-use crate::transport::fixed::SignedStatusQuery;
 
 #[derive(Serialize, Deserialize)]
 struct SavedCalibration {

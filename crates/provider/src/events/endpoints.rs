@@ -5,7 +5,7 @@ use reqwest::Url;
 
 use super::ListNotRead;
 use crate::http::HttpProvider;
-use crate::response::json::{Json, JsonPointer};
+use crate::json::{Json, JsonPointer};
 
 pub const STRIPE_ENDPOINTS_PATH: &str = "/v1/webhook_endpoints?limit=100";
 

@@ -3,7 +3,6 @@
 //! A key that cannot be read is left out without an error, because a missing key proves nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use payments::evidence::STRIPE_KEEPS_EVENTS_FOR;
 use payments::ids::{ProviderAccount, ProviderKey, ProviderRef};
@@ -14,7 +13,8 @@ use reconcile::AccountCharge;
 use super::{EventListSettings, ListNotRead, creation_time, text_at, with_parameter};
 use crate::clock;
 use crate::http::HttpProvider;
-use crate::response::json::{Json, JsonPointer};
+use crate::json::{Json, JsonPointer};
+use crate::request_key_cache::{CreatingRequest, Reading};
 
 /// Later events of an intent have the keys of other requests, such as its confirmation or its capture.
 const CREATION_EVENT: &str = "payment_intent.created";
@@ -33,50 +33,6 @@ const MAX_REQUESTS_PER_SEARCH: usize = 200;
 const LONGEST_PAUSE: Seconds = Seconds(600);
 
 const MAX_REMEMBERED_INTENTS: usize = 100_000;
-
-/// The request that made a payment intent.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CreatingRequest {
-    pub key: ProviderKey,
-    pub at: Instant,
-}
-
-#[derive(Debug)]
-enum Reading {
-    WithKey(CreatingRequest),
-    WithoutKey,
-    NotListed { again_at: Instant },
-}
-
-/// What this process has read. An event never changes, so it is read once.
-#[derive(Debug, Default)]
-pub(crate) struct RequestKeyCache(Mutex<Remembered>);
-
-#[derive(Debug, Default)]
-struct Remembered {
-    intents: BTreeMap<ProviderRef, Reading>,
-    forbidden_until: BTreeMap<Option<ProviderAccount>, Instant>,
-}
-
-impl RequestKeyCache {
-    fn lock(&self) -> MutexGuard<'_, Remembered> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Remembered {
-    fn is_due(&self, intent: &AccountCharge, now: Instant) -> bool {
-        let forbidden_until = self.forbidden_until.get(&intent.account);
-        if forbidden_until.is_some_and(|until| now < *until) {
-            return false;
-        }
-        match self.intents.get(&intent.charge.provider_ref) {
-            None => true,
-            Some(Reading::NotListed { again_at }) => *again_at <= now,
-            Some(Reading::WithKey(_) | Reading::WithoutKey) => false,
-        }
-    }
-}
 
 /// The search in the events of one account.
 struct Search<'a> {

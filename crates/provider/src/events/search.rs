@@ -17,7 +17,7 @@ use super::stage::Stage;
 use super::{EventListSettings, ListNotRead, creation_time, text_at, with_parameter};
 use crate::clock;
 use crate::http::HttpProvider;
-use crate::response::json::Json;
+use crate::json::Json;
 
 /// The events of one success are created within this time of each other, and normally of the charge.
 const EVENT_DELAY: Seconds = Seconds(60);

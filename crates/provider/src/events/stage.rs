@@ -1,7 +1,7 @@
 //! Tells the events that announce a payment's success from those that lead up to it, and from its setbacks.
 
 use super::text_at;
-use crate::response::json::{Json, JsonPointer};
+use crate::json::{Json, JsonPointer};
 
 /// The objects of one payment, as the types of Stripe's events begin.
 const OBJECTS: [&str; 3] = ["charge.", "payment_intent.", "checkout.session."];

@@ -11,7 +11,7 @@ use super::stage::Stage;
 use super::{EventListSettings, ListNotRead, creation_time, text_at, with_parameter};
 use crate::clock;
 use crate::http::HttpProvider;
-use crate::response::json::{Json, JsonPointer};
+use crate::json::{Json, JsonPointer};
 
 impl HttpProvider {
     /// Adds to `events` the undelivered success events of the types that an endpoint takes. After an error, it has the

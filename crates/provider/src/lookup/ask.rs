@@ -38,8 +38,8 @@ use crate::adapter::auth::ProviderAuthScheme;
 use crate::adapter::template::{LookupIdKind, LookupSkipReason};
 use crate::adapter::{Adapter, LookupConsistency, LookupDefinition, LookupResponseShape};
 use crate::clock;
+use crate::json::Json;
 use crate::response::checkout;
-use crate::response::json::Json;
 use crate::response::read::ParsedCharge;
 use crate::transport::get_only::{
     LookupRequestKind, OnRateLimit, ProviderRequestLimits, ReadOnlyHttpClient,

@@ -1,30 +1,15 @@
 //! Applies what an adapter says about its provider's limits to the outcome of a lookup.
 
-use payments::evidence::{
-    AbsenceCertainty, ChargeStatusClass, LookupOutcome, ObservedCharge, RefundVisibility,
-};
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, LookupOutcome, ObservedCharge};
 use payments::query::ProviderLookUpQuery;
 use payments::time::{Instant, Seconds};
 
 use super::ask::{Completeness, LookupResponse};
 use crate::adapter::Adapter;
+use crate::adapter::limits::ProviderLimitationWarnings;
 
 const AMOUNT_NOT_CONFIRMED: &str =
     "The amount is not confirmed. The provider shows only a status, so it is that of our row.";
-
-/// The `[limits]` section of an adapter: what the provider does not show, and the warnings about that.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ProviderLimitationWarnings {
-    /// The warning that is shown with every successful charge of this provider.
-    pub paid: Option<String>,
-    /// The warning that is shown with a refund or chargeback whose amount was not read from the provider's response.
-    pub returned: Option<String>,
-    /// The warning that is shown when a lookup at this provider finds no charge.
-    pub not_found: Option<String>,
-    /// A sentence that says which unpaid checkouts the provider does not show.
-    pub unknown_id: Option<String>,
-    pub refunds: RefundVisibility,
-}
 
 pub fn apply(
     adapter: &Adapter,

@@ -43,6 +43,17 @@ impl From<Evidence> for LookUpReply {
     }
 }
 
+/// Whether the API key may read one kind of provider object.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KeyReadPermission {
+    /// The name of the provider list that was requested to test the API key, such as "charges by time".
+    pub list: String,
+    /// Whether this shop's provider lookups or live reconciliation need permission to read this provider list.
+    pub is_needed: bool,
+    /// The reason why the list could not be read.
+    pub refusal: Option<String>,
+}
+
 /// Whether the response comes from asking the search index for an id. A list by time asks for no id.
 fn is_search(response: &LookupResponse<'_>) -> bool {
     response.lookup.consistency == LookupConsistency::Search && !response.lookup.is_by_time()

@@ -1,13 +1,9 @@
 //! Classifies a response as a usable body, a definite "no such object", or an error.
 
-use safetext::mask::SensitiveDataMasker;
-
-use super::json::{Json, JsonPointer};
 use crate::adapter::{Adapter, NotFoundPattern};
+use crate::json::{Json, JsonPointer};
 use crate::transport::get_only::{ProviderHttpResponse, ReadOnlyHttpClient};
-
-/// The most characters of a provider's error message that are shown.
-const MAX_ERROR_MESSAGE_CHARS: usize = 200;
+use crate::transport::reply::{outage_meaning, parse_json_body, sanitize_provider_text};
 
 /// Returns the body, or `None` if the provider says that there is no such object. The reason for an
 /// error includes the provider's own message, because it often says what to do.
@@ -63,25 +59,6 @@ pub fn classify_response(
     })
 }
 
-/// Explains a status that any other request would probably get too.
-pub fn outage_meaning(status: u16) -> Option<&'static str> {
-    match status {
-        401 => Some("the provider rejected the credentials; check the secret"),
-        408 => Some("the provider reported a timeout"),
-        429 => Some("the provider's rate limit was reached"),
-        500 | 502..=599 => Some("the provider had a server error"),
-        _ => None,
-    }
-}
-
-pub fn parse_json_body(reply: &ProviderHttpResponse) -> Result<Json, String> {
-    if reply.html || reply.body.trim_ascii_start().first() == Some(&b'<') {
-        return Err("the response is an HTML page, not JSON".to_owned());
-    }
-    let text = std::str::from_utf8(&reply.body).map_err(|_| "the response is not UTF-8")?;
-    Json::parse(text).map_err(|why| format!("the response is not valid JSON ({why})"))
-}
-
 fn is_success_response(adapter: &Adapter, json: &Json) -> bool {
     adapter.success.is_empty() || adapter.success.iter().any(|one| one.holds(json))
 }
@@ -114,29 +91,4 @@ fn provider_error_message(
         (None, Some(code)) => Some(format!("code {code}")),
         (text, None) => text,
     }
-}
-
-/// Returns a provider's text on one line, shortened, with personal data and secrets masked.
-pub fn sanitize_provider_text(text: &str, client: &ReadOnlyHttpClient) -> Option<String> {
-    let plain = |c: char| if c.is_control() { ' ' } else { c };
-    let line = client
-        .redact_secrets(text)
-        .chars()
-        .take(MAX_ERROR_MESSAGE_CHARS.saturating_mul(4))
-        .map(plain)
-        .collect::<String>();
-    let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
-    let hidden = SensitiveDataMasker::default().mask_text(&line).into_owned();
-    // Stripe names the missing permission last, so a long text loses its middle.
-    let shown = match hidden.chars().count().checked_sub(MAX_ERROR_MESSAGE_CHARS) {
-        None | Some(0) => hidden,
-        Some(over) => {
-            let half = MAX_ERROR_MESSAGE_CHARS / 2;
-            let (start, end) = (hidden.chars().take(half), hidden.chars().skip(half + over));
-            start.chain(['…']).chain(end).collect()
-        }
-    };
-    // More text may follow the message, so its full stop is removed.
-    let shown = shown.trim_end_matches('.');
-    (!shown.is_empty()).then(|| shown.to_owned())
 }

@@ -4,7 +4,6 @@ use reqwest::Url;
 
 use payments::query::TimeWindow;
 
-use super::json::{Json, JsonPointer};
 use super::read::{self, ParsedCharge};
 use crate::adapter::object::PARENT_JSON_FIELD;
 use crate::adapter::template::percent_encoded;
@@ -12,6 +11,7 @@ use crate::adapter::{
     Adapter, ChargeListTimeFilter, LookupDefinition, LookupResponseShape, PaginationCursorSource,
     Paging,
 };
+use crate::json::{Json, JsonPointer};
 
 pub const MISSING_LIST_MESSAGE: &str = "the response has no list where the adapter expects one";
 

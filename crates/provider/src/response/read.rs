@@ -18,17 +18,15 @@ use payments::links::{ChargeMetadataFields, further_ids};
 use payments::money::{Currency, Money};
 use payments::time::Instant;
 
-use super::json::{Json, JsonPointer};
-use super::refund_list;
 use crate::adapter::object::{
     ObjectFieldPointers, PARENT_JSON_FIELD, ProviderObjectKind, ProviderObjectRole,
     REFUND_OBJECT_NAME,
 };
+use crate::adapter::refund_list;
 use crate::adapter::{Adapter, MultiFieldStatusRule};
+use crate::json::{Json, JsonPointer};
 use release::HoldRelease;
 use value::{as_text, parse_live_or_test_mode, text_at, time_at, try_text_at};
-
-pub use value::{parse_json_time, parse_time};
 
 /// The prefixes of Stripe's charges, which are aliases of their payment intent.
 const CHARGE_ID_PREFIXES: &[&str] = &["ch_", "py_"];

@@ -8,7 +8,7 @@ use secrecy::{ExposeSecret as _, SecretString};
 use payments::ids::ProviderName;
 
 use crate::adapter::auth::{Auth, ProviderAuthScheme};
-use crate::http::ProviderSetupError;
+use crate::transport::setup_error::ProviderSetupError;
 
 /// A run of this many hexadecimal digits is taken for a signature. HMAC-SHA256 has 64.
 const MIN_SIGNATURE_HEX_DIGITS: usize = 64;

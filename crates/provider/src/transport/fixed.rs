@@ -13,24 +13,11 @@ use sha2::{Sha256, Sha512};
 use payments::time::Instant;
 
 use super::credentials::{Credentials, sensitive_header_value};
+use crate::adapter::auth::{SignedStatusQuery, TokenLoginKind};
+use crate::adapter::safe_id::InjectionSafeId;
 
 const JSON_CONTENT_TYPE: &str = "application/json";
 const FORM_CONTENT_TYPE: &str = "application/x-www-form-urlencoded";
-
-/// A request that exchanges the credentials for a bearer token.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TokenLoginKind {
-    PayPal,
-    Airwallex,
-}
-
-/// A signed request for the status of one payment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SignedStatusQuery {
-    VnPay,
-    MoMo,
-    ZaloPay,
-}
 
 #[derive(Debug, Clone, Copy)]
 pub enum LoginOrStatusPostRequest<'q> {
@@ -49,20 +36,6 @@ pub struct SignedStatusQueryInputs {
     pub nonce: InjectionSafeId,
 }
 
-/// An id of letters, digits, `_`, `.` and `-`. It cannot end a JSON string or add a field to a signed text.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct InjectionSafeId(String);
-
-impl InjectionSafeId {
-    const MAX_LENGTH: usize = 100;
-
-    pub fn new(text: &str) -> Option<Self> {
-        let is_plain = |b: u8| b.is_ascii_alphanumeric() || b"_.-".contains(&b);
-        ((1..=Self::MAX_LENGTH).contains(&text.len()) && text.bytes().all(is_plain))
-            .then(|| Self(text.to_owned()))
-    }
-}
-
 impl TokenLoginKind {
     pub fn path(self) -> &'static str {
         match self {
@@ -79,6 +52,11 @@ impl SignedStatusQuery {
             Self::MoMo => "/v2/gateway/api/query",
             Self::ZaloPay => "/v2/query",
         }
+    }
+
+    /// Describes the query by its method, path and reference. The body is left out, because it holds a signature.
+    pub fn describe(self, reference: impl std::fmt::Display) -> String {
+        format!("POST {} (status of {reference})", self.path())
     }
 
     /// Describes the second credential, for error messages.
@@ -153,7 +131,7 @@ impl LoginOrStatusPostRequest<'_> {
 /// Builds the body of VNPay's status query. VNPay takes refunds at the same path; the command `querydr` makes this a
 /// query, and is part of the signed text.
 fn vnpay_query_body(keys: &Credentials, inputs: &SignedStatusQueryInputs) -> Option<String> {
-    let (InjectionSafeId(reference), InjectionSafeId(nonce)) = (&inputs.reference, &inputs.nonce);
+    let (reference, nonce) = (inputs.reference.as_str(), inputs.nonce.as_str());
     let in_vietnam = |at: Instant| {
         let local = at.checked_add_signed(TimeDelta::hours(7))?;
         Some(local.format("%Y%m%d%H%M%S").to_string())
@@ -161,7 +139,7 @@ fn vnpay_query_body(keys: &Credentials, inputs: &SignedStatusQueryInputs) -> Opt
     let created = in_vietnam(inputs.created_at)?;
     let now = in_vietnam(inputs.now)?;
     let fields = [
-        ("vnp_RequestId", nonce.as_str()),
+        ("vnp_RequestId", nonce),
         ("vnp_Version", "2.1.0"),
         ("vnp_Command", "querydr"),
         ("vnp_TmnCode", keys.client_id_or_merchant_code()),
@@ -183,7 +161,7 @@ pub fn vnpay_signature(keys: &Credentials, values: &[&str]) -> Option<String> {
 }
 
 fn momo_query_body(keys: &Credentials, inputs: &SignedStatusQueryInputs) -> Option<String> {
-    let (InjectionSafeId(reference), InjectionSafeId(nonce)) = (&inputs.reference, &inputs.nonce);
+    let (reference, nonce) = (inputs.reference.as_str(), inputs.nonce.as_str());
     let (partner, access) = keys.client_id_or_merchant_code().split_once(':')?;
     let signed =
         format!("accessKey={access}&orderId={reference}&partnerCode={partner}&requestId={nonce}");
@@ -194,7 +172,7 @@ fn momo_query_body(keys: &Credentials, inputs: &SignedStatusQueryInputs) -> Opti
 }
 
 fn zalopay_query_body(keys: &Credentials, inputs: &SignedStatusQueryInputs) -> Option<String> {
-    let InjectionSafeId(reference) = &inputs.reference;
+    let reference = inputs.reference.as_str();
     let app = keys.client_id_or_merchant_code();
     let mac =
         hex_hmac_signature::<Hmac<Sha256>>(keys, &format!("{app}|{reference}|{}", keys.secret()))?;

@@ -15,10 +15,10 @@ use reqwest::{Client, RequestBuilder, Url, redirect, retry};
 
 use super::breaker::CircuitBreaker;
 use super::credentials::Credentials;
-use super::fixed::{LoginOrStatusPostRequest, SignedStatusQuery};
+use super::fixed::LoginOrStatusPostRequest;
 use super::rate_limit::ProviderRateLimiters;
 use crate::adapter::address;
-use crate::adapter::auth::ProviderAuthScheme;
+use crate::adapter::auth::{ProviderAuthScheme, SignedStatusQuery};
 use crate::clock;
 use failpoint::step;
 pub use paced::{OnRateLimit, PacedRequest};

@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use crate::adapter::LookupConsistency;
+use crate::adapter::limits::ProviderRequestCapacity;
 use failpoint::step;
 use payments::environment::LiveOrTestMode;
 
@@ -18,27 +19,6 @@ const MAX_RATE_LIMIT_WAIT: Duration = Duration::from_secs(10);
 const RATE_RECOVERY_INTERVAL: Duration = Duration::from_secs(30);
 
 const ONE_SECOND: Duration = Duration::from_secs(1);
-
-/// The request rate limits that an adapter declares, and its syntax for searching for several ids in one request.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ProviderRequestCapacity {
-    pub requests_per_second: Option<usize>,
-    /// A lower rate for the requests to one endpoint.
-    pub requests_per_endpoint: Option<usize>,
-    /// A lower rate for lookups with `consistency = "search"`.
-    pub searches_per_second: Option<usize>,
-    pub any_of: Option<MultiIdSearchSyntax>,
-}
-
-/// The way to search for several ids in one request.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct MultiIdSearchSyntax {
-    /// The query parameter in which the search values of several ids are joined.
-    pub parameter: String,
-    pub separator: String,
-    /// The maximum number of ids that one search request may contain.
-    pub most: usize,
-}
 
 /// The rate limiters of one provider.
 #[derive(Debug)]

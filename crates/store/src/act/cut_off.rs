@@ -1,29 +1,19 @@
 //! Tracks calls that lost their connection. Once the database is reachable again, the outcome of
 //! each is written to the audit log. No call is repeated.
 
-use tokio::time::Instant;
-
-use crate::postgres::PgStore;
+use crate::lock_ignoring_poison;
+use crate::monotonic_now;
+use crate::postgres::{InterruptedGuardedCall, PgStore};
 use crate::sql::reading::SqlParameter;
-use crate::{lock_ignoring_poison, monotonic_now};
 use guard::log::LogEntry;
 use guard::plan::GuardedCallArguments;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
-use payments::ids::PlanHash;
 use payments::time::Seconds;
 
 /// The number of recent audit log rows that are searched for an interrupted call. Older ones are left to
 /// `unstuck audit read-back`.
 const MAX_AUDIT_LOG_ROWS_TO_SEARCH: i64 = 1_000;
-
-/// A guarded call that lost its connection. It is identified by its plan hash, because the response with the audit log
-/// id of its intent may have been lost.
-#[derive(Clone)]
-pub(crate) struct InterruptedGuardedCall {
-    plan: PlanHash,
-    due: Instant,
-}
 
 impl PgStore {
     pub(super) fn record_interrupted_call(&self, arguments: &GuardedCallArguments) {

@@ -1,22 +1,19 @@
 //! The connections on which guarded calls are made. Each call opens its own, except during a large plan: there the
 //! server would have to compile and plan the installed functions again for every batch.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use monitor::store_error::StoreError;
 use pgconnect::DatabaseSession;
-use tokio::time::Instant;
 
-use crate::postgres::PgStore;
+use crate::lock_ignoring_poison;
+use crate::monotonic_now;
+use crate::postgres::{IdleSession, PgStore};
 use crate::sql::reading::open_console_session;
-use crate::{lock_ignoring_poison, monotonic_now};
 
 /// A kept connection is used only this long after its last use. A call on one that has died would be refused.
 const MAX_IDLE_TIME: Duration = Duration::from_secs(5);
-
-/// A connection between two uses, with the time of the last one.
-pub(crate) type IdleSession = Mutex<Option<(Instant, DatabaseSession)>>;
 
 /// While this exists, the store's guarded calls share one connection.
 pub struct WriteSessionKeeper(Arc<IdleSession>);

@@ -7,11 +7,12 @@ use chrono::SecondsFormat;
 use payments::record::StoredPurchases;
 use serde::Serialize;
 
+use crate::lock_ignoring_poison;
 use crate::options::ConnectionTarget;
 use crate::postgres::PgStore;
+use crate::rows;
 use crate::rows::{Field, ResultRowReader};
 use crate::sql::reading::SqlParameter;
-use crate::{lock_ignoring_poison, rows};
 use mapping::named_query::NamedQuery;
 use mapping::{Mapping, Relation};
 use monitor::store_error::StoreError;

@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use crate::comparing::live_state::items_in;
 use crate::comparing::stored_items::StoredItems;
-use crate::inspect::connect::{DatabaseInspection, INSTALLED_MAPPING_SQL, has_functions};
+use crate::connect::version::SchemaVersion;
+use crate::connect::{DatabaseInspection, INSTALLED_MAPPING_SQL, has_functions};
 use crate::postgres::PgStore;
-use crate::schema::version::SchemaVersion;
 use crate::sql::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };

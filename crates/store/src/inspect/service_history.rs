@@ -12,8 +12,8 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use crate::connect::version::SchemaVersion;
 use crate::postgres::PgStore;
-use crate::schema::version::SchemaVersion;
 use crate::sql::reading::{SqlParameter, StatementRequest, expect_single_row};
 use guard::record_history::RecordWithHistory;
 use mapping::statement::Checked;

@@ -6,12 +6,12 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::known_ids::KnownIds;
-use crate::inspect::connect::QueryTransaction;
+use crate::connect::QueryTransaction;
+use crate::poll::data_warning;
 use crate::postgres::PgStore;
 use crate::sql::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, TransactionAfterPrefetch,
 };
-use crate::watch::poll::data_warning;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;

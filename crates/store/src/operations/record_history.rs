@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::known_ids::KnownIds;
-use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
+use crate::connect::{DatabaseInspection, QueryTransaction};
 use crate::options::StoreClientKind;
 use crate::postgres::PgStore;
 use crate::rows::{Field, ResultRowReader};

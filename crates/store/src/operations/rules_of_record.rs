@@ -11,12 +11,12 @@ use payments::time::{Instant, Seconds};
 use reconcile::rule::{LOOK_ALIKE_RULE_ID, PAYMENT_VS_ORDER_RULE_IDS, RuleMetadata, RuleViolation};
 use serde_json::json;
 
+use crate::poll::rules::why_rule_cannot_run;
 use crate::postgres::PgStore;
 use crate::sql::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
 use crate::sql::working_set::{OperationKeys, WorkingSet, find_keys};
-use crate::watch::rule_queries::why_rule_cannot_run;
 
 /// The approximate time within which all rows of one payment operation are assumed to be written.
 const MAX_GAP_BETWEEN_OPERATION_WRITES: Seconds = Seconds(2);

@@ -5,8 +5,8 @@
 
 use sqlx::{Decode, Executor, Postgres, Row as _, Type};
 
-use super::version;
 use crate::act::call::BEGIN_READ_WRITE_SQL;
+use crate::connect::version;
 use crate::install_script_as_sqlx_sql;
 use crate::options::{INSTALLER_APPLICATION_NAME, StoreOptions};
 use crate::sql::error::{convert_sqlx_error, sqlstate};
@@ -207,7 +207,7 @@ pub async fn generate_install_script(
             options,
             options.read_within,
             "install",
-            crate::inspect::connect::initial_inspection_queries(),
+            crate::connect::initial_inspection_queries(),
             work,
         )
         .await;

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::version::SchemaVersion;
+use crate::connect::version::SchemaVersion;
 use crate::postgres::PgStore;
 use crate::sql::reading::{ReadOnlyConnection, SqlParameter};
 use mapping::install::GeneratedInstallSql;

@@ -25,10 +25,11 @@ use super::error::{
     is_shard_connection_error, sqlstate,
 };
 use super::working_set::WorkingSet;
+use crate::monotonic_now;
 use crate::options::{CONSOLE_APPLICATION_NAME, StoreOptions};
 use crate::rows::{Field, ResultRowReader};
-use crate::schema::operator_role;
-use crate::{monotonic_now, trusted_statement_sql};
+use crate::sql::operator_role;
+use crate::trusted_statement_sql;
 use failpoint::step;
 use mapping::database::ResultColumnTypes;
 use mapping::statement::Checked;

@@ -6,8 +6,7 @@
 //! Views, tables without a unique key, Citus and a team's own rules do not use these keys. A finished
 //! row that changes without getting a new time is found only by an audit.
 
-pub(crate) mod scan;
-mod table;
+pub(crate) mod table;
 
 use std::collections::BTreeMap;
 

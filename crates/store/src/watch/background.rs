@@ -5,15 +5,17 @@
 
 use std::time::Duration;
 
-use super::poll::rates::{
+use crate::connect::{DatabaseInspection, InspectionStatus, QueryTransaction};
+use crate::lock_ignoring_poison;
+use crate::monotonic_now;
+use crate::options::StoreClientKind;
+use crate::poll::rates::{
     abandon_request_rate_back_fill, back_fill_request_count_batch, needs_request_rate_back_fill,
 };
-use crate::inspect::connect::{DatabaseInspection, InspectionStatus, QueryTransaction};
-use crate::options::StoreClientKind;
+use crate::poll::scan::scan_tables;
 use crate::postgres::PgStore;
 use crate::rows::Field;
 use crate::sql::reading::{PrefetchRequests, QueryPlanCaching, ReadOnlyConnection, SqlParameter};
-use crate::{lock_ignoring_poison, monotonic_now};
 use mapping::named_query::NamedQuery;
 use monitor::snapshot::OperatorAttentionLevel;
 use monitor::store_error::StoreError;
@@ -105,8 +107,12 @@ impl PgStore {
     ) {
         let time = self.options.audit_within;
         let scan = async |reading: &mut ReadOnlyConnection| {
-            self.scan_tables(&mut QueryTransaction { bound, reading })
-                .await
+            scan_tables(
+                &self.options,
+                &self.shared_state,
+                &mut QueryTransaction { bound, reading },
+            )
+            .await
         };
         self.keep_scan(Box::pin(self.read_in_background(
             kept,

@@ -5,7 +5,7 @@ use mapping::named_query::NamedQuery;
 use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedPaymentBacklog, UnresolvedRecordList};
 use monitor::store_error::StoreError;
 
-use crate::inspect::connect::QueryTransaction;
+use crate::connect::QueryTransaction;
 use crate::lock_ignoring_poison;
 use crate::postgres::PgStore;
 use crate::sql::reading::{

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use mapping::profile::{PreparedRule, QueryProfile};
+use mapping::profile::PreparedRule;
 use monitor::store_error::StoreError;
-use payments::policy::RuleParameters;
 use reconcile::RuleCheck;
-use reconcile::rule::{RuleReport, RuleState, RuleViolation};
+use reconcile::rule::RuleViolation;
 
-use crate::inspect::connect::QueryTransaction;
+use crate::connect::QueryTransaction;
 use crate::options::StoreClientKind;
+use crate::poll::rules::why_rule_cannot_run;
 use crate::postgres::PgStore;
 use crate::rows::Field;
 use crate::sql::reading::{
@@ -128,40 +128,4 @@ async fn collect_answers<T: Field>(
         answers.push(Answer { rows, took });
     }
     answers
-}
-
-/// Returns the rules as a poll leaves them: each is off or NOT KNOWN, until the engine has added its result.
-pub(crate) fn unchecked_reports(
-    profile: &QueryProfile,
-    policy: &RuleParameters,
-) -> Vec<RuleReport> {
-    let on = profile.rules.iter().map(|file| RuleReport {
-        rule: file.rule.clone(),
-        state: RuleState::NotKnown {
-            why: why_rule_cannot_run(file, policy).unwrap_or_else(|| "not checked yet".to_owned()),
-        },
-    });
-    let off = profile.rules_off.iter().map(|(rule, why)| RuleReport {
-        rule: rule.clone(),
-        state: RuleState::Off { why: why.clone() },
-    });
-    let mut reports: Vec<RuleReport> = on.chain(off).collect();
-    // Built-in rules come before the team's own, and I2 before I10.
-    reports.sort_by_cached_key(|report| {
-        let id = report.rule.id.clone();
-        (!id.starts_with('I'), id.chars().next(), id.len(), id)
-    });
-    reports
-}
-
-/// Returns why a rule cannot be checked at all: its file does not fit the tables, or the policy lacks a value.
-pub(crate) fn why_rule_cannot_run(file: &PreparedRule, policy: &RuleParameters) -> Option<String> {
-    if let Some(unfit) = &file.unfit {
-        return Some(unfit.to_string());
-    }
-    match file.missing_settings(policy).as_slice() {
-        [] => None,
-        [key] => Some(format!("{key} is not set in [policy.rules]")),
-        keys => Some(format!("{} are not set in [policy.rules]", keys.join(", "))),
-    }
 }

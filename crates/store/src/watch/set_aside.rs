@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::lock_ignoring_poison;
 use crate::postgres::PgStore;
+use crate::rows;
 use crate::sql::reading::SqlParameter;
-use crate::{lock_ignoring_poison, rows};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::PaymentId;

@@ -1,6 +1,6 @@
 //! Counts the payments of each minute, and lists the latest ones.
 
-use crate::inspect::connect::QueryTransaction;
+use crate::connect::QueryTransaction;
 use crate::postgres::PgStore;
 use crate::rows;
 use crate::sql::reading::SqlParameter;

@@ -7,8 +7,8 @@ use super::{
     parse_required_value,
 };
 use crate::adapter::auth::{Auth, ProviderAuthScheme};
+use crate::adapter::auth::{SignedStatusQuery, TokenLoginKind};
 use crate::declared::TomlSection;
-use crate::transport::fixed::{SignedStatusQuery, TokenLoginKind};
 
 const AUTH_SCHEME_KEYWORDS: [(&str, ProviderAuthScheme); 7] = [
     ("header", ProviderAuthScheme::Header),

@@ -1,8 +1,8 @@
 //! Parses `[capacity]`: how fast a provider may be asked, and how it searches for several ids.
 
 use super::{parse_plain_text, parse_required_value};
+use crate::adapter::limits::{MultiIdSearchSyntax, ProviderRequestCapacity};
 use crate::declared::TomlSection;
-use crate::transport::rate_limit::{MultiIdSearchSyntax, ProviderRequestCapacity};
 
 pub fn parse_capacity_section(mut section: TomlSection<'_>) -> ProviderRequestCapacity {
     let capacity = ProviderRequestCapacity {

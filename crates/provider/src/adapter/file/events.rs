@@ -1,10 +1,10 @@
 //! Reads `[events]` of an adapter.
 
 use super::{optional_json_pointer, parse_plain_text, parse_required_value};
+use crate::adapter::events::{EventListSettings, PaidEventType};
 use crate::adapter::template::RequestPathTemplate;
 use crate::declared::TomlSection;
-use crate::events::{EventListSettings, PaidEventType};
-use crate::response::json::JsonPointer;
+use crate::json::JsonPointer;
 
 pub(super) fn parse_events_section(mut section: TomlSection<'_>) -> EventListSettings {
     section.require_key("charge");

@@ -15,7 +15,7 @@ use crate::adapter::{
     PaginationCursorSource, Paging, ProviderFilterSupport,
 };
 use crate::declared::{TomlSection, WithSourceSpan};
-use crate::response::json::JsonPointer;
+use crate::json::JsonPointer;
 
 /// Parses the adapter's `not_found` patterns, which may be written as one TOML table or as several.
 pub fn parse_not_found_patterns(parent: &mut TomlSection<'_>) -> Vec<NotFoundPattern> {

@@ -13,10 +13,10 @@ use crate::adapter::object::{
     RefundOrDisputeDetailRequest, RefundOrDisputeListScope, RefundOrDisputeLookup,
     RefundsOrDisputes, RelatedObjectsRequest,
 };
+use crate::adapter::refund_list::RefundListSettings;
 use crate::adapter::template::RequestPathTemplate;
 use crate::declared::TomlSection;
-use crate::response::json::JsonPointer;
-use crate::response::refund_list::RefundListSettings;
+use crate::json::JsonPointer;
 
 pub fn main(section: &mut TomlSection<'_>) -> ProviderObjectKind {
     parse_common_object_keys(section, &["status"])

@@ -11,7 +11,7 @@ use super::{optional_text, parse_keyword};
 use crate::adapter::MultiFieldStatusRule;
 use crate::adapter::condition::{ExpectedValue, JsonFieldCondition};
 use crate::declared::TomlSection;
-use crate::response::json::{Json, JsonPointer};
+use crate::json::{Json, JsonPointer};
 
 const STATUS_CLASS_KEYWORDS: [(&str, ChargeStatusClass); 10] = [
     ("succeeded", ChargeStatusClass::Succeeded),

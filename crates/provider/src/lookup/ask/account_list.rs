@@ -15,7 +15,7 @@ use super::request::{RequestOptions, add_steps_once};
 use super::together::ListCacheKey;
 use crate::adapter::object::{RefundOrDisputeLookup, RefundsOrDisputes};
 use crate::adapter::{NotFoundPattern, Paging};
-use crate::response::json::{Json, JsonPointer};
+use crate::json::{Json, JsonPointer};
 use crate::response::page::{self, ParsedChargePage, request_path_with_cursor};
 
 /// The maximum number of pages that are read from an account's list of refunds or disputes. There is a limit because an

@@ -11,8 +11,8 @@ use crate::adapter::object::{
 };
 use crate::adapter::template::{AllowedIdCharacters, RequestPathTemplate};
 use crate::adapter::{LookupDefinition, LookupResponseShape};
-use crate::inspect::KeyReadPermission;
-use crate::response::json::Json;
+use crate::json::Json;
+use crate::lookup::reply::KeyReadPermission;
 use crate::response::page::{self, ParsedChargePage};
 use crate::response::read::{self, ParsedCharge};
 

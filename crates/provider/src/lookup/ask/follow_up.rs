@@ -10,7 +10,7 @@ use super::request::{RequestOptions, path_for_id};
 use super::{Completeness, LookupRunner, no_response};
 use crate::adapter::object::{RefundOrDisputeListScope, RefundOrDisputeLookup, RefundsOrDisputes};
 use crate::adapter::template::AllowedIdCharacters;
-use crate::response::json::Json;
+use crate::json::Json;
 use crate::response::page;
 use crate::response::read::{self, ParsedCharge};
 

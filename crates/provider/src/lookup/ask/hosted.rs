@@ -11,7 +11,7 @@ use crate::adapter::object::{
     CheckoutPaymentListFormat, CheckoutPaymentsSource, PARENT_JSON_FIELD,
 };
 use crate::adapter::template::AllowedIdCharacters;
-use crate::response::json::Json;
+use crate::json::Json;
 use crate::response::page;
 use crate::response::read::{self, ParsedCharge};
 

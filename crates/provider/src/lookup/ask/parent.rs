@@ -13,7 +13,7 @@ use super::request::path_for_id;
 use crate::adapter::Adapter;
 use crate::adapter::object::{PARENT_JSON_FIELD, ParentObjectLookup, ProviderObjectKind};
 use crate::adapter::template::AllowedIdCharacters;
-use crate::response::json::Json;
+use crate::json::Json;
 use crate::response::read::{self, ParsedCharge};
 
 impl Adapter {

@@ -11,14 +11,13 @@ use payments::time::Seconds;
 use reconcile::ListRefusal;
 
 use super::{Completeness, LookupRunner, no_response};
-use crate::adapter::requests::describe_status_query;
 use crate::adapter::template::{
     AllowedIdCharacters, LookupIdKind, LookupSkipReason, RequestPathTemplate,
 };
 use crate::adapter::{LookupConsistency, LookupDefinition, NotFoundPattern, ProviderFilterSupport};
+use crate::json::Json;
 use crate::lookup::window::ChargeListPeriod;
 use crate::response::answer::classify_response;
-use crate::response::json::Json;
 use crate::transport::breaker::Unanswered;
 use crate::transport::get_only::{LookupRequestKind, PacedRequest, ProviderHttpResponse};
 
@@ -88,7 +87,7 @@ impl LookupRunner<'_> {
     ) -> Result<Option<Json>, Completeness> {
         let asked = match options.call {
             LookupRequestKind::Get => format!("GET {target}"),
-            LookupRequestKind::Status(query, _) => describe_status_query(query, target),
+            LookupRequestKind::Status(query, _) => query.describe(target),
         };
         let account = match (&self.adapter.account_header, &self.account) {
             (Some(header), Some(account)) => Some((header, account.as_str())),

@@ -10,11 +10,11 @@ use payments::query::ProviderLookUpQuery;
 
 use super::pages::{ChargeList, ListFilter};
 use super::{Completeness, LookupRequestLog, LookupRunner};
+use crate::adapter::limits::MultiIdSearchSyntax;
 use crate::adapter::template::{self, LookupIdKind};
 use crate::adapter::{LookupConsistency, LookupDefinition, LookupResponseShape};
 use crate::lookup::reply::{AttemptPeriodListing, ids_on_all_charges};
 use crate::transport::get_only::OnRateLimit;
-use crate::transport::rate_limit::MultiIdSearchSyntax;
 
 /// The number of lookups or searches that run at the same time.
 pub const MAX_CONCURRENT_LOOKUPS: usize = 12;

@@ -6,7 +6,7 @@ use payments::money::{Currency, Money};
 use super::value::try_text_at;
 use crate::adapter::object::{ObjectFieldPointers, ProviderObjectKind, ProviderObjectRole};
 use crate::adapter::{Adapter, CustomerFeeHandling};
-use crate::response::json::{Json, JsonPointer};
+use crate::json::{Json, JsonPointer};
 
 /// The code of ISO 4217 for no currency.
 const NO_CURRENCY_CODE: &str = "XXX";

@@ -10,7 +10,7 @@ use payments::time::{Instant, Seconds, age};
 use super::value::time_at;
 use crate::adapter::object::ProviderObjectKind;
 use crate::adapter::{Adapter, UncapturedAmountPolicy};
-use crate::response::json::Json;
+use crate::json::Json;
 
 /// A refund that was made within this time of the capture is treated as part of that capture.
 const MAX_HOLD_RELEASE_DELAY: Seconds = Seconds(120);

@@ -10,11 +10,13 @@ use failpoint::step;
 use payments::time::{Instant, Seconds};
 
 use super::{ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
+use crate::adapter::auth::TokenLoginKind;
 use crate::clock;
-use crate::response::json::Json;
-use crate::response::{answer, read};
+use crate::json::Json;
+use crate::time::parse_time;
 use crate::transport::credentials::{REDACTION_PLACEHOLDER, sensitive_header_value};
-use crate::transport::fixed::{LoginOrStatusPostRequest, TokenLoginKind};
+use crate::transport::fixed::LoginOrStatusPostRequest;
+use crate::transport::reply::{parse_json_body, sanitize_provider_text};
 
 /// A token is replaced this long before it expires.
 const TOKEN_REFRESH_MARGIN: Seconds = Seconds(60);
@@ -111,7 +113,7 @@ impl ReadOnlyHttpClient {
         if reply.status == 429 {
             return Ok(Err(reply));
         }
-        let json = answer::parse_json_body(&reply).unwrap_or(Json::Null);
+        let json = parse_json_body(&reply).unwrap_or(Json::Null);
         let token = parse_bearer_token_and_expiry(login, &json)
             .filter(|_| matches!(reply.status, 200 | 201));
         let (token, expires_at) = token.ok_or_else(|| self.login_error(reply.status, &json))?;
@@ -127,7 +129,7 @@ impl ReadOnlyHttpClient {
         };
         let mut messages = ["error_description", "message"].into_iter();
         let message =
-            messages.find_map(|name| answer::sanitize_provider_text(json.member_text(name)?, self));
+            messages.find_map(|name| sanitize_provider_text(json.member_text(name)?, self));
         let description = message.map(|message| format!(". The provider says: {message}"));
         ProviderRequestError::Login(format!(
             "{status}: {meaning}{}",
@@ -149,7 +151,7 @@ fn parse_bearer_token_and_expiry(
         }
         TokenLoginKind::Airwallex => (
             text("token"),
-            text("expires_at").and_then(|at| read::parse_time(at, None)),
+            text("expires_at").and_then(|at| parse_time(at, None)),
         ),
     };
     Some((

@@ -7,8 +7,8 @@ use tokio::time::{Instant, sleep};
 
 use super::{LookupRequestKind, ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
 use crate::adapter::LookupConsistency;
-use crate::response::answer::outage_meaning;
 use crate::transport::breaker::{CircuitBreaker, Outage, Unanswered};
+use crate::transport::reply::outage_meaning;
 use failpoint::step;
 
 /// The number of times that a request is repeated after a 429.

@@ -9,13 +9,12 @@ use sha2::{Digest as _, Sha256};
 use payments::time::{Instant, Seconds, age};
 
 use super::{ProviderHttpResponse, ProviderRequestError, ReadOnlyHttpClient};
+use crate::adapter::auth::SignedStatusQuery;
+use crate::adapter::safe_id::InjectionSafeId;
 use crate::clock;
-use crate::response::answer;
-use crate::response::json::Json;
-use crate::transport::fixed::{
-    InjectionSafeId, LoginOrStatusPostRequest, SignedStatusQuery, SignedStatusQueryInputs,
-    vnpay_signature,
-};
+use crate::json::Json;
+use crate::transport::fixed::{LoginOrStatusPostRequest, SignedStatusQueryInputs, vnpay_signature};
+use crate::transport::reply::parse_json_body;
 
 /// VNPay refuses a repeated query for some minutes, but resuming a payment checks with the provider again right after
 /// the first lookup. A cached response of at most this age then serves as that check.
@@ -77,7 +76,7 @@ impl ReadOnlyHttpClient {
         inputs: SignedStatusQueryInputs,
         reply: ProviderHttpResponse,
     ) -> Result<ProviderHttpResponse, ProviderRequestError> {
-        let json = answer::parse_json_body(&reply).unwrap_or(Json::Null);
+        let json = parse_json_body(&reply).unwrap_or(Json::Null);
         let now = clock::now();
         let key = (inputs.reference, inputs.created_at);
         let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);

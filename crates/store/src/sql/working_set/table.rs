@@ -10,13 +10,13 @@ use serde::Deserialize;
 use super::Key;
 
 /// The most rows that are kept of one table. Counts are exact only up to 20,000 anyway.
-pub(super) const MAX_ROWS: usize = 25_000;
+pub(crate) const MAX_ROWS: usize = 25_000;
 
 /// The changes of this period are kept before the open rows, of which a shop with abandoned checkouts has very many.
-pub(super) const LAST_CHANGES: Seconds = Seconds(600);
+pub(crate) const LAST_CHANGES: Seconds = Seconds(600);
 
 /// The period of [`Rows::Newest`].
-pub(super) const NEWEST_PERIOD: Seconds = Seconds(3 * 86_400);
+pub(crate) const NEWEST_PERIOD: Seconds = Seconds(3 * 86_400);
 
 /// This many of the newest paid payments are a fair sample, even if the scan has cut the others off.
 const FAIR_SAMPLE: usize = 2_000;
@@ -30,7 +30,7 @@ enum State {
 }
 
 #[derive(Debug, Deserialize)]
-pub(super) struct ScannedRow {
+pub(crate) struct ScannedRow {
     key: Key,
     created: i64,
     changed: i64,
@@ -44,12 +44,12 @@ pub(crate) struct ScannedTable {
     at: Instant,
     /// Every row that was created or changed after this second is here.
     complete_after: i64,
-    pub(super) has_all_open: bool,
+    pub(crate) has_all_open: bool,
 }
 
 impl ScannedTable {
     /// `rows` are in the order of `scanned_rows.sql`, which has looked `back` from the time `at`.
-    pub(super) fn new(mut rows: Vec<ScannedRow>, at: Instant, back: Seconds) -> Self {
+    pub(crate) fn new(mut rows: Vec<ScannedRow>, at: Instant, back: Seconds) -> Self {
         let mut complete_after = back.before(at).timestamp();
         let mut has_all_open = true;
         if let Some(last) = rows.get(MAX_ROWS - 1) {
@@ -69,7 +69,7 @@ impl ScannedTable {
         }
     }
 
-    pub(super) fn keys(&self, rows: Rows, period: Option<TimeWindow>) -> Option<Vec<&Key>> {
+    pub(crate) fn keys(&self, rows: Rows, period: Option<TimeWindow>) -> Option<Vec<&Key>> {
         match rows {
             Rows::Open if self.has_all_open => Some(self.select(|row| row.state == State::Open)),
             Rows::Created => {

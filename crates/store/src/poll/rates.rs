@@ -9,7 +9,7 @@ use chrono::DateTime;
 use std::sync::Mutex;
 
 use super::{QueryTransaction, SharedPollingState};
-use crate::inspect::connect::DatabaseInspection;
+use crate::connect::DatabaseInspection;
 use crate::lock_ignoring_poison;
 use crate::rows::RequestsPerMinuteRow;
 use crate::sql::reading::{SqlParameter, StatementRequest, expect_single_row};
@@ -25,8 +25,6 @@ pub(crate) const REQUEST_ROWS_PER_QUERY: i64 = 20_000;
 /// The maximum number of queries for HTTP request rows that one poll runs.
 const MAX_RATE_QUERIES_PER_POLL: u32 = 3;
 
-/// How far back the first poll counts HTTP requests. A background task counts the rest of the last hour.
-pub(crate) const INITIAL_REQUEST_RATE_LOOKBACK: Seconds = Seconds(120);
 const REQUEST_COUNT_BACK_FILL_PERIOD: Seconds = Seconds(3_600);
 
 /// The HTTP request counts of the last hour, with the positions up to which the request rows have been read.
@@ -262,6 +260,7 @@ fn start_of_next_minute(instant: Instant) -> Instant {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::options::INITIAL_REQUEST_RATE_LOOKBACK;
     use monitor::rates::ResponseCounts;
 
     fn test_time_at_minute(minute: i64) -> Instant {

@@ -4,8 +4,8 @@ use payments::evidence::{Refund, RefundState};
 use payments::ids::ProviderRef;
 use payments::money::Currency;
 
-use super::json::{Json, JsonPointer};
 use crate::adapter::amount::ProviderAmountFormat;
+use crate::json::{Json, JsonPointer};
 
 /// The `[refund_list]` section of an object, which says where a charge's refunds are and how to read them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

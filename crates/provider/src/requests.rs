@@ -1,9 +1,8 @@
 //! Lists every request that an adapter can cause, for `unstuck doctor`.
 
-use super::Adapter;
-use super::auth::ProviderAuthScheme;
-use super::template::RequestPathTemplate;
-use crate::transport::fixed::SignedStatusQuery;
+use crate::adapter::Adapter;
+use crate::adapter::auth::ProviderAuthScheme;
+use crate::adapter::template::RequestPathTemplate;
 
 impl Adapter {
     /// Returns the HTTP method and path of every request that this adapter can send, without duplicates. A request for
@@ -13,7 +12,7 @@ impl Adapter {
         match self.auth_scheme() {
             ProviderAuthScheme::Signed(query) => {
                 let ids = self.look_ups.iter().map(|lookup| &lookup.path);
-                return ids.map(|id| describe_status_query(query, id)).collect();
+                return ids.map(|id| query.describe(id)).collect();
             }
             ProviderAuthScheme::Login(login) => {
                 requests.push(format!("POST {} (login)", login.path()));
@@ -61,13 +60,4 @@ impl Adapter {
         }
         requests
     }
-}
-
-/// Describes a signed status query to a provider by its method, path and reference. The body is left out, because it
-/// holds a signature.
-pub fn describe_status_query(
-    query: SignedStatusQuery,
-    reference: impl std::fmt::Display,
-) -> String {
-    format!("POST {} (status of {reference})", query.path())
 }

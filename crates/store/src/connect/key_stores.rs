@@ -1,6 +1,6 @@
 //! Finds tables that look like stores of idempotency keys and are not mapped.
 
-use super::connect::DatabaseInspection;
+use super::DatabaseInspection;
 use crate::sql::reading::{ReadOnlyConnection, SqlParameter, StatementRequest};
 use rehearsal::footprint::table::names_table;
 

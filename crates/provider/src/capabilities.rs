@@ -6,9 +6,9 @@ use reconcile::{
     ChargeListDetailLevel, ChargeListProperties, ChargeListTimeField, ListingCapabilities,
 };
 
-use super::object::{DISPUTE_OBJECT_NAME, REFUND_OBJECT_NAME};
-use super::template::LookupIdKind;
-use super::{
+use crate::adapter::object::{DISPUTE_OBJECT_NAME, REFUND_OBJECT_NAME};
+use crate::adapter::template::LookupIdKind;
+use crate::adapter::{
     ChargeListTimeFilter, ListedChargeDetail, LookupConsistency, LookupDefinition,
     LookupResponseShape,
 };

@@ -5,7 +5,9 @@
 //! also enough for a command that only reads payments. The result is a [`DatabaseInspection`], which
 //! polls and actions share until the next connection.
 
+mod key_stores;
 mod rights;
+pub(crate) mod version;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,12 +15,10 @@ use std::sync::Arc;
 use crate::options::{AccessCheck, QueryCheck, StoreOptions};
 use crate::rows;
 use crate::rows::Field;
-use crate::schema::version::SchemaVersion;
-use crate::schema::{operator_role, version};
 use crate::sql::reading::{
     PrefetchRequests, ReadOnlyConnection, SqlParameter, TransactionAfterPrefetch, expect_single_row,
 };
-use crate::sql::{citus, reading};
+use crate::sql::{citus, operator_role, reading};
 use guard::action::RequestedAction;
 use guard::server::{DatabaseServerInfo, DisabledQuery, QueryDisabledReason};
 use mapping::named_query::NamedQuery;
@@ -28,6 +28,7 @@ use mapping::{DatabaseTopology, Schema, calls, readiness};
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::environment::Environment;
+use version::SchemaVersion;
 
 /// How complete an inspection of the database was.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -11,7 +11,7 @@ use reconcile::HarmlessOpenPaymentCriteria;
 use super::SharedPollingState;
 use super::counts::HealthSignalCountQuery;
 use super::lists::{CachedRecordLists, RecordListQuery};
-use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
+use crate::connect::{DatabaseInspection, QueryTransaction};
 use crate::lock_ignoring_poison;
 use crate::options::StoreOptions;
 use crate::rows::HealthSignalCountRow;

@@ -6,11 +6,12 @@
 use std::sync::{LazyLock, Mutex};
 
 use super::SharedPollingState;
-use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
+use crate::connect::{DatabaseInspection, QueryTransaction};
+use crate::lock_ignoring_poison;
+use crate::rows;
 use crate::sql::reading::{
     SqlFitsCurrentTables, SqlParameter, StatementRequest, expect_single_row,
 };
-use crate::{lock_ignoring_poison, rows};
 use mapping::named_query::NamedQuery;
 use mapping::readiness;
 use monitor::snapshot::DataWarning;

@@ -10,6 +10,8 @@ mod lists;
 mod locks;
 mod open_rows;
 pub(crate) mod rates;
+pub(crate) mod rules;
+pub(crate) mod scan;
 mod settlement;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,19 +20,21 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
+use crate::connect::{DatabaseInspection, QueryTransaction};
+use crate::lock_ignoring_poison;
+use crate::monotonic_now;
 use crate::options::{StoreClientKind, StoreOptions};
+use crate::rows;
 use crate::sql::reading::{
     PrefetchRequests, SqlParameter, StatementRequest, TransactionAfterPrefetch, expect_single_row,
 };
-use crate::sql::working_set::scan::{Scan, Scans};
-use crate::watch::rule_queries::unchecked_reports;
-use crate::{lock_ignoring_poison, monotonic_now, rows};
 use guard::approval::MAX_DECISIONS_PER_POLL;
 use mapping::named_query::NamedQuery;
 use monitor::snapshot::{
     OperatorAttentionLevel, PROVIDER_STATS_WINDOW, PollCost, REJECTED_CLIENTS_WINDOW, Snapshot,
 };
+use rules::unchecked_reports;
+use scan::{Scan, Scans};
 
 use counts::{CachedHealthSignalCounts, HealthSignalCountQuery};
 use lists::{CachedRecordLists, RecordListQuery};

@@ -10,7 +10,7 @@ use reconcile::HarmlessOpenPaymentCriteria;
 use tokio::time::Instant;
 
 use super::lists::MAX_LIST_CACHE_AGE;
-use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
+use crate::connect::{DatabaseInspection, QueryTransaction};
 use crate::monotonic_now;
 use crate::options::StoreOptions;
 use crate::rows::HealthSignalCountRow;

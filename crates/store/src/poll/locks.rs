@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::inspect::connect::QueryTransaction;
+use crate::connect::QueryTransaction;
 use crate::sql::reading::{
     BLOCKING_SESSIONS_SQL, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };

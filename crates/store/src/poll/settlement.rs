@@ -7,7 +7,7 @@ use reconcile::settlement::{Reconciliation, SettlementBreak};
 use tokio::time::Instant;
 
 use super::lists::{POLL_TO_LIST_TIMEOUT_RATIO, scaled_page_size};
-use crate::inspect::connect::QueryTransaction;
+use crate::connect::QueryTransaction;
 use crate::monotonic_now;
 use crate::options::StoreOptions;
 use crate::sql::reading::SqlParameter;

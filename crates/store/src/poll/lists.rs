@@ -14,7 +14,7 @@ use payments::record::Record;
 use reconcile::HarmlessOpenPaymentCriteria;
 use tokio::time::Instant;
 
-use crate::inspect::connect::{DatabaseInspection, QueryTransaction};
+use crate::connect::{DatabaseInspection, QueryTransaction};
 use crate::monotonic_now;
 use crate::options::StoreOptions;
 use crate::sql::reading::{SqlParameter, StatementRequest};
