@@ -7,6 +7,9 @@ use unstuck::cli::out::ExitCode;
 
 use super::pages::{code_words, generated, page, pages, table};
 
+/// Only the changelog and the upgrade steps may name these.
+const REMOVED_FLAGS: [&str; 2] = ["--queries", "--write-on-citus"];
+
 /// Returns the texts of a page that may be commands: lines of fenced blocks, and code in backticks.
 fn command_lines(page: &str) -> Vec<String> {
     let mut fenced = false;
@@ -81,11 +84,11 @@ fn unknown_commands(text: &str) -> Vec<String> {
 #[test]
 fn every_command_option_and_incident_the_pages_name_exists() {
     for name in pages() {
-        assert_eq!(
-            unknown_commands(&page(&name)),
-            Vec::<String>::new(),
-            "{name}"
-        );
+        let mut unknown = unknown_commands(&page(&name));
+        if name == "CHANGELOG.md" || name == "docs/start/upgrading.md" {
+            unknown.retain(|message| !REMOVED_FLAGS.iter().any(|flag| message.ends_with(flag)));
+        }
+        assert_eq!(unknown, Vec::<String>::new(), "{name}");
     }
     let text = "`unstuck remove`, `--force`, `unstuck check --yaml`, `demo flood`\n```\nunstuck fly # soon\n```";
     assert_eq!(
