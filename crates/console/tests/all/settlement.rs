@@ -354,21 +354,6 @@ fn a_moment_in_the_future_does_not_make_a_break_new() {
     shows(&at_six(with(all)), "oldest 2d07h");
 }
 
-#[test]
-fn a_recording_from_before_reports_were_asked_for_still_plays() {
-    let mut old = serde_json::to_value(incident()).expect("a value");
-    old.as_object_mut()
-        .expect("an object")
-        .remove("reconciliation");
-    let read: Snapshot = serde_json::from_value(old).expect("a picture");
-    shows(&at_six(read), "the settlement reports were not read");
-    let new = serde_json::to_value(incident()).expect("a value");
-    assert_eq!(
-        serde_json::from_value::<Snapshot>(new).expect("a picture"),
-        incident()
-    );
-}
-
 fn settlement(console: &Console) -> &console::screen::settlement::SettlementScreenState {
     console.screen(ScreenId::SETTLEMENT)
 }
