@@ -10,8 +10,8 @@
 -- record is missing. A 202 response promises no outcome and is not checked.
 -- Most keys have one successful record and one succeeded payment in the same time range, so only
 -- the other keys are looked up. A second payment is found when its own time range is checked.
--- Without a retention, only a success response whose payment had already failed is reported. A payment
--- that is still open or has failed later may belong to a response with a payment link.
+-- A payment that is still open or has failed later may belong to a response with a payment link, so it is
+-- left to the provider. Without a retention, only a payment that had already failed is reported.
 -- roles: payments.record, payments.succeeded, idempotency_keys.done, idempotency_keys.response_code
 WITH odd AS MATERIALIZED (
   SELECT t.scope, t.key
@@ -55,6 +55,7 @@ told AS (
   LEFT JOIN LATERAL (
     SELECT count(*) FILTER (WHERE p.is_paid) AS n, min(p.id) FILTER (WHERE p.is_paid) AS id,
       min(p.amount) FILTER (WHERE p.is_paid) AS amount, min(p.currency) FILTER (WHERE p.is_paid) AS currency,
+      count(*) AS payments,
       bool_and((p.is_failed AND p.changed_at <= k.updated_at + interval '10 seconds') IS TRUE) AS had_failed
     FROM (
       SELECT p.id, p.amount, p.currency, p.is_failed, p.changed_at, p.status IN ('succeeded', 'refunded') AS is_paid
@@ -63,6 +64,7 @@ told AS (
     ) p
   ) paid ON true
   WHERE k.is_done AND k.response_code BETWEEN 200 AND 299 AND k.response_code <> 202 AND paid.n <> 1
+    AND (paid.had_failed OR paid.payments = 0 OR paid.n > 1)
     AND k.updated_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
     AND coalesce(k.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint), paid.had_failed)
 ),

@@ -66,8 +66,12 @@ async fn a_success_response_for_a_failed_payment_is_reported_and_a_payment_link_
     ground
         .run(&[declined, link_still_open, link_that_expired].concat())
         .await;
-    let store = ServiceStore::new(options(&ground, MAPPING));
-    assert_eq!(violations(&checked(&store).await), ["I3 k1"]);
+    for retention in [None, Some(86_400)] {
+        let mut options = options(&ground, MAPPING);
+        options.policy.rules.retention_s = retention;
+        let store = ServiceStore::new(options);
+        assert_eq!(violations(&checked(&store).await), ["I3 k1"]);
+    }
 }
 
 #[tokio::test]
