@@ -43,12 +43,12 @@ pub use method::is_offline_payment_method;
 pub use open_ends::OpenEnd;
 pub use owner::{Owner, Tie};
 pub use purchase::{
-    Basis, Coverage, Doubt, DoubtKind, PaymentsPerOrder, Purchase, Readers, RecordState, Row,
-    RowReading, RowSource, ShortPayment, Terms, UnpaidAttemptState,
+    Basis, Coverage, Doubt, DoubtKind, PaymentsPerOrder, Purchase, RecordState, Row, RowReading,
+    RowSource, ShortPayment, Terms, UnpaidAttemptState,
 };
 pub use refund_obstacle::RefundObstacle;
 pub use state::State;
-pub use stored::{ReadCharges, ReadRow, Relevance};
+pub use stored::{ReadCharges, ReadRow};
 pub use total::TotalFit;
 
 use crate::evidence::ObservedCharge;

@@ -4,7 +4,7 @@ use crate::rows::{ChargeRowMatch, DatabaseRowMatches, OrderWithoutPayment, RowMa
 use crate::tracked::{PurchaseKey, TrackedCharge};
 use payments::balance::{
     Balance, Basis, Coverage, PaymentsPerOrder, Purchase, ReadCharges, ReadRow, RecordState,
-    Relevance, RowReading, RowSource, State, Terms,
+    RowReading, RowSource, State, Terms,
 };
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::OrderId;
@@ -168,7 +168,6 @@ impl MatchedPurchase<'_> {
         let rows = self.rows.iter().map(|hit| ReadRow {
             stored: StoredRow::clone(&hit.stored),
             source: RowSource::Payment,
-            relevance: Relevance::Required,
             reading: reading(hit),
             record: RecordState::Closed,
             attempt: None,

@@ -10,7 +10,7 @@ use strict::JsonWithUniqueKeys;
 
 mod charge;
 mod document;
-pub(crate) mod key_text;
+mod import;
 mod payment;
 mod strict;
 mod tables;

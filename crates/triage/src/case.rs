@@ -11,28 +11,28 @@ use serde::{Deserialize, Serialize};
 
 use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict};
 use crate::zone::ShopTimeZone;
-use payments::balance::UnpaidAttemptState;
+use payments::balance::{ReadRow, RecordState, UnpaidAttemptState};
 use payments::evidence::{AppliedStatement, LookUpCalibrationResult};
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::money::Money;
 use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
-use payments::record::{Decisions, OrderStatusCategory, PaymentRowState};
+use payments::record::{
+    Decisions, OrderStatusCategory, PaymentRowState, ProviderIdempotencyKeyOwner, StoredRow,
+};
 pub(crate) use payments::terms::PaymentsAllowedPerOrder;
 use payments::time::{Instant, Seconds};
 
 mod amount;
 mod charge;
-mod evidence;
+mod lookups;
 mod masked;
-mod operations;
 mod payment;
 pub(crate) mod serde_names;
 mod warning;
 
 pub use amount::IncompleteAmount;
 pub use charge::Charge;
-pub use operations::Operations;
 pub use payment::{
     NearbyPayment, OrderStateAfterSuccessfulPayment, Payment, ProviderNotQueryableReason,
 };
@@ -46,7 +46,6 @@ const DEFAULT_KEY_RETENTION_HOURS: u32 = 24;
 /// It is serialised only to mask it for a recording. The format of files is [`Bundle`](crate::bundle::Bundle).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SupportCase {
-    pub origin: Origin,
     pub about: Option<String>,
     pub asked: Option<String>,
     /// The idempotency records that the search found. If this list is empty, the `asked` field selects the purchases.
@@ -98,19 +97,12 @@ pub struct SupportCase {
     pub decisions: Decisions,
     /// The open payments that were not abandoned, because their call to the provider seems to have failed.
     pub failed_calls: Vec<PaymentId>,
-    /// They are added with the lookups, so a case that was just read has none.
+    /// Each operation's own row, as a plan reads it. They are added with the lookups.
     #[serde(skip)]
-    pub operations: Operations,
-}
-
-/// Where the rows and charges of a case come from.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Origin {
-    /// The database and the provider. A charge is tied to a payment by the same ids as in a plan or a finding.
-    #[default]
-    Live,
-    /// A file, which may have been written by hand. Our ids are looked for in the text of its charges.
-    Bundle,
+    pub operations: Vec<ReadRow>,
+    /// The operations that sent the provider keys, according to the mapping or to the import of a bundle.
+    #[serde(skip)]
+    pub key_owners: Vec<ProviderIdempotencyKeyOwner>,
 }
 
 /// What the provider lists for the customer who paid. It is empty where the provider cannot list by customer.
@@ -205,6 +197,28 @@ pub struct IdempotencyKeyRecord {
     /// The time at which the idempotency record was created. If the record was deleted and created again, this is later
     /// than the first request with its key.
     pub created_at: Option<Instant>,
+    /// The row that stands in for the record's payment in a plan, if it has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub row: Option<StoredRow>,
+    /// The number that customers quote, if the order has no payment row.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order_code: Option<OrderId>,
+}
+
+impl IdempotencyKeyRecord {
+    /// Whether this is no record of the service, and only stands in for the row that a charge lacks.
+    pub(crate) fn is_only_a_charge(&self) -> bool {
+        self.provider_ref.is_some()
+            && self.record_id().and_then(|id| id.as_charge()) == self.provider_ref
+    }
+
+    pub(crate) fn state(&self, now: Option<Instant>) -> RecordState {
+        match (self.status.as_deref(), self.locked_until.zip(now)) {
+            (None | Some("done"), _) => RecordState::Closed,
+            (_, Some((until, now))) if until > now => RecordState::Leased,
+            _ => RecordState::Open,
+        }
+    }
 }
 
 /// A logged change of a payment.
@@ -453,7 +467,8 @@ impl SupportCase {
         self.failed_calls.extend(other.failed_calls);
         self.decisions.merge(other.decisions);
         self.nearby.extend(other.nearby);
-        self.operations.merge(other.operations);
+        self.operations.extend(other.operations);
+        self.key_owners.extend(other.key_owners);
     }
 
     /// Returns the unfinished payments that store no provider id. Only they can be failed calls.
@@ -476,6 +491,23 @@ impl SupportCase {
             payer.charges.iter().filter(has_no_row)
         });
         of_payer.collect()
+    }
+
+    /// Returns a payment's logged status changes, the oldest first.
+    pub(crate) fn status_changes(&self, row: &Payment) -> Vec<&PaymentStatusChange> {
+        let mut all: Vec<_> = self.transitions.iter().flatten().collect();
+        all.retain(|change| change.payment.is_some() && change.payment.as_ref() == row.id());
+        all.sort_by_key(|change| (change.at, &change.by));
+        all
+    }
+
+    /// Whether a stated "none" is backed neither by a report nor by a proof from the provider.
+    pub(crate) fn rests_on_word_alone(&self, stated: &AppliedStatement) -> bool {
+        let mut steps = self
+            .steps
+            .iter()
+            .filter(|step| step.belongs_to_record(&stated.id));
+        stated.is_unconfirmed() && !steps.any(|step| step.not_charged == Some(true))
     }
 
     /// Returns the time for which idempotency keys are kept.

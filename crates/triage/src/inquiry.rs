@@ -72,8 +72,7 @@ pub fn answer_support_question(
         case.steps.push(step);
     }
 
-    warnings::flag_uncertain_owner(&mut case, keys);
-    attribution::sort_charges(&mut case);
+    attribution::sort_charges(&mut case, keys);
     if context.policy.unique_orders == Some(false) {
         warnings::flag_matched_by_order_only(&mut case, keys);
     }

@@ -22,7 +22,7 @@ mod not_queried;
 mod remarks;
 mod to_refund;
 
-pub(crate) use forming::owners::{CaseOwners, Claim};
+pub(crate) use forming::Homes;
 pub use forming::report_evidence::evidence_from_reports_or_events;
 pub use not_queried::describe_incomplete_evidence;
 pub use to_refund::ChargeToRefund;
@@ -305,13 +305,13 @@ impl Confidence {
 /// Returns the verdict on a support case, such as charged once or charged twice. It claims nothing that the evidence
 /// does not support.
 pub fn decide_support_case_verdict(case: &SupportCase) -> SupportCaseVerdict {
-    let case_facts = forming::by_purchase::group_into_purchases(case);
+    let case_facts = forming::CasePurchases::read(case);
     let mut triage = combine::combine_purchase_verdicts(&case_facts);
     triage.missing = missing::describe_missing_sources(case);
     triage
         .missing
         .extend(not_queried::describe_incomplete_evidence(case));
-    if let Some(leak) = leak::describe_cross_tenant_response_leak(&case_facts) {
+    if let Some(leak) = leak::describe_cross_tenant_response_leak(case) {
         triage.cause = Some(DoubleChargeCause::GlobalKey);
         triage.story = Some(match triage.story.take() {
             Some(story) => format!("{leak} {story}"),

@@ -4,7 +4,7 @@
 //! finding knows none. If each preferred the charge of the record that it knows, their answers together would refund both.
 
 use super::pairing::pair_charges_with_rows;
-use super::{Entry, Purchase, Readers, RecordState, Row, RowReading, RowSource};
+use super::{Entry, Purchase, RecordState, Row, RowReading, RowSource};
 use crate::evidence::ObservedCharge;
 use crate::finding::FindingKind;
 use crate::ids::ProviderRef;
@@ -102,9 +102,6 @@ fn has_amount_of(row: &Row, charge: &ObservedCharge) -> bool {
 
 /// Whether the payment rows alone lead to the same choice among the charges that hold money.
 pub(super) fn is_choice_shared(purchase: &Purchase, holding: &[&Entry]) -> bool {
-    if purchase.terms.readers == Readers::One {
-        return true;
-    }
     let mut rows: Vec<Row> = purchase
         .rows
         .iter()

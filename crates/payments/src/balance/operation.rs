@@ -3,7 +3,7 @@
 use super::owner::Owners;
 use super::{
     Balance, Basis, Coverage, Doubt, DoubtKind, PaymentsPerOrder, Purchase, ReadCharges, ReadRow,
-    RecordState, Relevance, RowReading, RowSource, Terms,
+    RecordState, RowReading, RowSource, Terms,
 };
 use crate::balance::ChargeOwner;
 use crate::evidence::{
@@ -88,7 +88,7 @@ fn purchase_around(
 }
 
 impl ReadRow {
-    /// Returns a required row about whose attempt nothing has been learned.
+    /// Returns a row about whose attempt nothing has been learned.
     pub fn unread(stored: StoredRow) -> Self {
         Self {
             source: if stored.payment.is_some() {
@@ -97,20 +97,11 @@ impl ReadRow {
                 RowSource::Record
             },
             stored,
-            relevance: Relevance::Required,
             reading: RowReading::Unread,
             record: RecordState::Closed,
             attempt: None,
             provider_key: None,
             ref_owner: None,
-        }
-    }
-
-    /// Returns a row that was read only because of its order id.
-    pub fn with_same_order_id(stored: StoredRow) -> Self {
-        Self {
-            relevance: Relevance::SameOrderId,
-            ..Self::unread(stored)
         }
     }
 
@@ -141,7 +132,6 @@ impl ReadRow {
                 money: record.money.clone(),
                 ..payment.cloned().unwrap_or_else(|| stand_in_for_own(detail))
             },
-            relevance: Relevance::Required,
             reading: RowReading::Unread,
             record: if record.status == RecordStatus::Done {
                 RecordState::Closed

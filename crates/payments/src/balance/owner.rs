@@ -319,7 +319,7 @@ impl<'a> Owners<'a> {
         // Some services send the order or a longer form of the payment's id there, which names no other payment.
         let Purchase { rows, order, .. } = self.purchase;
         let payments = rows.iter().filter_map(|row| Tie::Reference.id_on(row));
-        let mut ours = payments.chain(order.as_ref().map(OrderId::as_str));
+        let mut ours = order.iter().map(OrderId::as_str).chain(payments);
         if ours.any(|id| is_alike(reference, id)) {
             return None;
         }

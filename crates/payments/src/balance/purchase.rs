@@ -166,15 +166,6 @@ pub struct Terms {
     pub short_payment: ShortPayment,
     /// Whether our payment rows were read. Without them, nothing counts as not recorded.
     pub has_payment_rows: bool,
-    pub readers: Readers,
-}
-
-/// Says whether other readers may name a refund for the same purchase.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Readers {
-    Several,
-    /// A bundle that was written by hand or by an earlier release is all that is known of its purchase.
-    One,
 }
 
 impl Terms {
@@ -184,7 +175,6 @@ impl Terms {
             payments_per_order,
             short_payment: ShortPayment::Reported,
             has_payment_rows: true,
-            readers: Readers::Several,
         }
     }
 }

@@ -3,10 +3,9 @@
 //! Every reader has the same rows. Readers differ only in their evidence: the charges that they have seen, and how far
 //! those can be trusted.
 
-use std::collections::{BTreeSet, HashMap, hash_map};
+use std::collections::{HashMap, hash_map};
 use std::mem::take;
 
-use super::owner::Owners;
 use super::{
     Coverage, Doubt, DoubtKind, PaymentsPerOrder, Purchase, RecordState, Row, RowReading,
     RowSource, Terms, UnpaidAttemptState, is_offline_payment_method,
@@ -25,7 +24,6 @@ pub struct ReadRow {
     pub stored: StoredRow,
     /// Where those facts come from.
     pub source: RowSource,
-    pub relevance: Relevance,
     /// Whether the provider was asked for the row's charge.
     pub reading: RowReading,
     /// The state of the row's idempotency record.
@@ -36,15 +34,6 @@ pub struct ReadRow {
     pub provider_key: Option<ProviderKey>,
     /// A payment of any order that stores the same id.
     pub ref_owner: Option<PaymentId>,
-}
-
-/// Says whether a row may be left out of the purchase.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Relevance {
-    /// The row counts whoever its customer is, because somebody asked about it or a write must not overlook it.
-    Required,
-    /// The row only has the same order id as a required one, and is left out if it is another customer's.
-    SameOrderId,
 }
 
 /// The charges that one reader has seen, at all providers.
@@ -58,46 +47,8 @@ pub struct ReadCharges {
 }
 
 impl Purchase {
-    /// Builds the input of the balance. The rows keep their order, but those of other customers' orders are left out.
-    pub fn new(
-        mut rows: Vec<ReadRow>,
-        read: ReadCharges,
-        decisions: &Decisions,
-        terms: Terms,
-    ) -> Self {
-        let has_buyer = |relevance| {
-            rows.iter()
-                .any(|row| row.relevance == relevance && row.buyer().is_some())
-        };
-        // If it is not known who was asked about, any row may be theirs.
-        if has_buyer(Relevance::Required) && has_buyer(Relevance::SameOrderId) {
-            // Only a purchase can tell whose row a charge belongs to, so a first one is built of all rows.
-            let with_all = Self::with_rows(rows.clone(), read.clone(), decisions, terms);
-            let buyers = with_all.buyers_concerned(&rows);
-            rows.retain(|row| row.buyer().is_none_or(|buyer| buyers.contains(&buyer)));
-        }
-        Self::with_rows(rows, read, decisions, terms)
-    }
-
-    /// Returns the customers of the required rows, and those whose charges the reader has seen. `self` must have been
-    /// built of `rows`, so that an index means the same row in both.
-    fn buyers_concerned(&self, rows: &[ReadRow]) -> BTreeSet<u32> {
-        let owners = Owners::new(self);
-        let charges = self.charges.iter();
-        let charged = charges.filter_map(|charge| rows.get(owners.owner_of(charge).row()?));
-        rows.iter()
-            .filter(|row| row.relevance == Relevance::Required)
-            .chain(charged)
-            .filter_map(ReadRow::buyer)
-            .collect()
-    }
-
-    fn with_rows(
-        rows: Vec<ReadRow>,
-        read: ReadCharges,
-        decisions: &Decisions,
-        terms: Terms,
-    ) -> Self {
+    /// Builds the input of the balance. The rows keep their order.
+    pub fn new(rows: Vec<ReadRow>, read: ReadCharges, decisions: &Decisions, terms: Terms) -> Self {
         let ReadCharges {
             order,
             charges,
@@ -190,13 +141,6 @@ impl Row {
     }
 }
 
-impl ReadRow {
-    /// Returns the number that tells this row's customer from others with the same order id. It is not a customer id.
-    fn buyer(&self) -> Option<u32> {
-        self.stored.books.buyer
-    }
-}
-
 /// Returns the most serious state that the rows give the order, which is the greatest [`OrderState`]. If there are paid
 /// rows, only they count, because their refunds may explain a cancellation.
 fn order_state(rows: &[ReadRow]) -> OrderState {
@@ -226,7 +170,6 @@ impl From<ReadRow> for Row {
         let ReadRow {
             stored,
             source,
-            relevance: _,
             mut reading,
             record,
             attempt,

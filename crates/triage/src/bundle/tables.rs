@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ChargeRow, NearbyRow, PayerRows, PaymentRow, convert_rows};
+use super::{ChargeRow, NearbyRow, PayerRows, PaymentRow, convert_rows, import};
 use crate::case::{
-    IdempotencyKeyRecord, LoggedApiRequest, Operations, Origin, PaymentStatusChange,
-    ProviderLookupSummary, RecommendedRecoveryStep, SettlementLine, SupportCase, Webhook,
+    IdempotencyKeyRecord, LoggedApiRequest, PaymentStatusChange, ProviderLookupSummary,
+    RecommendedRecoveryStep, SettlementLine, SupportCase, Webhook,
 };
 use crate::zone::ShopTimeZone;
 use payments::evidence::LookUpCalibrationResult;
@@ -73,8 +73,7 @@ pub struct Bundle {
 
 impl From<Bundle> for SupportCase {
     fn from(bundle: Bundle) -> Self {
-        Self {
-            origin: Origin::Bundle,
+        let mut case = Self {
             about: bundle.about,
             asked: bundle.asked,
             found: bundle.found,
@@ -101,9 +100,10 @@ impl From<Bundle> for SupportCase {
             statements: bundle.statements,
             zone: bundle.zone,
             decisions: bundle.decisions,
-            operations: Operations::default(),
-            failed_calls: Vec::new(),
-        }
+            ..Self::default()
+        };
+        import::complete(&mut case);
+        case
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::{Charge, ChargeWarning, Operations, Payment, SupportCase};
+use super::{Charge, ChargeWarning, Payment, SupportCase};
 use payments::evidence::{ChargeExtras, LookUpCalibrationResult, ObservedCharge};
 use payments::finding::FindingAcknowledgementKey;
 use payments::ids::{
@@ -132,7 +132,10 @@ impl SupportCase {
                 PaymentId row.answered_payment);
         }
         for row in self.records.iter_mut().flatten() {
-            hide_ids!(masks: Scope row.scope, Key row.key, OrderId row.order, ProviderRef row.provider_ref);
+            hide_ids!(masks: Scope row.scope, Key row.key, OrderId row.order, OrderId row.order_code, ProviderRef row.provider_ref);
+            if let Some(stored) = &mut row.row {
+                mask_stored_row(stored, masks);
+            }
         }
         let payments = self
             .payments
@@ -199,7 +202,7 @@ impl SupportCase {
         if let Some(LookUpCalibrationResult::Failed { why }) = &mut self.calibration {
             *why = masks.mask_text(why).into_owned();
         }
-        mask_operations(&mut self.operations, masks);
+        mask_operations(self, masks);
     }
 
     /// Drops the decisions about other customers' purchases, once the charges are known.
@@ -224,12 +227,12 @@ fn mask_record_id(id: &mut RecordId, masks: &mut SensitiveDataMasker) {
 }
 
 /// No export shows the operations, but their ids must still match those of the masked payments and charges.
-fn mask_operations(operations: &mut Operations, masks: &mut SensitiveDataMasker) {
-    for row in &mut operations.rows {
+fn mask_operations(case: &mut SupportCase, masks: &mut SensitiveDataMasker) {
+    for row in &mut case.operations {
         mask_stored_row(&mut row.stored, masks);
         hide_ids!(masks: ProviderKey row.provider_key, PaymentId row.ref_owner);
     }
-    for owner in &mut operations.key_owners {
+    for owner in &mut case.key_owners {
         mask_record_id(&mut owner.id, masks);
         hide_ids!(masks: OrderId owner.order);
         let key = masks.mask_personal_data_in_id(owner.provider_key.as_str());

@@ -90,6 +90,24 @@ pub enum OrderStateAfterSuccessfulPayment {
     LaterStatus,
 }
 
+impl OrderStateAfterSuccessfulPayment {
+    /// Returns a clause about the order, and any advice to follow that sentence.
+    pub(crate) fn description(self) -> (&'static str, &'static str) {
+        const MAP: &str = " If that status means paid, add it to `paid` in the mapping's orders.";
+        const CHECK: &str = " Check what the customer received.";
+        match self {
+            Self::Missing => ("but its order does not exist", ""),
+            Self::Cancelled => ("but its order is cancelled", ""),
+            Self::Unpaid => ("but its order is not paid", ""),
+            Self::UnknownStatus => ("but it is not known whether its order is paid", MAP),
+            Self::Undecided => ("but no paid order was found for it", CHECK),
+            Self::Refunded => ("but its order shows a refund or a return", CHECK),
+            Self::PartlyPaid => ("and its order is not paid in full", ""),
+            Self::LaterStatus => ("and its order is at a stage that follows payment", MAP),
+        }
+    }
+}
+
 /// The reason why a payment cannot be looked up at any configured provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

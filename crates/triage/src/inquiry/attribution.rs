@@ -1,38 +1,30 @@
 //! Sorts the looked-up charges into those of the case's purchases, the unattributed ones and other customers'.
 
+use super::IdempotencyKeyEvidence;
 use crate::case::{Charge, SupportCase};
-use crate::verdict::{CaseOwners, Claim};
+use crate::verdict::Homes;
+use payments::balance::ChargeOwner;
 use payments::evidence::ObservedCharge;
 
-/// What becomes of a charge that a lookup has returned.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Attribution {
-    /// The charge is a purchase's, or the verdict has to explain why that is not certain.
-    Kept,
-    /// The charge belongs to a payment outside the case.
-    Dropped,
-    Unattributed,
-}
-
 /// Moves the unattributed charges to `case.unattributed`, and drops those of other customers.
-pub(super) fn sort_charges(case: &mut SupportCase) {
-    let owners = CaseOwners::of_case(case);
-    let charges = case.charges.iter().flatten();
-    let attributions: Vec<Attribution> = charges
-        .map(|charge| attribute(case, &owners, charge))
-        .collect();
+pub(super) fn sort_charges(case: &mut SupportCase, keys: &[IdempotencyKeyEvidence<'_>]) {
     let Some(charges) = case.charges.take() else {
         return;
     };
-    let mut kept = Vec::new();
-    let mut unattributed: Vec<Charge> = Vec::new();
-    for (charge, attribution) in charges.into_iter().zip(attributions) {
-        match attribution {
-            Attribution::Kept => kept.push(charge),
-            Attribution::Unattributed => unattributed.push(charge),
-            Attribution::Dropped => {}
-        }
-    }
+    let homes = Homes::of_rows(case);
+    let (kept, mut unattributed): (Vec<_>, Vec<_>) = charges.into_iter().partition(|charge| {
+        let seen = &charge.observed;
+        let names_order = (seen.order.as_ref()).is_some_and(|id| !id.as_str().trim().is_empty());
+        homes.has_home_for(seen)
+            || is_in_report(case, seen)
+            || (names_order && homes.tells_orders_apart())
+    });
+    unattributed.retain(|charge| {
+        let details = keys.iter().filter_map(|key| key.detail);
+        let mut owners = details.map(|detail| charge.observed.determine_charge_owner(detail));
+        charge.observed.details.stored_by.is_empty()
+            && !owners.any(|owner| matches!(owner, ChargeOwner::Another { .. }))
+    });
     for charge in &mut unattributed {
         let differs = |own: &Charge| !own.observed.may_have_same_payer_as(&charge.observed);
         charge.other_payer =
@@ -43,19 +35,6 @@ pub(super) fn sort_charges(case: &mut SupportCase) {
     case.unattributed.extend(unattributed);
     case.unattributed
         .sort_by_key(|charge| (charge.observed.created_at, charge.id().cloned()));
-}
-
-fn attribute(case: &SupportCase, owners: &CaseOwners<'_>, charge: &Charge) -> Attribution {
-    let seen = &case.charge_for_balance(charge);
-    let names_an_order = (seen.order.as_ref()).is_some_and(|id| !id.as_str().trim().is_empty());
-    match owners.claim_on(seen) {
-        Claim::Owned(_) | Claim::Contested => Attribution::Kept,
-        Claim::Foreign | Claim::Nobody if is_in_report(case, seen) => Attribution::Kept,
-        Claim::Foreign if names_an_order => Attribution::Kept,
-        Claim::Nobody if names_an_order && owners.is_empty() => Attribution::Kept,
-        Claim::Nobody if seen.details.stored_by.is_empty() => Attribution::Unattributed,
-        Claim::Foreign | Claim::Nobody => Attribution::Dropped,
-    }
 }
 
 fn is_in_report(case: &SupportCase, charge: &ObservedCharge) -> bool {

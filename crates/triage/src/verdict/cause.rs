@@ -3,7 +3,9 @@
 
 use std::collections::HashMap;
 
-use super::forming::by_purchase::{EvidenceByPurchase, LinkedCharge, Purchase};
+use super::forming::{CaseCharge, Purchase};
+use crate::case::SupportCase;
+use payments::balance::Role;
 use payments::cause::DoubleChargeCause;
 use payments::ids::RecordId;
 use payments::time::{Instant, Seconds, format_duration, format_time_of_day};
@@ -61,25 +63,81 @@ pub(super) const MAX_INTERNAL_CLOCK_SKEW: Seconds = Seconds(5);
 
 /// A purchase with several charges that are not refunded.
 pub(super) struct DoubleChargedPurchase<'a, 'b> {
-    pub case_facts: &'b EvidenceByPurchase<'a>,
+    pub case: &'a SupportCase,
     pub purchase: &'b Purchase<'a>,
     /// The charges that are not refunded, earliest first.
-    pub standing: Vec<&'b LinkedCharge<'a>>,
+    pub standing: Vec<CaseCharge<'a>>,
 }
 
-impl<'a> DoubleChargedPurchase<'a, '_> {
+impl<'a, 'b> DoubleChargedPurchase<'a, 'b> {
+    pub(super) fn new(case: &'a SupportCase, purchase: &'b Purchase<'a>) -> Self {
+        let entries = purchase.entries();
+        let standing = entries.filter(|(_, entry)| matches!(entry.role, Role::Pays | Role::Extra));
+        let mut standing: Vec<_> = standing.map(|(charge, _)| charge.clone()).collect();
+        if let [only] = Vec::from_iter(&purchase.keys)[..] {
+            for charge in &mut standing {
+                if charge.key.is_none() && may_have_sent(case, purchase, only, charge) {
+                    charge.key = Some(only.clone());
+                }
+            }
+        }
+        Self {
+            case,
+            purchase,
+            standing,
+        }
+    }
+
+    /// Returns the time of the earliest request or payment with this key. The provider has its own clock.
+    pub(super) fn first_use_time_of_key(&self, id: &RecordId) -> Option<Instant> {
+        let Purchase {
+            requests, payments, ..
+        } = self.purchase;
+        let requests = requests.iter().filter(|row| row.belongs_to_record(id));
+        let payments = payments.iter().filter(|row| row.belongs_to_record(id));
+        let times = requests
+            .map(|row| row.at)
+            .chain(payments.map(|row| row.created_at()));
+        times.flatten().min()
+    }
+
     /// Returns an idempotency key that made more than one of the charges, with its first two charges.
     pub(super) fn idempotency_key_charged_twice(
         &self,
-    ) -> Option<(&RecordId, [&LinkedCharge<'a>; 2])> {
-        let mut first: HashMap<&RecordId, &LinkedCharge<'a>> = HashMap::new();
+    ) -> Option<(&RecordId, [&CaseCharge<'a>; 2])> {
+        let mut first: HashMap<&RecordId, &CaseCharge<'a>> = HashMap::new();
         self.standing.iter().find_map(|charge| {
             let key = charge.idempotency_key()?;
             first
                 .insert(key, charge)
-                .map(|before| (key, [before, *charge]))
+                .map(|before| (key, [before, charge]))
         })
     }
+}
+
+/// Whether a charge that no id ties to a key seems to come from the purchase's only one. This only names the cause.
+fn may_have_sent(
+    case: &SupportCase,
+    purchase: &Purchase<'_>,
+    only: &RecordId,
+    charge: &CaseCharge<'_>,
+) -> bool {
+    let has_our_key = |sent: &str| sent.contains(only.key.as_str());
+    let mut sent_keys = purchase.charges.iter().filter_map(CaseCharge::sent_key);
+    let sent = charge.sent_key().unwrap_or_default();
+    // If the provider receives our keys, another provider key belongs to a key that is not in this case.
+    if !sent.is_empty() && sent_keys.any(has_our_key) {
+        return has_our_key(sent);
+    }
+    // All keys are known only if the requests are. Otherwise the provider keys have to begin with the same word.
+    let first_word = |sent: &str| {
+        sent.split(|sign: char| !sign.is_alphanumeric())
+            .next()
+            .map(str::to_owned)
+    };
+    let own = purchase.charges.iter().filter(|other| other.key.is_some());
+    let mut words = own.filter_map(CaseCharge::sent_key).map(first_word);
+    case.requests.is_some() || (!sent.is_empty() && words.any(|word| word == first_word(sent)))
 }
 
 /// Returns the cause of a double charge, and a sentence that describes the sequence of events.

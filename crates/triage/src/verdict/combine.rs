@@ -5,8 +5,8 @@ mod several;
 use std::collections::BTreeSet;
 
 use super::conclude::{self, PurchaseVerdict};
-use super::forming::by_purchase::{EvidenceByPurchase, Purchase};
 use super::forming::selection::{SelectedCasePurchases, select_purchases_named_in_case};
+use super::forming::{CasePurchases, Purchase};
 use super::remarks::remark::Remark;
 use super::remarks::{awaited, declined, nearby, payer, unattributed};
 use super::to_refund::charges_to_refund;
@@ -20,7 +20,7 @@ use payments::next_step::NextStep;
 const MAX_REASON_SENTENCES: usize = 24;
 
 /// Returns the verdict of the most urgent purchase, merged with all others that have the same verdict.
-pub(super) fn combine_purchase_verdicts(evidence: &EvidenceByPurchase<'_>) -> SupportCaseVerdict {
+pub(super) fn combine_purchase_verdicts(evidence: &CasePurchases<'_>) -> SupportCaseVerdict {
     let case = evidence.case;
     let purchases = match select_purchases_named_in_case(evidence) {
         SelectedCasePurchases::Purchases(purchases) => purchases,
@@ -104,15 +104,18 @@ fn case_verdict(mut judged: PurchaseVerdict) -> SupportCaseVerdict {
 }
 
 fn order_verdict(
-    evidence: &EvidenceByPurchase<'_>,
+    evidence: &CasePurchases<'_>,
     purchase: &Purchase<'_>,
     judged: &PurchaseVerdict,
 ) -> OrderVerdict {
     let (balance, next) = (&purchase.balance, judged.next());
-    let listed = purchase.charges.iter().filter_map(|linked| linked.seen.row);
+    let listed = purchase
+        .charges
+        .iter()
+        .filter_map(|linked| linked.looked_up);
     let statuses = purchase.charges.iter().filter_map(|linked| {
-        let status = linked.payment_in_any_scope()?.status.clone()?;
-        Some((linked.seen.charge.provider_ref.clone(), status))
+        let status = linked.payment?.status.clone()?;
+        Some((linked.observed.provider_ref.clone(), status))
     });
     let keep = balance.charge_to_keep();
     OrderVerdict {

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::cause::{self, DoubleChargedPurchase};
-use super::forming::by_purchase::{EvidenceByPurchase, Purchase};
+use super::forming::{CasePurchases, Purchase, doubts};
 use super::remarks::remark::{Place, Remark, sentence};
 use super::remarks::{
-    caveats, exits, findings, labels, note, order, other_method, proof, stated, unattributed,
+    caveats, differences, labels, note, other_method, proof, stated, step, unattributed,
 };
 use super::{ChargedOnceNote, Confidence, DoubleChargeCause, DoubleChargeVerdict, LooseEnd};
 use crate::case::SupportCase;
@@ -15,6 +15,7 @@ use payments::evidence::ChargeStatusClass;
 use payments::finding::FindingKind;
 use payments::ids::ProviderRef;
 use payments::next_step::NextStep;
+use payments::record::{OrderStatusCategory, PaymentRowState};
 
 #[derive(Debug, Clone)]
 pub(super) struct PurchaseVerdict {
@@ -84,7 +85,7 @@ impl PurchaseVerdict {
 /// A purchase whose verdict is being worded.
 #[derive(Clone, Copy)]
 pub(super) struct Ticket<'t, 'a> {
-    pub evidence: &'t EvidenceByPurchase<'a>,
+    pub evidence: &'t CasePurchases<'a>,
     pub purchase: &'t Purchase<'a>,
     pub balance: &'t Balance,
     /// The verdict that the charges at hand support, if there are no others.
@@ -93,7 +94,7 @@ pub(super) struct Ticket<'t, 'a> {
 }
 
 pub(super) fn judge_purchase(
-    evidence: &EvidenceByPurchase<'_>,
+    evidence: &CasePurchases<'_>,
     purchase: &Purchase<'_>,
 ) -> PurchaseVerdict {
     let balance = &purchase.balance;
@@ -111,21 +112,24 @@ pub(super) fn judge_purchase(
         verdict: verdict_within_coverage(found, balance),
     };
     let mut objections = Vec::new();
-    if ticket.verdict == DoubleChargeVerdict::NotCharged
-        && let Some(objection) = order::paid_in_another_way(ticket)
-    {
+    if ticket.verdict == DoubleChargeVerdict::NotCharged && may_be_paid_in_another_way(ticket) {
         ticket.verdict = DoubleChargeVerdict::NotKnown;
-        objections.push(objection);
+        let text = "The provider has no charge, but our database shows the purchase as paid or on its way. Check \
+                    whether it was paid in another way, such as in cash or by a transfer.";
+        objections.push(Remark::lead(text).needs(NextStep::Escalate).unsure());
     }
     let (cause, story) = cause_and_story(ticket);
+    // Charges that a calibrated lookup tied to the order by id are a double charge, whatever caused it.
+    if cause == Some(DoubleChargeCause::Unknown) && evidence.case.calibration.is_none() {
+        objections.push(Remark::silent().unsure());
+    }
     let rows = labels::describe_purchase_rows(purchase).into_iter();
     let remarks = [
         objections,
         stated::remarks(ticket),
         proof::remarks(ticket),
-        order::remarks(ticket),
-        findings::remarks(ticket),
-        exits::remarks(ticket, cause),
+        differences::remarks(ticket),
+        step::remarks(ticket),
         rows.map(|text| Remark::at(Place::Rows, text)).collect(),
         other_method::remarks(ticket),
         unattributed::remarks(ticket),
@@ -136,9 +140,7 @@ pub(super) fn judge_purchase(
     } else {
         None
     };
-    let charges = purchase
-        .unrefunded_charges()
-        .map(|linked| &linked.seen.charge);
+    let charges = purchase.unrefunded_charges().map(|linked| &linked.observed);
     PurchaseVerdict {
         verdict: ticket.verdict,
         cause,
@@ -189,6 +191,20 @@ fn verdict_on_what_was_found(case: &SupportCase, balance: &Balance) -> DoubleCha
     DoubleChargeVerdict::ChargedOnce
 }
 
+/// Whether our database counts the purchase as paid or shipped, and no refund, settlement or failed charge explains that.
+fn may_be_paid_in_another_way(ticket: Ticket<'_, '_>) -> bool {
+    use OrderStatusCategory::{Advanced, Later, Paid, Unclear};
+    let mut rows = ticket.balance.rows.iter();
+    let is_free = rows
+        .clone()
+        .all(|row| row.money.as_ref().is_some_and(|money| money.minor == 0));
+    let is_explained = (ticket.purchase.entries())
+        .any(|(charge, entry)| entry.booked_by.is_some() || !doubts::took_no_money(charge));
+    let standing = ticket.purchase.order_standing(ticket.evidence.case);
+    let is_served = matches!(standing, Some(Paid | Later | Advanced | Unclear));
+    !is_free && !is_explained && (is_served || rows.any(|row| row.state == PaymentRowState::Paid))
+}
+
 fn may_become_charge(end: &OpenEnd) -> bool {
     matches!(
         end,
@@ -200,7 +216,9 @@ fn may_become_charge(end: &OpenEnd) -> bool {
 fn is_outcome_open(case: &SupportCase, balance: &Balance) -> bool {
     let mut ends = balance.open_ends.iter();
     // The application may still capture a hold that was left behind.
-    if ends.clone().any(exits::ends_with_time) || balance.has(FindingKind::HoldLeftBehind) {
+    let ends_with_time =
+        |end: &OpenEnd| step::is_charge_open(*end) || matches!(end, OpenEnd::Worker(_));
+    if ends.clone().any(ends_with_time) || balance.has(FindingKind::HoldLeftBehind) {
         return true;
     }
     // If the provider shows that the money went back, an open row leaves no doubt about it.
@@ -260,14 +278,8 @@ fn cause_and_story(ticket: Ticket<'_, '_>) -> (Option<DoubleChargeCause>, Option
     let purchase = ticket.purchase;
     match ticket.verdict {
         DoubleChargeVerdict::ChargedTwice => {
-            let standing = purchase
-                .entries()
-                .filter(|(_, entry)| matches!(entry.role, Role::Pays | Role::Extra));
-            let (cause, story) = cause::find_double_charge_cause(&DoubleChargedPurchase {
-                case_facts: ticket.evidence,
-                purchase,
-                standing: standing.map(|(charge, _)| charge).collect(),
-            });
+            let twice = DoubleChargedPurchase::new(ticket.evidence.case, purchase);
+            let (cause, story) = cause::find_double_charge_cause(&twice);
             (Some(cause), story)
         }
         DoubleChargeVerdict::LatentDouble => {
@@ -280,12 +292,12 @@ fn cause_and_story(ticket: Ticket<'_, '_>) -> (Option<DoubleChargeCause>, Option
         }
         DoubleChargeVerdict::PaidNotRecorded => {
             let story = purchase.unrecorded_charge().map(|(charge, _)| {
-                let row = charge.payment_in_any_scope();
+                let row = charge.payment;
                 let status = row.and_then(|row| row.status.as_ref());
                 format!(
                     "The provider charged the customer once ({}, at {}), but our database says {}.",
-                    charge.seen.name,
-                    cause::format_optional_time(charge.seen.at),
+                    charge.id(),
+                    cause::format_optional_time(charge.at()),
                     status.map_or_else(|| "nothing about it".to_owned(), ToString::to_string)
                 )
             });

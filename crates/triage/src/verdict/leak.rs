@@ -4,8 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::cause::format_optional_time;
-use super::forming::by_purchase::EvidenceByPurchase;
-use crate::case::LoggedApiRequest;
+use crate::case::{LoggedApiRequest, SupportCase};
 use payments::ids::{Key, PaymentId, Scope};
 
 /// Records which scopes (tenants) used each idempotency key, and which scope owns each payment.
@@ -17,13 +16,11 @@ struct KeyAndPaymentScopes<'a> {
 }
 
 /// Describes, in one sentence, the first request that got the response of another scope (tenant).
-pub(super) fn describe_cross_tenant_response_leak(
-    evidence: &EvidenceByPurchase<'_>,
-) -> Option<String> {
-    let mut requests: Vec<&LoggedApiRequest> = evidence.case.requests.iter().flatten().collect();
+pub(super) fn describe_cross_tenant_response_leak(case: &SupportCase) -> Option<String> {
+    let mut requests: Vec<&LoggedApiRequest> = case.requests.iter().flatten().collect();
     requests.sort_by_key(|request| (request.at, &request.scope, &request.key));
-    let users = KeyAndPaymentScopes::from_support_case_evidence(evidence);
-    let sources = evidence.case.records.is_some() || evidence.case.payments.is_some();
+    let users = KeyAndPaymentScopes::from_support_case_evidence(case);
+    let sources = case.records.is_some() || case.payments.is_some();
     requests.into_iter().find_map(|request| {
         let scope = request.scope.as_ref()?;
         let from = users.scope_that_owns_response(request).or_else(|| {
@@ -47,8 +44,7 @@ pub(super) fn describe_cross_tenant_response_leak(
 }
 
 impl<'a> KeyAndPaymentScopes<'a> {
-    fn from_support_case_evidence(evidence: &EvidenceByPurchase<'a>) -> Self {
-        let case = evidence.case;
+    fn from_support_case_evidence(case: &'a SupportCase) -> Self {
         let mut users = Self {
             payments: HashMap::new(),
             stored: HashMap::new(),

@@ -2,17 +2,15 @@
 
 pub(super) mod awaited;
 pub(super) mod caveats;
-pub(super) mod contradictions;
 pub(super) mod declined;
-pub(super) mod exits;
-pub(super) mod findings;
+pub(super) mod differences;
 pub(super) mod labels;
 pub(super) mod nearby;
 pub(super) mod note;
-pub(super) mod order;
 pub(super) mod other_method;
 pub(super) mod payer;
 pub(super) mod proof;
 pub(super) mod remark;
 pub(super) mod stated;
+pub(super) mod step;
 pub(super) mod unattributed;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::forming::by_purchase::Purchase;
+use super::forming::Purchase;
 use payments::balance::OwedRefund;
 use payments::ids::ProviderRef;
 use payments::money::Money;

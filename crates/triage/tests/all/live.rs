@@ -7,13 +7,14 @@ use payments::evidence::{
     ChargeStatusClass, Evidence, LookUpCalibrationResult, ObservedCharge, RowStoringChargeId,
 };
 use payments::finding::FindingKind;
-use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Tenant};
+use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope, Tenant};
 use payments::money::Money;
 use payments::next_step::{NextStep, Underway};
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::{
-    Books, PaymentRowState, RecordDetail, RecordStatus, StoredPurchases, StoredRow,
+    Books, OrderRowState, OrderStatusCategory, PaymentRowState, RecordDetail, RecordStatus,
+    StoredPurchases, StoredRow,
 };
 use payments::resume::ResumeKind;
 use payments::samples::{self, seconds_before_sample_now};
@@ -200,15 +201,15 @@ fn the_stored_rows_and_not_the_scopes_say_whether_two_payments_are_for_one_order
     let mut of_tenants = rows;
     of_tenants[0].tenant = Some(Tenant::new("north"));
     of_tenants[1].tenant = Some(Tenant::new("south"));
-    for rows in [of_buyers, of_tenants] {
+    // A guest who pays again may have become a second customer.
+    let expected = [
+        DoubleChargeVerdict::NotKnown,
+        DoubleChargeVerdict::TwoOrders,
+    ];
+    for (rows, expected) in [of_buyers, of_tenants].into_iter().zip(expected) {
         let (case, live) = ticket_about_both(&rows).answer();
         for verdict in [live, verdict_of_export(&case)] {
-            assert_eq!(
-                verdict.verdict,
-                DoubleChargeVerdict::TwoOrders,
-                "{:?}",
-                verdict.because
-            );
+            assert_eq!(verdict.verdict, expected, "{:?}", verdict.because);
             assert!(refunds(&verdict).is_empty());
         }
     }
@@ -488,5 +489,109 @@ fn an_unfinished_payment_in_another_scope_is_not_called_pending() {
         let statuses = &verdict.orders[0].balance.payment_statuses;
         let shown: Vec<_> = statuses.iter().map(|(_, row)| row.to_string()).collect();
         assert_eq!(shown, ["not final", "SUCCEEDED"]);
+    }
+}
+
+#[test]
+fn another_customer_s_unread_payment_of_the_same_order_id_and_day_may_be_a_second_one() {
+    let mut rows = vec![
+        paid_row("shop-a", "pay_2", "ch_2", 1_000),
+        paid_row("shop-b", "pay_1", "ch_1", 2_000),
+    ];
+    (rows[0].books.buyer, rows[1].books.buyer) = (Some(1), Some(2));
+    let ticket = Ticket::new(rows.clone(), vec![charge_of(&rows[0])]);
+    let (case, live) = ticket.answer();
+    for verdict in [live, verdict_of_export(&case)] {
+        assert_eq!(verdict.verdict, DoubleChargeVerdict::NotKnown);
+        assert!(verdict.because[0].contains("Search for payment pay_1"));
+        assert_eq!(
+            verdict.orders[0].balance.booked,
+            ticket.balance_of_plan().booked
+        );
+    }
+}
+
+#[test]
+fn an_open_record_is_no_attempt_beside_the_unlinked_payment_that_it_may_have_made() {
+    let answer = |state| {
+        let mut row = paid_row(RecordId::PAYMENT_SCOPE, "pay_1", "ch_1", 1_000);
+        row.state = state;
+        let mut ticket = Ticket::new(vec![row.clone()], vec![charge_of(&row)]);
+        ticket.case.records = Some(vec![IdempotencyKeyRecord {
+            scope: Some(Scope::new("shop")),
+            key: Some(Key::new("k-1")),
+            order: row.order,
+            status: Some("processing".to_owned()),
+            ..IdempotencyKeyRecord::default()
+        }]);
+        ticket.answer().1
+    };
+    let open = answer(PaymentRowState::Unfinished);
+    assert_eq!(open.verdict, DoubleChargeVerdict::PaidNotRecorded);
+    let paid = answer(PaymentRowState::Paid);
+    assert_eq!(
+        (paid.verdict, paid.next),
+        (DoubleChargeVerdict::NotKnown, NextStep::Escalate)
+    );
+    assert!(
+        paid.because[0].contains("Map `record`"),
+        "{:?}",
+        paid.because
+    );
+}
+
+#[test]
+fn two_charges_without_a_row_get_the_same_answer_in_the_export() {
+    let rows =
+        [("ch_1", 2_000), ("ch_2", 1_000)].map(|(id, ago)| paid_row("shop", "pay_1", id, ago));
+    let mut charges: Vec<_> = rows.iter().map(charge_of).collect();
+    for charge in &mut charges {
+        charge.details.stored_by.clear();
+    }
+    let answer = |standing: Option<OrderStatusCategory>| {
+        let mut ticket = Ticket::new(vec![rows[0].clone()], charges.clone()).without_payment();
+        ticket.case.order_paid = Some(PaymentsAllowedPerOrder::Once);
+        ticket.case.records = None;
+        ticket.case.add_charge_without_row(&charges[0]);
+        ticket.detail.record.id = RecordId::of_charge(&charges[0].provider_ref);
+        ticket.detail.record.status = RecordStatus::Processing;
+        ticket.detail.rows.is_rowless_charge = true;
+        ticket.detail.rows.order = standing.map(|standing| OrderRowState {
+            standing,
+            status: None,
+            tenant: None,
+            version: None,
+            must_be_paid: true,
+            has_other_payment: false,
+            may_be_held: false,
+        });
+        let (case, live) = ticket.answer();
+        assert_eq!(verdict_of_export(&case).verdict, live.verdict);
+        live.verdict
+    };
+    assert_eq!(
+        answer(Some(OrderStatusCategory::Unpaid)),
+        DoubleChargeVerdict::ChargedTwice
+    );
+    assert_eq!(answer(None), DoubleChargeVerdict::NotKnown);
+}
+
+#[test]
+fn an_export_tells_apart_two_tenants_whose_charges_name_only_the_order_id() {
+    let mut rows = [
+        paid_row("app", "pay_2", "ch_2", 1_000),
+        paid_row("web", "pay_1", "ch_1", 2_000),
+    ];
+    (rows[0].tenant, rows[1].tenant) = (Some(Tenant::new("north")), Some(Tenant::new("south")));
+    let mut ticket = ticket_about_both(&rows);
+    ticket.look_up = samples::sample_lookup_with_charges(1, rows.iter().map(charge_of).collect());
+    let (case, live) = ticket.answer();
+    for verdict in [live, verdict_of_export(&case)] {
+        assert_eq!(
+            verdict.verdict,
+            DoubleChargeVerdict::TwoOrders,
+            "{:?}",
+            verdict.because
+        );
     }
 }

@@ -6,7 +6,7 @@ use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::samples;
 use triage::bundle::parse_evidence_bundle;
-use triage::case::{Origin, SupportCase};
+use triage::case::SupportCase;
 use triage::inquiry::{IdempotencyKeyEvidence, answer_support_question};
 use triage::verdict::{Confidence, DoubleChargeVerdict, decide_support_case_verdict};
 
@@ -66,7 +66,6 @@ fn an_empty_lookup_from_before_the_payment_does_not_contradict_it() {
     detail.record.payment_status = Some(PaymentStatus::Succeeded);
     detail.record.changed_at = samples::seconds_before_sample_now(30);
     let rows = SupportCase {
-        origin: Origin::Live,
         charges: None,
         ..once()
     };

@@ -10,7 +10,7 @@ use payments::money::Money;
 use payments::names::PaymentDisplayInfo;
 use triage::bundle::parse_evidence_bundle;
 use triage::candidates::{PaymentSearchMatch, SearchMatchKind};
-use triage::case::{Origin, SupportCase};
+use triage::case::SupportCase;
 use triage::inquiry::TicketProviderLookups;
 use triage::others::AffectedPurchase;
 use triage::refunds::RefundSheet;
@@ -144,10 +144,7 @@ fn parse_case(name: &str) -> SupportCase {
     let text = text
         .replace("\"k-1\"", "\"ord-88213-7Q4K91\"")
         .replace("\"k-2\"", "\"ord-88219-2MZ017\"");
-    SupportCase {
-        origin: Origin::Live,
-        ..parse_evidence_bundle(&text).expect("a case").case
-    }
+    parse_evidence_bundle(&text).expect("a case").case
 }
 
 /// The same without the provider's word: nobody has asked yet.

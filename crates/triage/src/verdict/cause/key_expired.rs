@@ -1,7 +1,7 @@
 //! The record had expired before the retry, so the service treated the retry as a new request.
 
 use super::{DoubleChargedPurchase, format_delay_suffix, format_optional_time};
-use crate::verdict::forming::by_purchase::LinkedCharge;
+use crate::verdict::forming::CaseCharge;
 use payments::balance::MAX_PROVIDER_CLOCK_SKEW;
 use payments::ids::RecordId;
 use payments::time::{Instant, age, format_duration};
@@ -10,7 +10,7 @@ pub(super) fn detect_expired_idempotency_key(
     twice: &DoubleChargedPurchase<'_, '_>,
 ) -> Option<String> {
     let (key, [first, second]) = twice.idempotency_key_charged_twice()?;
-    let kept = twice.case_facts.case.key_retention();
+    let kept = twice.case.key_retention();
     let (began, again) = attempt_time_pairs_for_each_clock(twice, key, [first, second])
         .into_iter()
         .find(|(began, again)| age(*began, *again) >= kept)?;
@@ -29,9 +29,9 @@ pub(super) fn detect_expired_idempotency_key(
 fn attempt_time_pairs_for_each_clock(
     twice: &DoubleChargedPurchase<'_, '_>,
     key: &RecordId,
-    [first, second]: [&LinkedCharge<'_>; 2],
+    [first, second]: [&CaseCharge<'_>; 2],
 ) -> Vec<(Instant, Instant)> {
-    let before = second.seen.at.map(|at| MAX_PROVIDER_CLOCK_SKEW.after(at));
+    let before = second.at().map(|at| MAX_PROVIDER_CLOCK_SKEW.after(at));
     let asked = || {
         twice
             .purchase
@@ -43,16 +43,12 @@ fn attempt_time_pairs_for_each_clock(
     let last = asked()
         .filter(|at| before.is_none_or(|before| *at <= before))
         .max();
-    let stored = || twice.purchase.idempotency_record_for_key(key)?.created_at;
-    let used = || twice.purchase.first_use_time_of_key(key);
+    let stored = || twice.purchase.records.get(key)?.created_at;
+    let used = || twice.first_use_time_of_key(key);
     [
-        first.seen.at.zip(second.seen.at),
+        first.at().zip(second.at()),
         asked().min().zip(last),
-        first
-            .seen
-            .at
-            .or_else(used)
-            .zip(second.seen.at.or_else(stored)),
+        first.at().or_else(used).zip(second.at().or_else(stored)),
     ]
     .into_iter()
     .flatten()

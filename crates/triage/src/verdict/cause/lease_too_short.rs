@@ -11,11 +11,11 @@ const MAX_CONCURRENT_CHARGE_GAP: Seconds = Seconds(30);
 
 pub(super) fn detect_lease_too_short(twice: &DoubleChargedPurchase<'_, '_>) -> Option<String> {
     let (key, [first, second]) = twice.idempotency_key_charged_twice()?;
-    let taken = twice.purchase.idempotency_record_for_key(key)?.attempt?;
+    let taken = twice.purchase.records.get(key)?.attempt?;
     if taken < 2 {
         return None;
     }
-    let (began, again) = (first.seen.at?, second.seen.at?);
+    let (began, again) = (first.at()?, second.at()?);
     // Look for a second request that did not get a 409 and arrived before the first charge.
     let mut workers = twice.purchase.requests.iter().filter(|request| {
         request.key.as_ref() == Some(&key.key)

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{DoubleChargedPurchase, format_delay_suffix, format_optional_time};
+use crate::verdict::forming::CaseCharge;
 
 pub(super) fn detect_new_key_per_attempt(twice: &DoubleChargedPurchase<'_, '_>) -> Option<String> {
     let keys: BTreeSet<_> = twice
@@ -16,14 +17,9 @@ pub(super) fn detect_new_key_per_attempt(twice: &DoubleChargedPurchase<'_, '_>) 
             .standing
             .iter()
             .find(|charge| charge.key.as_ref() == Some(key))
-            .and_then(|charge| charge.seen.at)
+            .and_then(CaseCharge::at)
     };
-    let asked = |key| {
-        twice
-            .purchase
-            .first_use_time_of_key(key)
-            .or_else(|| when(key))
-    };
+    let asked = |key| twice.first_use_time_of_key(key).or_else(|| when(key));
     let mut both = [(asked(*first), *first), (asked(*second), *second)];
     both.sort();
     let [(began, first), (again, second)] = both;

@@ -11,35 +11,30 @@ pub(super) fn detect_deleted_idempotency_record(
     twice: &DoubleChargedPurchase<'_, '_>,
 ) -> Option<String> {
     let (key, [first, second]) = twice.idempotency_key_charged_twice()?;
-    twice.case_facts.case.records.as_ref()?;
-    let Some(record) = twice.purchase.idempotency_record_for_key(key) else {
+    twice.case.records.as_ref()?;
+    let Some(record) = twice.purchase.records.get(key) else {
         // A record that is older than the retention may simply have expired.
-        let began = twice
-            .purchase
-            .first_use_time_of_key(key)
-            .or(first.seen.at)?;
-        let seen = twice.case_facts.case.now.or(second.seen.at)?;
-        if age(began, seen) >= twice.case_facts.case.key_retention() {
+        let began = twice.first_use_time_of_key(key).or(first.at())?;
+        let seen = twice.case.now.or(second.at())?;
+        if age(began, seen) >= twice.case.key_retention() {
             return None;
         }
         return Some(format!(
             "The record of key {key} is missing, although keys are kept for {}. The first \
              charge was at {}, and the retry at {}{} found no record of it.",
-            format_duration(twice.case_facts.case.key_retention()),
-            format_optional_time(first.seen.at),
-            format_optional_time(second.seen.at),
-            format_delay_suffix(first.seen.at, second.seen.at),
+            format_duration(twice.case.key_retention()),
+            format_optional_time(first.at()),
+            format_optional_time(second.at()),
+            format_delay_suffix(first.at(), second.at()),
         ));
     };
     let stored = record.created_at?;
     let used = twice
-        .purchase
         .first_use_time_of_key(key)
         .filter(|used| age(*used, stored) > MAX_INTERNAL_CLOCK_SKEW);
     // Without a request or payment of ours, use the provider's time with a margin for clock skew.
     let charged = first
-        .seen
-        .at
+        .at()
         .filter(|charged| age(*charged, stored) > MAX_PROVIDER_CLOCK_SKEW);
     let Some(used) = used else {
         return Some(format!(

@@ -1,9 +1,9 @@
 //! A timeout was treated as a failure: the payment was marked failed while its charge was still in
 //! progress.
 
-use super::super::super::case::{Payment, PaymentStatusChange};
 use super::{DoubleChargedPurchase, MAX_INTERNAL_CLOCK_SKEW, format_optional_time};
-use crate::verdict::forming::by_purchase::LinkedCharge;
+use crate::case::Payment;
+use crate::verdict::forming::CaseCharge;
 use crate::verdict::remarks::note::mentions_timeout;
 use payments::balance::MAX_PROVIDER_CLOCK_SKEW;
 use payments::payment::PaymentStatus;
@@ -32,7 +32,7 @@ pub(super) fn detect_timeout_marked_failed(
         if payment.timed_out == Some(false) && !has_timeout_evidence(twice, payment, by) {
             return None;
         }
-        let charged = charge.seen.at;
+        let charged = charge.at();
         let after = match (failed_at, charged) {
             (Some(failed), Some(charged)) if charged > failed => {
                 format!(
@@ -45,7 +45,7 @@ pub(super) fn detect_timeout_marked_failed(
         // Only a charge that began after the payment was marked failed can have been caused by
         // that.
         let retry = standing.iter().find(|other| {
-            other.seen.name != charge.seen.name
+            other.id() != charge.id()
                 && failed_at
                     .is_none_or(|failed| charge_began_after_failure(twice, charge, other, failed))
         })?;
@@ -54,7 +54,7 @@ pub(super) fn detect_timeout_marked_failed(
             "The first call reached the provider at {}{after}{}. The retry at {} carried {}.",
             format_optional_time(charged),
             by.map(|by| format!(" ({by})")).unwrap_or_default(),
-            format_optional_time(retry.seen.at),
+            format_optional_time(retry.at()),
             if new_key {
                 "a new key"
             } else {
@@ -81,16 +81,16 @@ fn has_timeout_evidence(
 /// the provider's with a margin for clock skew.
 fn charge_began_after_failure(
     twice: &DoubleChargedPurchase<'_, '_>,
-    first: &LinkedCharge<'_>,
-    other: &LinkedCharge<'_>,
+    first: &CaseCharge<'_>,
+    other: &CaseCharge<'_>,
     failed: Instant,
 ) -> bool {
     let own_key = other
         .key
         .as_ref()
         .filter(|key| first.key.as_ref() != Some(*key));
-    let ours = own_key.and_then(|key| twice.purchase.first_use_time_of_key(key));
-    match (ours, other.seen.at) {
+    let ours = own_key.and_then(|key| twice.first_use_time_of_key(key));
+    match (ours, other.at()) {
         (Some(ours), _) => MAX_INTERNAL_CLOCK_SKEW.after(ours) >= failed,
         (None, Some(theirs)) => MAX_PROVIDER_CLOCK_SKEW.after(theirs) >= failed,
         (None, None) => true,
@@ -102,10 +102,7 @@ fn failure_time_and_author<'a>(
     twice: &DoubleChargedPurchase<'a, '_>,
     payment: &'a Payment,
 ) -> Option<(Option<Instant>, Option<&'a str>)> {
-    let id = payment.id().map(payments::ids::PaymentId::as_str);
-    let changes: &[&'a PaymentStatusChange] = id
-        .and_then(|id| twice.case_facts.transitions.get(id))
-        .map_or(&[], Vec::as_slice);
+    let changes = twice.case.status_changes(payment);
     let marked = changes
         .iter()
         .find(|change| change.to == Some(PaymentStatus::Failed));

@@ -5,25 +5,25 @@ use std::collections::HashMap;
 
 use super::DoubleChargedPurchase;
 use crate::verdict::cause::{format_delay_suffix, format_optional_time};
-use crate::verdict::forming::by_purchase::{LinkedCharge, provider_key_of_charge};
+use crate::verdict::forming::CaseCharge;
 use payments::ids::RecordId;
 
 pub(super) fn explain_unstable_provider_key(
     twice: &DoubleChargedPurchase<'_, '_>,
 ) -> Option<String> {
-    let mut known: HashMap<&RecordId, &LinkedCharge<'_>> = HashMap::new();
-    twice.standing.iter().copied().find_map(|other| {
+    let mut known: HashMap<&RecordId, &CaseCharge<'_>> = HashMap::new();
+    twice.standing.iter().find_map(|other| {
         let key = other.idempotency_key()?;
-        let theirs = provider_key_of_charge(other).filter(|sent| !sent.is_empty())?;
+        let theirs = other.sent_key().filter(|sent| !sent.is_empty())?;
         let first = *known.entry(key).or_insert(other);
-        let mine = provider_key_of_charge(first).filter(|mine| *mine != theirs)?;
+        let mine = first.sent_key().filter(|mine| *mine != theirs)?;
         Some(format!(
             "Key {key} was sent to the provider as {mine} at {} and as {} at {}{}. The \
              provider saw two different keys and charged twice.",
-            format_optional_time(first.seen.at),
+            format_optional_time(first.at()),
             theirs,
-            format_optional_time(other.seen.at),
-            format_delay_suffix(first.seen.at, other.seen.at),
+            format_optional_time(other.at()),
+            format_delay_suffix(first.at(), other.at()),
         ))
     })
 }

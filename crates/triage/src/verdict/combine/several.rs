@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::verdict::conclude::PurchaseVerdict;
-use crate::verdict::forming::by_purchase::{LinkedCharge, Purchase};
+use crate::verdict::forming::{CaseCharge, Purchase};
 use crate::verdict::remarks::remark::Remark;
 use crate::verdict::{DoubleChargeVerdict, LooseEnd};
 use payments::next_step::NextStep;
@@ -38,39 +38,31 @@ pub(super) fn judge(paid: &[&Purchase<'_>], merged: PurchaseVerdict) -> Purchase
     }
 }
 
-/// Whether every purchase has its own scope, or every one its own order id, or every one its own pair of both. A scope
-/// is the namespace of a purchase's idempotency keys.
+/// Whether every purchase has an order id of its own, or every one is an order of a known tenant.
 fn are_distinct(paid: &[&Purchase<'_>]) -> bool {
-    let scopes: BTreeSet<_> = paid.iter().filter_map(|paid| paid.scope).collect();
     let orders: BTreeSet<_> = paid.iter().filter_map(|paid| paid.order.as_ref()).collect();
-    // The same order id in two scopes is two orders. If one of them has no scope, it may be one order.
-    let pairs: BTreeSet<_> = paid
-        .iter()
-        .filter_map(|paid| paid.order.as_ref().zip(paid.scope))
-        .collect();
-    // A set is as large as `paid` only if no purchase lacks the value and no two share it.
-    [scopes.len(), orders.len(), pairs.len()].contains(&paid.len())
+    orders.len() == paid.len() || paid.iter().all(|paid| paid.tenant.is_some())
 }
 
 /// Explains why two orders may be one purchase: they have the same amount, and are seconds apart or the first got an
 /// error. Only purchases that directly follow each other in time are compared.
 fn possible_duplicate(paid: &[&Purchase<'_>]) -> Option<String> {
-    let mut paid: Vec<(&Purchase<'_>, &LinkedCharge<'_>)> = paid
+    let mut paid: Vec<(&Purchase<'_>, &CaseCharge<'_>)> = paid
         .iter()
         .filter_map(|purchase| Some((*purchase, purchase.unrefunded_charges().next()?)))
         .collect();
-    paid.sort_by_key(|(purchase, charge)| (charge.seen.at, &purchase.name));
+    paid.sort_by_key(|(purchase, charge)| (charge.at(), &purchase.name));
     paid.windows(2).find_map(|pair| {
         let [(first, earlier), (second, later)] = pair else {
             return None;
         };
-        let amount = earlier.seen.charge.requested()?;
-        if Some(amount) != later.seen.charge.requested() || customer(first) != customer(second) {
+        let amount = earlier.observed.requested()?;
+        if Some(amount) != later.observed.requested() || customer(first) != customer(second) {
             return None;
         }
         let why = if was_shown_error(first) {
             "the customer was shown an error for the first purchase"
-        } else if age(earlier.seen.at?, later.seen.at?) <= MAX_DUPLICATE_GAP {
+        } else if age(earlier.at()?, later.at()?) <= MAX_DUPLICATE_GAP {
             "they have the same amount and were paid within seconds"
         } else {
             return None;

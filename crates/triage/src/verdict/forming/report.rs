@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::names::{ChargeAliases, non_empty_provider_ref};
+use super::ids::ChargeIds;
 use crate::case::{SettlementLine, SettlementLineRole, SupportCase};
+use payments::ids::ProviderRef;
 use payments::time::Instant;
 
 /// The settlement report lines of one charge. Lines of one kind are added with their signs: a report writes a refund
@@ -23,29 +24,22 @@ pub(crate) struct ChargeSettlementLines<'a> {
 }
 
 impl ChargeSettlementLines<'_> {
-    /// Returns the amount of the settlement report's lines of type `charge` for this charge, in minor units, before
-    /// anything is subtracted.
+    /// Returns the amount before anything is subtracted. All amounts are in minor units.
     pub(crate) fn gross_amount(&self) -> Option<i64> {
         let first = self.charge?.amount?.saturating_abs();
         Some(first.max(self.captures))
     }
 
-    /// Returns the part of the charge that the merchant never received, such as the rest of an authorisation hold after
-    /// a partial capture, or a direct debit that bounced.
+    /// Returns what never arrived, such as the rest of a hold or a debit that bounced.
     pub(crate) fn uncollected_amount(&self) -> i64 {
         self.undone.saturating_abs()
     }
 
-    /// Returns the amount that was really captured, in minor units.
     pub(crate) fn captured_amount(&self) -> Option<i64> {
-        Some(
-            self.gross_amount()?
-                .saturating_sub(self.uncollected_amount())
-                .max(0),
-        )
+        let gross = self.gross_amount()?;
+        Some(gross.saturating_sub(self.uncollected_amount()).max(0))
     }
 
-    /// Returns the refunded amount without chargebacks, in minor units.
     pub(crate) fn refunded_amount(&self) -> i64 {
         self.refunds.saturating_abs()
     }
@@ -56,7 +50,6 @@ impl ChargeSettlementLines<'_> {
         self.refunds > 0
     }
 
-    /// Returns the amount that was charged back, in minor units.
     pub(crate) fn chargeback_amount(&self) -> i64 {
         self.chargebacks.saturating_abs()
     }
@@ -69,15 +62,17 @@ impl ChargeSettlementLines<'_> {
 
 /// Groups the report lines by charge. Duplicate lines count once. They are recognised by their
 /// movement id or, without one, by their content.
-pub(crate) fn group_lines_by_charge<'a>(
+pub(super) fn group_lines_by_charge<'a>(
     case: &'a SupportCase,
-    names: &ChargeAliases<'a>,
-) -> BTreeMap<&'a str, ChargeSettlementLines<'a>> {
-    let mut all: BTreeMap<&str, ChargeSettlementLines<'_>> = BTreeMap::new();
+    ids: &ChargeIds<'a>,
+) -> BTreeMap<&'a ProviderRef, ChargeSettlementLines<'a>> {
+    let mut all: BTreeMap<_, ChargeSettlementLines<'_>> = BTreeMap::new();
     let mut known = BTreeSet::new();
     for line in case.settlements.iter().flatten() {
         let (Some(name), Some(kind)) = (
-            non_empty_provider_ref(line.provider_ref.as_ref()),
+            line.provider_ref
+                .as_ref()
+                .filter(|id| !id.as_str().is_empty()),
             &line.kind,
         ) else {
             continue;
@@ -86,7 +81,7 @@ pub(crate) fn group_lines_by_charge<'a>(
         let same = match &line.movement {
             Some(movement) => (movement.as_str(), kind.clone(), None, None, None),
             None => (
-                name,
+                name.as_str(),
                 kind.clone(),
                 line.amount,
                 line.currency.as_deref(),
@@ -96,7 +91,7 @@ pub(crate) fn group_lines_by_charge<'a>(
         if !known.insert(same) {
             continue;
         }
-        let lines = all.entry(names.main(name)).or_default();
+        let lines = all.entry(ids.main(name)).or_default();
         let amount = line.amount.unwrap_or(0);
         let sum = match (kind.as_str(), line.part) {
             ("charge", part) => {

@@ -1,6 +1,6 @@
 //! Settlement reports or verified events in the place of a lookup, for a provider that cannot be asked.
 
-use super::names::ChargeAliases;
+use super::ids::ChargeIds;
 use super::report::{ChargeSettlementLines, group_lines_by_charge};
 use crate::case::{SupportCase, Webhook};
 use payments::environment::LiveOrTestMode;
@@ -24,7 +24,7 @@ pub fn evidence_from_reports_or_events(
     mode: Option<LiveOrTestMode>,
     now: Instant,
 ) -> Option<Evidence> {
-    let settled = group_lines_by_charge(case, &ChargeAliases::new(case));
+    let settled = group_lines_by_charge(case, &ChargeIds::of(case));
     let lines = settled.values().map(|lines| {
         Some(use_charge_id_of_earlier_look_up(
             charge_from_report_lines(lines, query, provider, mode)?,

@@ -1,7 +1,8 @@
 //! Selects the purchases that a support question is about.
 
-use super::by_purchase::{EvidenceByPurchase, Purchase};
+use super::{CasePurchases, Purchase};
 use crate::search_term::extract_possible_ids;
+use payments::ids::ProviderRef;
 use payments::spelling::{OrderIdSimilarity, compare_order_ids};
 
 pub(crate) enum SelectedCasePurchases<'a, 'b> {
@@ -14,7 +15,7 @@ pub(crate) enum SelectedCasePurchases<'a, 'b> {
 /// order, key, payment, charge and customer ids, and then other spellings of an order id. A request that names no id
 /// covers all purchases.
 pub(crate) fn select_purchases_named_in_case<'a, 'b>(
-    evidence: &'b EvidenceByPurchase<'a>,
+    evidence: &'b CasePurchases<'a>,
 ) -> SelectedCasePurchases<'a, 'b> {
     let real = |purchase: &&Purchase<'_>| {
         !purchase.charges.is_empty()
@@ -53,10 +54,7 @@ pub(crate) fn select_purchases_named_in_case<'a, 'b>(
     let exact: Vec<&Purchase<'_>> = evidence
         .purchases
         .iter()
-        .filter(|purchase| {
-            ids.iter()
-                .any(|id| id_refers_to_purchase(evidence, purchase, id))
-        })
+        .filter(|purchase| ids.iter().any(|id| id_refers_to_purchase(purchase, id)))
         .collect();
     if !exact.is_empty() {
         return SelectedCasePurchases::Purchases(exact.into_iter().filter(real).collect());
@@ -102,17 +100,11 @@ fn extract_order_from_support_question(asked: &str) -> Option<&str> {
     }
 }
 
-fn id_refers_to_purchase(
-    evidence: &EvidenceByPurchase<'_>,
-    purchase: &Purchase<'_>,
-    id: &str,
-) -> bool {
+fn id_refers_to_purchase(purchase: &Purchase<'_>, id: &str) -> bool {
     purchase.order.as_deref() == Some(id)
         || purchase.order_code.is_some_and(|code| code.as_str() == id)
         || purchase.keys.iter().any(|key| key.key.as_str() == id)
-        || purchase
-            .charge_by_provider_id(evidence.names.main(id))
-            .is_some()
+        || purchase.has_charge(&ProviderRef::new(id))
         || purchase.payments.iter().any(|payment| {
             payment.id().is_some_and(|known| known.as_str() == id)
                 || payment.customer.as_deref() == Some(id)

@@ -1,17 +1,13 @@
 //! Recognises a purchase of which the provider itself shows what is still to come. Nobody has to check such a purchase.
 
 use crate::verdict::Awaited;
-use crate::verdict::forming::by_purchase::{EvidenceByPurchase, Purchase};
-use crate::verdict::forming::charge_state::ChargeStateSource;
-use crate::verdict::forming::doubts;
+use crate::verdict::forming::ChargeSource;
+use crate::verdict::forming::{CasePurchases, Purchase};
 use payments::balance::{Balance, Basis, OpenEnd};
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 
 /// Returns what the purchase waits for, if nothing else about it is open or in doubt.
-pub(crate) fn awaited(
-    evidence: &EvidenceByPurchase<'_>,
-    purchase: &Purchase<'_>,
-) -> Option<Awaited> {
+pub(crate) fn awaited(evidence: &CasePurchases<'_>, purchase: &Purchase<'_>) -> Option<Awaited> {
     let balance = &purchase.balance;
     // An old bundle does not tell a checkout from a charge that is being processed.
     let is_searched = !matches!(
@@ -22,8 +18,8 @@ pub(crate) fn awaited(
     let is_certain = is_searched
         && balance.doubts.is_empty()
         && balance.discrepancies.is_empty()
-        && charges.all(|charge| charge.seen.source == ChargeStateSource::Provider)
-        && doubts::unasked_keys(evidence, purchase).next().is_none()
+        && charges.all(|charge| charge.source == ChargeSource::Provider)
+        && purchase.unasked_keys(evidence.case).is_empty()
         && (balance.open_ends.iter()).all(|end| is_shown_by_provider(end, balance));
     if !is_certain {
         return None;

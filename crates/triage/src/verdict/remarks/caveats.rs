@@ -13,14 +13,14 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         DoubleChargeVerdict::PaidNotRecorded | DoubleChargeVerdict::ChargedTwice
     );
     let mut all = Vec::new();
-    for seen in ticket.purchase.charges.iter().map(|charge| &charge.seen) {
-        let details = &seen.charge.details;
+    for seen in &ticket.purchase.charges {
+        let details = &seen.observed.details;
         let caveats = details.caveats.iter().map(Remark::detail);
         let was_reversed_by_provider = seen.status().has_ever_moved_money()
             && seen
-                .row
+                .looked_up
                 .is_some_and(|row| row.observed.class != ChargeStatusClass::Succeeded);
-        if seen.charge.holds_money() {
+        if seen.observed.holds_money() {
             all.extend(caveats);
             let is_hidden = claims_money && !details.refund_visibility.is_shown();
             if is_hidden || details.lacks_amount {

@@ -1,18 +1,18 @@
 //! Recognises a purchase of which the provider has declined every attempt.
 
 use crate::verdict::conclude::Ticket;
-use crate::verdict::forming::by_purchase::Purchase;
-use crate::verdict::forming::charge_state::ChargeStateSource;
-use crate::verdict::forming::doubts;
+use crate::verdict::forming::ChargeSource;
+use crate::verdict::forming::Purchase;
 use crate::verdict::{DoubleChargeVerdict, LooseEnd};
 use payments::balance::{Basis, OpenEnd};
 
 /// Whether the provider itself has said of each attempt that it failed.
 pub(crate) fn is_declined(purchase: &Purchase<'_>) -> bool {
     !purchase.charges.is_empty()
-        && purchase.charges.iter().all(|charge| {
-            charge.seen.source == ChargeStateSource::Provider && charge.seen.charge.is_declined()
-        })
+        && purchase
+            .charges
+            .iter()
+            .all(|charge| charge.source == ChargeSource::Provider && charge.observed.is_declined())
 }
 
 /// Returns the loose end of a declined purchase that is still open, if no other attempt can be unseen or on its way.
@@ -30,9 +30,7 @@ pub(crate) fn loose_end(ticket: Ticket<'_, '_>) -> Option<LooseEnd> {
         .is_some_and(|basis| *basis != Basis::KnownAttempts)
         && balance.doubts.is_empty()
         && !ticket.purchase.is_orderless()
-        && doubts::unasked_keys(ticket.evidence, ticket.purchase)
-            .next()
-            .is_none();
+        && (ticket.purchase.unasked_keys(ticket.evidence.case)).is_empty();
     let is_open =
         ticket.verdict == DoubleChargeVerdict::InDoubt && balance.discrepancies.is_empty();
     (is_open && is_at_rest && is_complete && is_declined(ticket.purchase))

@@ -2,22 +2,65 @@
 
 use crate::case::Payment;
 use crate::verdict::cause::format_optional_time;
-use crate::verdict::forming::by_purchase::{LinkedCharge, Purchase};
-use crate::verdict::forming::charge_state::ChargeStateSource;
-use payments::evidence::ChargeStatusClass;
+use crate::verdict::forming::ChargeSource;
+use crate::verdict::forming::{CaseCharge, Purchase};
+use payments::evidence::{ChargeStatusClass, DisputeState, ObservedCharge, RefundState};
+use payments::money::Money;
+use payments::time::format_timestamp;
 
 /// The maximum number of charges and payments of a purchase that are described one by one. The rest are only counted.
 const MAX_DESCRIBED_ROWS: usize = 12;
 
 /// Describes a charge, its state, and the payment or key that it belongs to.
-pub(crate) fn describe_charge(linked: &LinkedCharge<'_>) -> String {
-    let seen = &linked.seen;
-    let charge = &seen.charge;
+pub(crate) fn describe_charge(linked: &CaseCharge<'_>) -> String {
+    let charge = &linked.observed;
     let amount = (charge.captured_or_requested()).map_or_else(
         || "an unknown amount".to_owned(),
         |amount| amount.to_string(),
     );
-    let became = match charge.status() {
+    let became = describe_state(charge);
+    let says = match linked.source {
+        ChargeSource::Provider => "the provider",
+        ChargeSource::Reported => "the provider's report or event",
+        ChargeSource::Database => "our database only",
+    };
+    let belongs = linked
+        .payment
+        .and_then(|payment| payment.id())
+        .map(|id| format!("payment {id}; "))
+        .or_else(|| linked.idempotency_key().map(|key| format!("key {key}; ")))
+        .unwrap_or_default();
+    let mut text = format!(
+        "Charge {} of {amount} at {} {became} ({belongs}source: {says}).",
+        linked.id(),
+        format_optional_time(linked.at())
+    );
+    if let (ChargeStatusClass::Authorised, Some(at)) =
+        (charge.status(), charge.details.hold_expires_at)
+    {
+        text = format!("{text} It expires at {}.", format_timestamp(at));
+    }
+    if charge.details.dispute == Some(DisputeState::Won) {
+        text.push_str(" The customer disputed it, and the dispute was won.");
+    }
+    for refund in &charge.details.refunds {
+        let id = refund.provider_ref.as_ref().map(|id| format!(" {id}"));
+        let amount = refund.amount.zip(charge.requested());
+        let amount = amount.map(|(minor, whole)| format!(" of {}", Money { minor, ..whole }));
+        let state = match refund.state {
+            RefundState::Succeeded => "succeeded",
+            RefundState::Pending => "is not final yet",
+            RefundState::Failed => "failed, so the customer did not get this money",
+        };
+        let (id, amount) = (id.unwrap_or_default(), amount.unwrap_or_default());
+        let at = format_optional_time(refund.created_at);
+        text = format!("{text} Refund{id}{amount}, created at {at}, {state}.");
+    }
+    text
+}
+
+pub(crate) fn describe_state(charge: &ObservedCharge) -> &'static str {
+    match charge.status() {
         ChargeStatusClass::Succeeded if charge.refunded_minor() > 0 => {
             "was captured and partly refunded"
         }
@@ -36,23 +79,7 @@ pub(crate) fn describe_charge(linked: &LinkedCharge<'_>) -> String {
         ChargeStatusClass::Pending | ChargeStatusClass::Unrecognised => "has no final state yet",
         ChargeStatusClass::Settled => "was settled without a charge",
         ChargeStatusClass::Failed => "failed, and no money moved",
-    };
-    let says = match seen.source {
-        ChargeStateSource::Provider => "the provider",
-        ChargeStateSource::Reported => "the provider's report or event",
-        ChargeStateSource::Database => "our database only",
-    };
-    let belongs = linked
-        .payment_in_any_scope()
-        .and_then(|payment| payment.id())
-        .map(|id| format!("payment {id}; "))
-        .or_else(|| linked.idempotency_key().map(|key| format!("key {key}; ")))
-        .unwrap_or_default();
-    format!(
-        "Charge {} of {amount} at {} {became} ({belongs}source: {says}).",
-        seen.name,
-        format_optional_time(seen.at)
-    )
+    }
 }
 
 /// Describes a payment and its status in one sentence.
@@ -74,20 +101,8 @@ pub(crate) fn describe_payment(row: &Payment) -> String {
 
 /// Describes each charge of a purchase, and then each of its payments that has no matching charge.
 pub(crate) fn describe_purchase_rows(purchase: &Purchase<'_>) -> Vec<String> {
-    let unnamed = purchase
-        .payments
-        .iter()
-        .filter(|row| purchase.charge_for_payment(row).is_none());
-    let all: Vec<String> = purchase
-        .charges
-        .iter()
-        .map(describe_charge)
-        .chain(unnamed.map(|row| describe_payment(row)))
-        .collect();
-    truncate_descriptions(all)
-}
-
-fn truncate_descriptions(mut all: Vec<String>) -> Vec<String> {
+    let mut all: Vec<_> = purchase.charges.iter().map(describe_charge).collect();
+    all.extend(purchase.payments_without_charge().map(describe_payment));
     let more = all.len().saturating_sub(MAX_DESCRIBED_ROWS);
     all.truncate(MAX_DESCRIBED_ROWS);
     if more > 0 {

@@ -2,63 +2,50 @@
 
 use crate::case::Payment;
 use crate::verdict::ChargedOnceNote;
-use crate::verdict::forming::by_purchase::{EvidenceByPurchase, Purchase};
-use payments::evidence::ChargeStatusClass;
+use crate::verdict::forming::{CasePurchases, Purchase};
+use payments::evidence::ChargeStatusClass::{
+    Authorised, ChargedBack, Refunding, Reversed, Succeeded,
+};
+use payments::evidence::ObservedCharge;
 use payments::payment::PaymentStatus;
-
-/// A function that tests whether an explanation for a second line on the customer's bank statement applies to a
-/// purchase.
-type StatementNotePredicate = fn(&EvidenceByPurchase<'_>, &Purchase<'_>) -> bool;
 
 /// Returns the note that best explains a second line on the bank statement of a customer who was charged once. Notes
 /// about money that moved take precedence.
 pub(crate) fn find_bank_statement_note(
-    evidence: &EvidenceByPurchase<'_>,
+    evidence: &CasePurchases<'_>,
     purchase: &Purchase<'_>,
 ) -> Option<ChargedOnceNote> {
-    let rules: [(ChargedOnceNote, StatementNotePredicate); 5] = [
-        (ChargedOnceNote::Refunded, has_refund_or_chargeback),
-        (ChargedOnceNote::HoldOnly, has_uncaptured_hold),
-        (
-            ChargedOnceNote::EventAppliedTwice,
-            was_webhook_applied_twice,
-        ),
-        (ChargedOnceNote::DeclinedBefore, has_declined_attempt),
-        (ChargedOnceNote::Replayed, has_replayed_request),
-    ];
-    rules
-        .into_iter()
-        .find(|(_, holds)| holds(evidence, purchase))
-        .map(|(note, _)| note)
-}
-
-fn has_refund_or_chargeback(_: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
-    purchase.charges.iter().any(|charge| {
-        let status = charge.seen.status();
-        status.has_ever_moved_money()
-            && (!charge.seen.charge.holds_money()
-                || status == ChargeStatusClass::Refunding
-                || (status == ChargeStatusClass::Succeeded
-                    && charge.seen.charge.refunded_minor() > 0))
-    })
-}
-
-fn has_uncaptured_hold(_: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
-    purchase
-        .charges
-        .iter()
-        .any(|charge| charge.seen.status() == ChargeStatusClass::Authorised)
-}
-
-fn was_webhook_applied_twice(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
-    let hooks = evidence.case.webhooks.as_deref().unwrap_or_default();
-    let ours = hooks.iter().filter(|hook| {
-        hook.provider_ref.as_ref().is_none_or(|of| {
-            purchase
-                .charge_by_provider_id(evidence.names.main(of.as_str()))
-                .is_some()
-        })
+    let mut charges = purchase.charges.iter().map(|charge| &charge.observed);
+    let has_gone_back = charges.clone().any(|charge| {
+        let (status, is_refunded) = (charge.status(), charge.refunded_minor() > 0);
+        matches!(status, Refunding | Reversed | ChargedBack) || (status == Succeeded && is_refunded)
     });
+    let is_declined = |row: &&Payment| {
+        row.status == Some(PaymentStatus::Failed) && !was_marked_failed_by_timeout(evidence, row)
+    };
+    if has_gone_back {
+        return Some(ChargedOnceNote::Refunded);
+    }
+    if charges.clone().any(|charge| charge.status() == Authorised) {
+        return Some(ChargedOnceNote::HoldOnly);
+    }
+    if was_webhook_applied_twice(evidence, purchase) {
+        return Some(ChargedOnceNote::EventAppliedTwice);
+    }
+    if charges.any(ObservedCharge::is_declined) || purchase.payments.iter().any(is_declined) {
+        return Some(ChargedOnceNote::DeclinedBefore);
+    }
+    let mut requests = purchase.requests.iter();
+    requests
+        .any(|request| request.replayed == Some(true))
+        .then_some(ChargedOnceNote::Replayed)
+}
+
+fn was_webhook_applied_twice(evidence: &CasePurchases<'_>, purchase: &Purchase<'_>) -> bool {
+    let hooks = evidence.case.webhooks.as_deref().unwrap_or_default();
+    let ours = hooks
+        .iter()
+        .filter(|hook| (hook.provider_ref.as_ref()).is_none_or(|id| purchase.has_charge(id)));
     let mut applied = std::collections::BTreeMap::new();
     for hook in ours {
         let Some(event) = hook.event.as_deref() else {
@@ -74,36 +61,15 @@ fn was_webhook_applied_twice(evidence: &EvidenceByPurchase<'_>, purchase: &Purch
     applied.values().any(|times| *times > 1)
 }
 
-fn has_declined_attempt(evidence: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
-    let refused = purchase
-        .charges
-        .iter()
-        .any(|charge| charge.seen.charge.is_declined());
-    refused
-        || purchase.payments.iter().any(|row| {
-            row.status == Some(PaymentStatus::Failed)
-                && !was_marked_failed_by_timeout(evidence, row)
-        })
-}
-
 /// Whether an attempt without a charge was marked failed after a timeout, and not after a decline.
-pub(crate) fn has_timed_out_attempt(
-    evidence: &EvidenceByPurchase<'_>,
-    purchase: &Purchase<'_>,
-) -> bool {
-    purchase.payments.iter().any(|row| {
-        purchase.charge_for_payment(row).is_none() && was_marked_failed_by_timeout(evidence, row)
-    })
+pub(crate) fn has_timed_out_attempt(evidence: &CasePurchases<'_>, purchase: &Purchase<'_>) -> bool {
+    let mut rows = purchase.payments_without_charge();
+    rows.any(|row| was_marked_failed_by_timeout(evidence, row))
 }
 
-fn was_marked_failed_by_timeout(evidence: &EvidenceByPurchase<'_>, row: &Payment) -> bool {
-    let changes = row
-        .id()
-        .and_then(|id| evidence.transitions.get(id.as_str()));
-    let last = changes.and_then(|all| {
-        all.iter()
-            .rfind(|change| change.to == Some(PaymentStatus::Failed))
-    });
+fn was_marked_failed_by_timeout(evidence: &CasePurchases<'_>, row: &Payment) -> bool {
+    let mut changes = evidence.case.status_changes(row).into_iter();
+    let last = changes.rfind(|change| change.to == Some(PaymentStatus::Failed));
     let by = last.and_then(|change| change.by.as_deref());
     by.is_some_and(mentions_timeout) && row.status == Some(PaymentStatus::Failed)
 }
@@ -113,11 +79,4 @@ pub(crate) fn mentions_timeout(reason: &str) -> bool {
     ["timeout", "timed out", "time-out", "time out"]
         .iter()
         .any(|word| reason.contains(word))
-}
-
-fn has_replayed_request(_: &EvidenceByPurchase<'_>, purchase: &Purchase<'_>) -> bool {
-    purchase
-        .requests
-        .iter()
-        .any(|request| request.replayed == Some(true))
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::remark::Remark;
 use crate::case::{Payment, ProviderNotQueryableReason};
 use crate::verdict::conclude::Ticket;
-use crate::verdict::forming::by_purchase::Purchase;
+use crate::verdict::forming::Purchase;
 use crate::verdict::{Confidence, DoubleChargeVerdict};
 use payments::payment::PaymentStatus;
 

@@ -6,7 +6,7 @@ use super::remark::Remark;
 use crate::case::{Charge, PayerCharges, SupportCase};
 use crate::verdict::DoubleChargeVerdict;
 use crate::verdict::conclude::{PurchaseVerdict, judge_purchase};
-use crate::verdict::forming::by_purchase::{Purchase, group_into_purchases};
+use crate::verdict::forming::{CasePurchases, Purchase};
 use payments::balance::{Charged, LOOK_ALIKE_WITHIN, Role, look_alikes};
 use payments::evidence::ObservedCharge;
 use payments::ids::ProviderRef;
@@ -36,7 +36,7 @@ pub(crate) fn remarks(
             Remark::detail(text)
         }
     };
-    let listed = listed_charges(case, payer, purchases);
+    let listed = listed_charges(payer, purchases);
     let mut named: BTreeSet<&ProviderRef> = case
         .nearby
         .iter()
@@ -85,7 +85,7 @@ pub(crate) fn has_paid_again(case: &SupportCase, purchases: &[&Purchase<'_>]) ->
     let Some(payer) = &case.payer else {
         return false;
     };
-    let listed = listed_charges(case, payer, purchases);
+    let listed = listed_charges(payer, purchases);
     paying_charges(purchases).any(|own| {
         let mut others = look_alikes(own, &listed).into_iter();
         others.any(|other| is_within_a_day(own, other))
@@ -105,11 +105,7 @@ fn paying_charges<'p>(purchases: &'p [&Purchase<'_>]) -> impl Iterator<Item = &'
 }
 
 /// Returns the customer's charges that belong to none of these purchases, the newest first.
-fn listed_charges(
-    case: &SupportCase,
-    payer: &PayerCharges,
-    purchases: &[&Purchase<'_>],
-) -> Vec<ObservedCharge> {
+fn listed_charges(payer: &PayerCharges, purchases: &[&Purchase<'_>]) -> Vec<ObservedCharge> {
     let counted = || {
         purchases
             .iter()
@@ -119,7 +115,7 @@ fn listed_charges(
         .filter(|charge| !counted().any(|own| charge.has_id(&own.charge.provider_ref)));
     let mut others: Vec<ObservedCharge> = others
         .filter(|charge| charge.id().is_some())
-        .map(|charge| case.charge_for_balance(charge))
+        .map(|charge| charge.observed.clone())
         .collect();
     others.sort_by_key(|charge| std::cmp::Reverse(charge.made_at()));
     others
@@ -150,14 +146,13 @@ fn describe(charge: &ObservedCharge) -> String {
 pub(crate) fn judge_rowless_charges(case: &SupportCase) -> Vec<PurchaseVerdict> {
     let judge = |charge: &Charge| {
         let alone = SupportCase {
-            origin: case.origin,
             now: case.now,
             calibration: case.calibration.clone(),
             payments: Some(Vec::new()),
             charges: Some(vec![charge.clone()]),
             ..SupportCase::default()
         };
-        let evidence = group_into_purchases(&alone);
+        let evidence = CasePurchases::read(&alone);
         let purchase = evidence.purchases.first()?;
         Some(judge_purchase(&evidence, purchase))
     };

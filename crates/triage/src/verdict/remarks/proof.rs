@@ -46,7 +46,7 @@ fn explain(ticket: Ticket<'_, '_>, doubt: &Doubt) -> Remark {
 /// Whether the answer has to wait for a lookup of keys that the provider was not asked about.
 fn needs_unasked_keys(ticket: Ticket<'_, '_>) -> bool {
     let case = ticket.evidence.case;
-    let mut unasked = doubts::unasked_keys(ticket.evidence, ticket.purchase);
+    let mut unasked = ticket.purchase.unasked_keys(case).into_iter();
     match ticket.found {
         // Any of those keys may have made a further charge.
         DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders => {
@@ -166,7 +166,7 @@ fn uncertain_charges(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         all.push(Remark::detail(text).needs(NextStep::Escalate).unsure());
     }
     let charges = purchase.charges.iter();
-    let warnings: BTreeSet<&str> = charges.filter_map(|charge| charge.seen.warning).collect();
+    let warnings: BTreeSet<&str> = charges.filter_map(|charge| charge.warning).collect();
     for warning in warnings {
         let text = format!("The verdict is not certain, because {warning}.");
         all.push(Remark::detail(text).unsure());

@@ -4,36 +4,32 @@ use super::remark::Remark;
 use crate::case::Charge;
 use crate::verdict::cause::format_optional_time;
 use crate::verdict::conclude::Ticket;
-use payments::balance::{Entry, Role};
+use payments::balance::Role;
 
 /// The maximum number of unattributed charges that are listed. The rest are only counted.
 const MAX_LISTED_CHARGES: usize = 5;
 
 pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
-    let entries = ticket
-        .balance
-        .entries
-        .iter()
-        .skip(ticket.purchase.charges.len());
-    let mut charges: Vec<(&Charge, &Entry)> = ticket
-        .evidence
-        .case
-        .unattributed
-        .iter()
-        .zip(entries)
-        .collect();
-    charges.sort_by_key(|(row, entry)| {
+    let possible: Vec<_> = ticket.balance.with_role(Role::Possible).collect();
+    let is_possible = |row: &Charge| {
+        possible
+            .iter()
+            .any(|entry| entry.charge.provider_ref == row.observed.provider_ref)
+    };
+    let mut charges = Vec::from_iter(&ticket.evidence.case.unattributed);
+    charges.sort_by_cached_key(|row| {
+        let charge = &row.observed;
         (
-            entry.role != Role::Possible,
-            entry.charge.is_unpaid(),
-            row.observed.created_at,
+            !is_possible(row),
+            charge.is_unpaid(),
+            charge.created_at,
             row.id(),
         )
     });
-    let named = charges.iter().take(MAX_LISTED_CHARGES).map(|(row, entry)| {
-        let conclusion = if entry.role == Role::Possible {
+    let named = charges.iter().take(MAX_LISTED_CHARGES).map(|row| {
+        let conclusion = if is_possible(row) {
             "The charge may belong to this customer or to anyone else."
-        } else if entry.charge.is_unpaid() {
+        } else if row.observed.is_unpaid() {
             "No money was charged."
         } else if row.other_payer {
             "Another customer or card made this charge."

@@ -32,7 +32,7 @@ pub(super) enum Fault {
 pub(super) const FAULTS: [(Fault, u64); 7] = [
     (Fault::NotFoundAtOnce, 526),
     (Fault::OrderIsEnough, 90),
-    (Fault::OneIdIsEnough, 1_527),
+    (Fault::OneIdIsEnough, 2_249),
     (Fault::RefundOverlooked, 120),
     (Fault::StaleIsFresh, 737),
     (Fault::NoResponseIsNo, 1_319),
