@@ -69,7 +69,7 @@ mod tests {
     fn every_built_in_rule_has_a_valid_header() {
         let policy = serde_json::to_value(RuleParameters::default()).unwrap();
         for (file, text) in library::built_in_rule_files() {
-            let needs = needed_settings(text);
+            let needs = needed_settings(text, |_| false);
             let (rule, _) = parse_built_in_rule_header(file, text)
                 .unwrap_or_else(|| panic!("the header of {file}"));
             assert!(
