@@ -234,11 +234,11 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         Some(Command::Provider(command)) => return provider::run(command, out),
         Some(Command::ConfigSchema { adapter }) => {
             let schema = if *adapter {
-                include_str!("../docs/adapter.schema.json")
+                ::provider::adapter_json_schema()
             } else {
-                include_str!("../docs/unstuck.schema.json")
+                config::json_schema()
             };
-            out.print_lines(schema);
+            out.print_lines(&schema);
             return Ok(ExitCode::Ok);
         }
         Some(Command::Completions { shell }) => {

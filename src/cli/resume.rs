@@ -85,7 +85,7 @@ pub struct ResumeArgs {
     #[arg(long, value_name = "TICKET", conflicts_with_all = ["scope", "all", "stated"])]
     pub ticket: Option<String>,
     /// Wait up to this long, such as 5m, until your application has recorded the payments
-    #[arg(long, value_name = "TIME", conflicts_with = "approve", value_parser = declared::parse_duration)]
+    #[arg(long, value_name = "TIME", conflicts_with = "approve", value_parser = payments::setting::parse_duration)]
     pub watch: Option<Seconds>,
     /// Print one JSON object
     #[arg(long)]

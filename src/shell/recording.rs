@@ -161,10 +161,9 @@ pub(crate) fn load_recording(path: &Path) -> Result<Recording, RecordingLoadErro
         return Err(RecordingLoadError::TooLarge(path.to_owned()));
     }
     let bytes = fs::read(path).map_err(unreadable)?;
-    let text = String::from_utf8_lossy(&bytes);
-    let text = text.trim_start_matches('\u{feff}');
-    ConsoleRecording::parse_asciicast(text)
+    let (text, ..) = encoding_rs::UTF_8.decode(&bytes);
+    ConsoleRecording::parse_asciicast(&text)
         .map(Recording::ConsoleRecording)
-        .or_else(|| Transcript::parse_version_1(text).map(Recording::Transcript))
+        .or_else(|| Transcript::parse_version_1(&text).map(Recording::Transcript))
         .ok_or_else(|| RecordingLoadError::NotARecording(path.to_owned()))
 }

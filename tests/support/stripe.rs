@@ -95,9 +95,10 @@ impl Stripe {
         let mut adapter = ::provider::built_in_adapter("stripe")
             .unwrap()
             .with_provider_name(ProviderName::new(name));
-        adapter.apply_provider_settings(
-            &mut ::provider::declared::TomlReader::new(settings).root_table(),
-        );
+        tomlfile::read(settings, |section: ::provider::ProviderSection, at| {
+            section.apply(&mut adapter, at)
+        })
+        .unwrap();
         let variable = |name: &str| (name == "UNSTUCK_STRIPE_KEY").then(|| "rk_test_1".to_owned());
         let limits = ProviderRequestLimits {
             per_second: 500,

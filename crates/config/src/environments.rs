@@ -1,34 +1,52 @@
-//! Reads `[environments.NAME]`: each database, its kind, its mapping and its providers.
+//! `[environments.NAME]`: each database, its kind, its mapping and its providers.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::{EnvironmentConfig, Pooling, policy, responses, secrets};
-use declared::TomlSection;
-use mapping::built_in;
-use payments::environment::{Environment, EnvironmentKind};
+use mapping::built_in::{IDEMPOTENCY_ONLY_MAPPING_NAME, REFERENCE_MAPPING_NAME};
+use payments::environment::{Environment, EnvironmentKind, LiveOrTestMode};
+use payments::setting;
 use pgconnect::SecretCommand;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use tomlfile::Place;
 
-/// Reads every `[environments.NAME]` section. `providers` and `schemas` are the names that an environment may refer to.
-pub fn read_environments(
+use super::responses::ResponsesSection;
+use super::{EnvironmentConfig, Pooling, secrets};
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EnvironmentSection {
+    /// The kind of environment. Production has the strictest safeguards.
+    kind: EnvironmentKind,
+    /// The environment variable that holds the database address, in any form that psql accepts.
+    #[schemars(extend("default" = "UNSTUCK_DATABASE_URL"))]
+    database_url_env: Option<String>,
+    /// A command line that prints the database password. It runs before every connection.
+    password_command: Option<String>,
+    /// The `[schemas.NAME]` that describes this database, or `reference` for the demo's tables. Default: the only
+    /// mapping.
+    schema: Option<String>,
+    /// Set `transaction` if the database is behind a transaction pooler that is not detected automatically.
+    #[serde(default)]
+    pooling: Pooling,
+    /// The mode that charges must have in this environment. Default: `mode` of `[policy]`.
+    #[serde(default, deserialize_with = "setting::mode")]
+    #[schemars(with = "setting::Mode")]
+    mode: Option<LiveOrTestMode>,
+    /// The `[providers.NAME]` sections that this environment uses. Default: all providers.
+    providers: Option<Vec<String>>,
+    /// A source of the rates of 409 and 422 that replaces the top-level `[responses]` in this environment.
+    responses: Option<ResponsesSection>,
+}
+
+pub fn environments(
     file: &Path,
-    section: TomlSection<'_>,
-    providers: &[&str],
-    schemas: &[&str],
+    sections: BTreeMap<String, EnvironmentSection>,
+    top: &Place<'_>,
 ) -> Vec<EnvironmentConfig> {
-    section
-        .into_named_subtables()
-        .into_iter()
-        .filter_map(|(name, section)| {
-            if !is_valid_environment_name(name.get_ref()) {
-                section.report_error(
-                    &name.span(),
-                    "an environment's name must have 1 to 32 lower-case letters, digits or \
-                     dashes, because operators type it to confirm an action",
-                );
-            }
-            read_environment(file, name.into_inner(), section, providers, schemas)
-        })
-        .collect()
+    let environment = |(name, section)| environment(file, name, section, top);
+    sections.into_iter().map(environment).collect()
 }
 
 /// Whether `name` is a valid name for an environment. Operators type it in the confirmation phrase.
@@ -40,81 +58,52 @@ pub fn is_valid_environment_name(name: &str) -> bool {
             .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
 }
 
-fn read_environment(
+fn environment(
     file: &Path,
     name: String,
-    mut section: TomlSection<'_>,
-    providers: &[&str],
-    schemas: &[&str],
-) -> Option<EnvironmentConfig> {
-    section.require_key("kind");
-    let kind = section.parse_string("kind", |word| match word {
-        "production" => Ok(EnvironmentKind::Production),
-        "staging" => Ok(EnvironmentKind::Staging),
-        "development" => Ok(EnvironmentKind::Development),
-        "demo" => Ok(EnvironmentKind::Demo),
-        _ => Err("must be one of: production, staging, development, demo".to_owned()),
-    });
-    let database_url_variable =
-        section.parse_string("database_url_env", secrets::parse_env_var_name);
-    section.reject_key(
-        "database_url",
-        "the database address may contain a password, so it must not be in this file. \
-             Put it into an environment variable, and name that variable in \
-             `database_url_env`",
+    section: EnvironmentSection,
+    top: &Place<'_>,
+) -> EnvironmentConfig {
+    let at = top.key("environments").key(&name);
+    if !is_valid_environment_name(&name) {
+        at.report(
+            "an environment's name must have 1 to 32 lower-case letters, digits or dashes, because operators type it \
+             to confirm an action",
+        );
+    }
+    secrets::check_variable(
+        section.database_url_env.as_deref(),
+        &at.key("database_url_env"),
     );
-    let password_command = section.parse_string("password_command", SecretCommand::new);
-    let known = |name: &str| {
-        let known = [
-            built_in::REFERENCE_MAPPING_NAME,
-            built_in::IDEMPOTENCY_ONLY_MAPPING_NAME,
-        ]
-        .contains(&name)
-            || schemas.contains(&name);
-        if known {
-            Ok(name.to_owned())
-        } else {
-            Err(format!(
-                "there is no section [schemas.{name}]. Correct the name, or run unstuck init \
-                 to create the section"
-            ))
-        }
-    };
-    section.reject_key("profile", "`profile` is now called `schema`. Rename it");
-    let schema = section.parse_string("schema", known);
-    let pooling = section.parse_string("pooling", |word| match word {
-        "session" => Ok(Pooling::Session),
-        "transaction" => Ok(Pooling::Transaction),
-        _ => Err("must be one of: session, transaction".to_owned()),
-    });
-    let mode = section.parse_string("mode", policy::parse_live_or_test_mode);
-    let listed = section.read_string_list("providers");
-    if let Some(listed) = &listed {
-        for name in listed.get_ref() {
-            if !providers.contains(&name.as_str()) {
-                section.report_error(
-                    &listed.span(),
-                    format!(
-                        "there is no section [providers.{name}]. Add the section, or correct the \
-                     name in `providers`"
-                    ),
-                );
-            }
+    if let Some(name) = &section.schema
+        && ![REFERENCE_MAPPING_NAME, IDEMPOTENCY_ONLY_MAPPING_NAME].contains(&name.as_str())
+        && !top.key("schemas").has(name)
+    {
+        at.key("schema").report(format!(
+            "there is no section [schemas.{name}]. Correct the name, or run unstuck init to create the section"
+        ));
+    }
+    for name in section.providers.iter().flatten() {
+        if !top.key("providers").has(name) {
+            at.key("providers").report(format!(
+                "there is no section [providers.{name}]. Add the section, or correct the name"
+            ));
         }
     }
-    let responses = responses::read_responses_config(file, &mut section);
-    section.report_unknown_keys();
-    Some(EnvironmentConfig {
+    let command = |line: String| at.key("password_command").check(SecretCommand::new(&line));
+    EnvironmentConfig {
         environment: Environment {
             name,
-            kind: kind?.into_inner(),
+            kind: section.kind,
         },
-        database_url_variable: database_url_variable.map(toml::Spanned::into_inner),
-        password_command: password_command.map(toml::Spanned::into_inner),
-        schema: schema.map(toml::Spanned::into_inner),
-        pooling: pooling.map_or_else(Pooling::default, toml::Spanned::into_inner),
-        mode: mode.map(toml::Spanned::into_inner),
-        providers: listed.map(toml::Spanned::into_inner),
-        responses,
-    })
+        database_url_variable: section.database_url_env,
+        password_command: section.password_command.and_then(command),
+        schema: section.schema,
+        pooling: section.pooling,
+        mode: section.mode,
+        providers: section.providers,
+        responses: section
+            .responses
+            .and_then(|responses| responses.into_config(file, &at.key("responses"))),
+    }
 }

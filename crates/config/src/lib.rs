@@ -1,10 +1,10 @@
-//! Reads `unstuck.toml` and reports all its mistakes at once.
+//! Reads `unstuck.toml`, and reports its mistakes with their lines. `file.rs` has the keys at the top of the file.
 //!
 //! The file holds no secrets. It names the environment variables that hold them.
 
 mod account;
-mod aliases;
 mod environments;
+mod file;
 mod policy;
 mod providers;
 mod responses;
@@ -17,17 +17,15 @@ mod team;
 use std::path::{Path, PathBuf};
 
 use console::data::team::TeamSettings;
-use console::ui::theme::Theme;
-use declared::{KeyAlias, TomlFileError, TomlReader, TomlSection};
 use mapping::Mapping;
 use mapping::own_rules::RuleSettings;
 use monitor::alarm::AlarmThresholds;
-use monitor::snapshot::Signal;
 use payments::environment::{Environment, LiveOrTestMode};
 use payments::policy::Policy;
 use payments::time::Seconds;
 use pgconnect::SecretCommand;
 use provider::Adapter;
+use tomlfile::Mistake;
 
 use engine::watch::responses::ResponseCountsConfig;
 
@@ -89,7 +87,18 @@ pub struct EnvironmentConfig {
 }
 
 /// The connection pooling between the console and the server.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    serde::Serialize,
+    serde::Deserialize,
+    schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
 pub enum Pooling {
     /// No connection pooler is used, or the pooler is detected automatically.
     #[default]
@@ -102,7 +111,7 @@ pub enum Pooling {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ConfigMistakeInFile {
     pub file: PathBuf,
-    pub mistake: TomlFileError,
+    pub mistake: Mistake,
 }
 
 /// The configuration could not be loaded. Every message says what to do.
@@ -134,7 +143,7 @@ fn format_config_mistakes(mistakes: &[ConfigMistakeInFile]) -> String {
     let lines: Vec<String> = mistakes
         .iter()
         .map(|located| {
-            let TomlFileError { line, what } = &located.mistake;
+            let Mistake { line, what } = &located.mistake;
             format!("{}:{line}: {what}", located.file.display())
         })
         .collect();
@@ -154,15 +163,30 @@ pub fn parse_config(
     text: &str,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
 ) -> Result<Config, ConfigError> {
-    let reading = TomlReader::new(text);
-    let mut others = Vec::new();
-    let mut config = read_top_level_keys(
-        file,
-        reading.root_table(),
-        read_sibling_toml_files(file, "themes")?,
+    let themes = read_sibling_toml_files(file, "themes")?;
+    let mut beside = FilesBeside {
+        config: file,
         read_file,
-        &mut others,
+        mistakes: Vec::new(),
+    };
+    let read = tomlfile::read(text, |keys: file::ConfigFile, top| {
+        keys.into_config(themes, &mut beside, top)
+    });
+    let mut mistakes = secrets::find_secrets(text);
+    mistakes.extend(
+        read.as_ref()
+            .err()
+            .into_iter()
+            .flatten()
+            .map(file::with_advice),
     );
+    mistakes.sort();
+    let mut mistakes: Vec<_> = in_file(file, mistakes).collect();
+    mistakes.append(&mut beside.mistakes);
+    let mut config = match read {
+        Ok(config) if mistakes.is_empty() => config,
+        Ok(_) | Err(_) => return Err(ConfigError::Wrong(mistakes)),
+    };
     for (code, text) in read_sibling_toml_files(file, "replies")? {
         let unreadable =
             |why| ConfigError::Unreadable(file.with_file_name(format!("replies/{code}.toml")), why);
@@ -172,21 +196,44 @@ pub fn parse_config(
             .add(&code, &text)
             .map_err(unreadable)?;
     }
-    secrets::report_secrets_in_text(text, &reading);
-    let mut mistakes: Vec<ConfigMistakeInFile> = reading
-        .into_errors()
+    Ok(config)
+}
+
+/// The JSON Schema of `unstuck.toml`.
+pub fn json_schema() -> String {
+    tomlfile::schema::generate::<file::ConfigFile>("unstuck.toml")
+}
+
+/// Reads the adapters and rules that a configuration names, and collects the mistakes in them.
+struct FilesBeside<'a> {
+    config: &'a Path,
+    read_file: &'a dyn Fn(&Path) -> Result<String, ConfigError>,
+    mistakes: Vec<ConfigMistakeInFile>,
+}
+
+impl FilesBeside<'_> {
+    /// `at` is the key that names the file.
+    fn read<T>(
+        &mut self,
+        name: &Path,
+        at: &tomlfile::Place<'_>,
+        parse: impl FnOnce(&str) -> Result<T, Vec<Mistake>>,
+    ) -> Option<T> {
+        let file = self.config.with_file_name("").join(name);
+        let text = at.check((self.read_file)(&file))?;
+        parse(&text)
+            .map_err(|mistakes| self.mistakes.extend(in_file(&file, mistakes)))
+            .ok()
+    }
+}
+
+fn in_file(file: &Path, mistakes: Vec<Mistake>) -> impl Iterator<Item = ConfigMistakeInFile> {
+    mistakes
         .into_iter()
-        .map(|mistake| ConfigMistakeInFile {
+        .map(move |mistake| ConfigMistakeInFile {
             file: file.to_owned(),
             mistake,
         })
-        .collect();
-    mistakes.extend(others);
-    if mistakes.is_empty() {
-        Ok(config)
-    } else {
-        Err(ConfigError::Wrong(mistakes))
-    }
 }
 
 /// Returns the name, without its extension, and the text of each TOML file in a folder beside the
@@ -211,132 +258,6 @@ fn read_sibling_toml_files(
         .into_iter()
         .map(|(name, path)| Ok((name, source::read_file_with_limits(&path)?)))
         .collect()
-}
-
-fn read_top_level_keys(
-    file: &Path,
-    mut top: TomlSection<'_>,
-    themes: Vec<(String, String)>,
-    read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
-    others: &mut Vec<ConfigMistakeInFile>,
-) -> Config {
-    let default = top.read_string("environment");
-    let theme = top.parse_string("theme", |name| {
-        Theme::load_with_custom_files(name, &themes)
-            .map(|_| name.to_owned())
-            .map_err(|why| why.to_string())
-    });
-    let team = team::read_team_customisations(&mut top);
-    let changes = top.read_subtable("changes").and_then(|mut section| {
-        let command = section.read_required_string("command");
-        section.report_unknown_keys();
-        command.map(toml::Spanned::into_inner)
-    });
-    let responses = responses::read_responses_config(file, &mut top);
-    let poll = top.parse_string("poll", |text| {
-        let length = declared::parse_duration(text)?;
-        if (1..=3_600).contains(&length.0) {
-            Ok(length)
-        } else {
-            Err(
-                "must be between \"1s\" and \"1h\". Polling more often would put too much \
-                 load on the database"
-                    .to_owned(),
-            )
-        }
-    });
-    let policy = top
-        .read_subtable("policy")
-        .map_or_else(Policy::default, policy::read_policy);
-    let normals = top
-        .read_subtable("normal")
-        .map_or_else(AlarmThresholds::new, read_alarm_thresholds);
-    let providers = top
-        .read_subtable("providers")
-        .map_or_else(Vec::new, |section| {
-            providers::read_providers(file, section, read_file, others)
-        });
-    let rules = top
-        .read_subtable("rules")
-        .map(|section| rules::read_rule_settings(file, section, read_file, others))
-        .unwrap_or_default();
-    let known: Vec<&str> = providers.iter().map(|known| known.name.as_str()).collect();
-    let file_name = file.file_name().unwrap_or_default().to_string_lossy();
-    let schemas = top
-        .read_subtable("schemas")
-        .map_or_else(Vec::new, |section| {
-            mapping::file::parse_mappings(&file_name, section)
-        });
-    let described: Vec<&str> = schemas.iter().map(|schema| schema.name.as_str()).collect();
-    let environments = top
-        .read_subtable("environments")
-        .map_or_else(Vec::new, |section| {
-            environments::read_environments(file, section, &known, &described)
-        });
-    if let Some(name) = &default
-        && !environments
-            .iter()
-            .any(|known| known.environment.name == *name.get_ref())
-    {
-        top.report_error(
-            &name.span(),
-            "`environment` must be the name of one of the [environments.NAME] sections",
-        );
-    }
-    top.report_unknown_keys();
-    Config {
-        file: Some(file.to_owned()),
-        default_environment: default.map(toml::Spanned::into_inner),
-        environments,
-        policy,
-        rules,
-        normals,
-        schemas,
-        providers: providers
-            .into_iter()
-            .filter_map(|known| known.adapter)
-            .collect(),
-        poll: poll.map(toml::Spanned::into_inner),
-        theme: theme.map(toml::Spanned::into_inner),
-        themes,
-        team,
-        changes,
-        responses,
-    }
-}
-
-/// Reads `[normal]`, which has an alarm threshold for each monitored signal, such as the number of stuck payments.
-fn read_alarm_thresholds(mut section: TomlSection<'_>) -> AlarmThresholds {
-    const ALARM_THRESHOLD_KEY_ALIASES: [KeyAlias; 2] = [
-        aliases::ESCALATED_KEY_ALIAS,
-        aliases::RESPONSE_RATE_KEY_ALIAS,
-    ];
-    let mut normals = AlarmThresholds::new();
-    let mut words = Signal::ALL.map(Signal::as_str).to_vec();
-    words.retain(|word| *word != Signal::Xmin.as_str());
-    section.reject_key(
-        "xmin",
-        "`xmin` never raises an alarm. Remove it from [normal]",
-    );
-    words.extend(["409", "422", "5xx", "503", "answers"]);
-    for alias in ALARM_THRESHOLD_KEY_ALIASES {
-        section.resolve_key_alias(alias);
-        words.push(alias.alias);
-    }
-    for (key, number) in section.read_remaining_numbers() {
-        if words.contains(&key.get_ref().as_str()) {
-            let signal = aliases::original_key_name(key.get_ref(), &ALARM_THRESHOLD_KEY_ALIASES);
-            normals.insert(signal.to_owned(), number);
-        } else {
-            let what = format!(
-                "`{}` in [normal] is not a signal. Use one of: {}",
-                key.get_ref(),
-                words.join(", ")
-            );
-            section.report_error(&key.span(), what);
-        }
-    }
-    normals
 }
 
 #[cfg(test)]

@@ -1,8 +1,9 @@
-//! Reads `[responses]`, the access log or Prometheus query that the rates of 409 and 422 come from.
+//! `[responses]`: the access log or Prometheus query that the rates of 409 and 422 come from.
 
 use std::path::Path;
 
-use declared::{self, TomlSection, WithSourceSpan};
+use engine::watch::responses::{DEFAULT_TIMEOUT, ResponseCountSource, ResponseCountsConfig};
+use payments::setting::Duration;
 use payments::time::Seconds;
 use responses::KeyInUseStatuses;
 use responses::filter::LoggedRequestFilter;
@@ -11,250 +12,214 @@ use responses::prometheus::{
     self, MetricValueKind, PlainHttpPolicy, PrometheusQuery, PrometheusServerUrl,
 };
 use responses::tally::LogOptions;
-use toml::de::DeValue;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use tomlfile::Place;
+use tomlfile::schema::keyed_by;
 
 use super::secrets;
-use engine::watch::responses::{DEFAULT_TIMEOUT, ResponseCountSource, ResponseCountsConfig};
 
-/// Reads the `responses` subsection of `parent`, which says where HTTP response counts come from. A relative `file`
-/// path is resolved against the directory of the configuration file `config`.
-pub fn read_responses_config(
-    config: &Path,
-    parent: &mut TomlSection<'_>,
-) -> Option<ResponseCountsConfig> {
-    let mut section = parent.read_subtable("responses")?;
-    let source = read_response_count_source(config, &mut section);
-    let timeout = section.parse_string("timeout", |text| match declared::parse_duration(text)? {
-        timeout @ Seconds(3..=300) => Ok(timeout),
-        Seconds(_) => Err("must be between \"3s\" and \"5m\"".to_owned()),
-    });
-    section.report_unknown_keys();
-    Some(ResponseCountsConfig {
-        source: source?,
-        timeout: timeout.map_or(DEFAULT_TIMEOUT, WithSourceSpan::into_inner),
-    })
+const KEYS_OF_A_LOG: [&str; 6] = [
+    "format",
+    "fields",
+    "methods",
+    "paths",
+    "time_zone",
+    "max_silence",
+];
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ResponsesSection {
+    /// The path of the access log, relative to the configuration.
+    file: Option<String>,
+    /// A program and its arguments that print the access log. It runs without a shell, and may exit or keep printing.
+    command: Option<Vec<String>>,
+    /// How long the source may take for its first counts, from `3s` to `5m`.
+    #[serde(default = "default_timeout", with = "Duration")]
+    timeout: Seconds,
+    /// The format of the log. `auto` detects it for each line.
+    #[serde(default)]
+    format: AccessLogFormat,
+    /// The HTTP methods of the log's requests that are counted. Default: all methods.
+    #[serde(default)]
+    methods: Vec<String>,
+    /// The paths of the log's requests that are counted. Each includes the paths below it, and `*` stands for one
+    /// segment. Default: all paths.
+    #[serde(default)]
+    paths: Vec<String>,
+    /// The statuses with which your service says that an idempotency key is in use. They are counted and shown as 409.
+    /// Default: 409.
+    key_in_use: Option<Vec<u16>>,
+    /// The zone of log times that have none: `UTC`, `local` or an offset such as `+02:00`. Default: lines without a
+    /// zone are not parsed.
+    time_zone: Option<String>,
+    /// The rates are NOT KNOWN when the log's newest response is older than this.
+    #[serde(default = "default_max_silence", with = "Duration")]
+    max_silence: Seconds,
+    /// The field names in JSON and logfmt lines. A dot leads into a nested object. Default: common names are detected.
+    #[serde(default)]
+    #[schemars(schema_with = "keyed_by::<AccessLogField, String>")]
+    fields: ConfiguredLogFieldNames,
+    /// A Prometheus query to read the counts from. The options for logs cannot be combined with it.
+    prometheus: Option<PrometheusSection>,
 }
 
-fn read_response_count_source(
-    config: &Path,
-    section: &mut TomlSection<'_>,
-) -> Option<ResponseCountSource> {
-    let given: Vec<&str> = ["file", "command", "prometheus"]
-        .into_iter()
-        .filter(|key| section.has_unread_key(key))
-        .collect();
-    match given.as_slice() {
-        [] => section.report_error(
-            &section.source_span(),
-            "[responses] names no source. Add file = \"/var/log/nginx/access.log\", or \
-             command = [\"kubectl\", \"logs\", ...], or a section [responses.prometheus]",
-        ),
-        [_] => {}
-        several => section.report_error(
-            &section.source_span(),
-            format!(
-                "[responses] takes one source, but has `{}`; keep one of them",
-                several.join("` and `")
-            ),
-        ),
-    }
-    let file = section.parse_string("file", |path| match path {
-        "" => Err("must be the path of the access log".to_owned()),
-        path => Ok(config.parent().unwrap_or(Path::new("")).join(path)),
-    });
-    let command = section.read_typed_value(
-        "command",
-        "a list of the program and its arguments, such as [\"kubectl\", \"logs\", \"-f\", \
-         \"deploy/payments\"] (no shell is used)",
-        |value| {
-            let words = value.as_array()?.iter();
-            let words = words.map(|word| word.get_ref().as_str().map(str::to_owned));
-            words.collect::<Option<Vec<String>>>()
-        },
-    );
-    let key_in_use = read_key_in_use_http_statuses(section);
-    let from_prometheus = section.read_subtable("prometheus");
-    let from_prometheus =
-        from_prometheus.and_then(|one| read_prometheus_source(one, key_in_use.clone()));
-    if given == ["prometheus"] {
-        reject_access_log_options(section);
-        return from_prometheus;
-    }
-    let options = read_access_log_options(section, key_in_use);
-    if let Some(path) = file {
-        let path = path.into_inner();
-        return Some(ResponseCountSource::File { path, options });
-    }
-    let command = command?;
-    let Some((program, arguments)) = command.get_ref().split_first() else {
-        section.report_error(
-            &command.span(),
-            "`command` is empty; write the program and its arguments, such as [\"kubectl\", \
-             \"logs\", \"-f\", \"deploy/payments\"]",
-        );
-        return None;
-    };
-    Some(ResponseCountSource::Command {
-        program: program.clone(),
-        arguments: arguments.to_vec(),
-        options,
-    })
+fn default_timeout() -> Seconds {
+    DEFAULT_TIMEOUT
 }
 
-fn read_key_in_use_http_statuses(section: &mut TomlSection<'_>) -> KeyInUseStatuses {
-    let expected = "a list of HTTP statuses from 400 to 599, such as [409, 423]";
-    let statuses = section.read_typed_value("key_in_use", expected, |value| {
-        let items = value.as_array()?.iter();
-        let statuses = items.map(|item| item.get_ref().as_integer()?.as_str().parse().ok());
-        KeyInUseStatuses::new(statuses.collect::<Option<_>>()?)
-    });
-    statuses.map(WithSourceSpan::into_inner).unwrap_or_default()
+fn default_max_silence() -> Seconds {
+    LogOptions::default().max_silence
 }
 
-fn reject_access_log_options(section: &mut TomlSection<'_>) {
-    for key in [
-        "format",
-        "fields",
-        "methods",
-        "paths",
-        "time_zone",
-        "max_silence",
-    ] {
-        if let Some(value) = section.read_typed_value(key, "anything", |_| Some(())) {
-            let what = format!(
-                "`{key}` applies only to a log; remove it, and select routes with labels in the \
-                 `query` of [responses.prometheus]"
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct PrometheusSection {
+    /// The address of the Prometheus server.
+    url: String,
+    /// A PromQL expression for the service's responses, with the HTTP status in a label.
+    query: String,
+    /// The unit of the query's result. It is required if the query does more than select a counter.
+    #[schemars(extend("default" = "counter"))]
+    values: Option<MetricValueKind>,
+    /// The label that holds the HTTP status. Default: common names such as `code`.
+    status_label: Option<String>,
+    /// The environment variable that holds a bearer token.
+    token_env: Option<String>,
+    /// Allows plain HTTP to a host that is not loopback.
+    #[serde(default)]
+    allow_http: bool,
+}
+
+impl ResponsesSection {
+    /// A relative `file` starts in the folder of `config`.
+    pub fn into_config(self, config: &Path, at: &Place<'_>) -> Option<ResponseCountsConfig> {
+        if !(3..=300).contains(&self.timeout.0) {
+            at.key("timeout")
+                .report("must be between \"3s\" and \"5m\"");
+        }
+        let options = self.log_options(at);
+        let source = match (self.file, self.command.as_deref(), self.prometheus) {
+            (Some(file), None, None) if file.is_empty() => at.key("file").check(Err("must be the path of the access log")),
+            (Some(file), None, None) => Some(ResponseCountSource::File { path: config.with_file_name("").join(file), options }),
+            (None, Some([program, arguments @ ..]), None) => {
+                Some(ResponseCountSource::Command { program: program.clone(), arguments: arguments.to_vec(), options })
+            }
+            (None, Some([]), None) => at.key("command").check(Err(
+                "is empty; write the program and its arguments, such as [\"kubectl\", \"logs\", \"-f\", \"deploy/payments\"]",
+            )),
+            (None, None, Some(prometheus)) => {
+                for key in KEYS_OF_A_LOG.iter().filter(|key| at.has(key)) {
+                    at.key(key).report("applies only to a log; remove it, and select routes with labels in `query`");
+                }
+                prometheus.into_source(options.key_in_use, &at.key("prometheus"))
+            }
+            (None, None, None) => at.check(Err(
+                "names no source. Add file = \"/var/log/nginx/access.log\", or command = [\"kubectl\", \"logs\", ...], \
+                 or a section [responses.prometheus]",
+            )),
+            _ => at.check(Err("has several of `file`, `command` and `prometheus`; keep one of them")),
+        }?;
+        Some(ResponseCountsConfig {
+            source,
+            timeout: self.timeout,
+        })
+    }
+
+    fn log_options(&self, at: &Place<'_>) -> LogOptions {
+        let is_word =
+            |method: &String| !method.is_empty() && method.chars().all(|c| c.is_ascii_alphabetic());
+        if !self.methods.iter().all(is_word) {
+            at.key("methods")
+                .report("must list HTTP methods, such as [\"POST\", \"PUT\"]");
+        }
+        if !self.paths.iter().all(|path| is_path_pattern(path)) {
+            at.key("paths").report(
+                "must list paths such as \"/payments\" or \"/orders/*/pay\", where * stands for \
+                 one whole segment. Each path includes the paths below it",
             );
-            section.report_error(&value.span(), what);
+        }
+        if self.fields.values().any(String::is_empty) {
+            at.key("fields")
+                .report("each value must be a field's name, such as \"res.statusCode\"");
+        }
+        let zone = self.time_zone.as_ref().and_then(|zone| {
+            let expected = "must be \"UTC\", \"local\" or an offset such as \"+02:00\"";
+            at.key("time_zone")
+                .check(zone.parse().map_err(|_| expected))
+        });
+        let key_in_use = self.key_in_use.clone().and_then(|statuses| {
+            let expected = "must be a list of HTTP statuses from 400 to 599, such as [409, 423]";
+            at.key("key_in_use")
+                .check(KeyInUseStatuses::new(statuses).ok_or(expected))
+        });
+        LogOptions {
+            parser: AccessLogParser {
+                format: self.format,
+                fields: self.fields.clone(),
+                zone,
+            },
+            filter: LoggedRequestFilter {
+                methods: self.methods.clone(),
+                paths: self.paths.clone(),
+            },
+            key_in_use: key_in_use.unwrap_or_default(),
+            max_silence: self.max_silence,
         }
     }
 }
 
-fn read_access_log_options(
-    section: &mut TomlSection<'_>,
-    key_in_use: KeyInUseStatuses,
-) -> LogOptions {
-    let format = section.parse_string("format", |word| {
-        word.parse::<AccessLogFormat>()
-            .map_err(|_| "must be one of: auto, combined, logfmt, json".to_owned())
-    });
-    let zone = section.parse_string("time_zone", |word| {
-        word.parse()
-            .map_err(|_| "must be \"UTC\", \"local\" or an offset such as \"+02:00\"".to_owned())
-    });
-    let fields = section.read_subtable("fields").map(read_log_field_names);
-    let methods = section.parse_string_list("methods", |method| {
-        let is_word = !method.is_empty() && method.chars().all(|c| c.is_ascii_alphabetic());
-        is_word
-            .then(|| method.to_owned())
-            .ok_or_else(|| "must list HTTP methods, such as [\"POST\", \"PUT\"]".to_owned())
-    });
-    let paths = section.parse_string_list("paths", parse_request_path_pattern);
-    let max_silence = section.read_duration("max_silence");
-    LogOptions {
-        parser: AccessLogParser {
-            format: format.map(WithSourceSpan::into_inner).unwrap_or_default(),
-            fields: fields.unwrap_or_default(),
-            zone: zone.map(WithSourceSpan::into_inner),
-        },
-        filter: LoggedRequestFilter { methods, paths },
-        key_in_use,
-        max_silence: max_silence.map_or(
-            LogOptions::default().max_silence,
-            WithSourceSpan::into_inner,
-        ),
-    }
-}
-
-/// Parses a request path pattern for the access log. It refuses patterns that would silently match nothing, such as
-/// regular expressions.
-fn parse_request_path_pattern(path: &str) -> Result<String, String> {
+/// Anything else, such as a regular expression, would silently match nothing.
+fn is_path_pattern(path: &str) -> bool {
     let is_plain = |segment: &str| {
         let is_placeholder = segment.starts_with(':');
         segment == "*" || !(is_placeholder || segment.contains(['*', '?', '{', '(', '[', '$', ' ']))
     };
-    if path.starts_with('/') && path.split('/').all(is_plain) {
-        Ok(path.to_owned())
-    } else {
-        Err(
-            "must list paths such as \"/payments\" or \"/orders/*/pay\", where * stands for \
-             one whole segment. Each path includes the paths below it"
-                .to_owned(),
-        )
-    }
+    path.starts_with('/') && path.split('/').all(is_plain)
 }
 
-fn read_log_field_names(mut section: TomlSection<'_>) -> ConfiguredLogFieldNames {
-    let mut names = ConfiguredLogFieldNames::new();
-    for field in AccessLogField::ALL {
-        let name = section.parse_string(field.as_str(), |name| match name {
-            "" => Err("must be a field's name, such as \"res.statusCode\"".to_owned()),
-            name => Ok(name.to_owned()),
-        });
-        names.extend(name.map(|name| (field, name.into_inner())));
-    }
-    section.report_unknown_keys();
-    names
-}
-
-fn read_prometheus_source(
-    mut section: TomlSection<'_>,
-    key_in_use: KeyInUseStatuses,
-) -> Option<ResponseCountSource> {
-    let allow_http = section.read_typed_value("allow_http", "true or false", DeValue::as_bool);
-    let plain_http = match allow_http.map(WithSourceSpan::into_inner) {
-        Some(true) => PlainHttpPolicy::Allowed,
-        Some(false) | None => PlainHttpPolicy::LoopbackOnly,
-    };
-    for (key, example) in [
-        ("url", "\"https://prometheus.example.com\""),
-        ("query", "'http_requests_total{job=\"payments\"}'"),
-    ] {
-        if !section.has_unread_key(key) {
-            let what = format!("[responses.prometheus] needs `{key}`; write {key} = {example}");
-            section.report_error(&section.source_span(), what);
+impl PrometheusSection {
+    fn into_source(
+        self,
+        key_in_use: KeyInUseStatuses,
+        at: &Place<'_>,
+    ) -> Option<ResponseCountSource> {
+        let expression = self.query.trim();
+        let report = |what| at.key("query").report(what);
+        match self.values {
+            _ if expression.is_empty() => {
+                report("must select a counter, such as 'http_requests_total'");
+            }
+            _ if prometheus::is_plain_series_selector(expression) => {}
+            None => report(
+                "the query does more than select a counter, so `values` must say what it returns. Add \
+                 values = \"per_second\" for rate(...), or values = \"per_minute\" for increase(...[1m])",
+            ),
+            // In a sum of counters, the restart of one process would look like a flood of responses.
+            Some(MetricValueKind::Counter) => report(
+                "with values = \"counter\", the query may only select series, such as \
+                 'http_requests_total{job=\"payments\"}'. unstuck adds the series up itself",
+            ),
+            Some(MetricValueKind::PerSecond | MetricValueKind::PerMinute) => {}
         }
+        secrets::check_variable(self.token_env.as_deref(), &at.key("token_env"));
+        let plain_http = if self.allow_http {
+            PlainHttpPolicy::Allowed
+        } else {
+            PlainHttpPolicy::LoopbackOnly
+        };
+        Some(ResponseCountSource::Prometheus {
+            query: PrometheusQuery {
+                address: at
+                    .key("url")
+                    .check(PrometheusServerUrl::parse(&self.url, plain_http))?,
+                expression: expression.to_owned(),
+                values: self.values.unwrap_or(MetricValueKind::Counter),
+                status_label: self.status_label,
+                key_in_use,
+            },
+            token_variable: self.token_env,
+        })
     }
-    let address = section.parse_string("url", |text| {
-        PrometheusServerUrl::parse(text, plain_http).map_err(|error| error.to_string())
-    });
-    let has_values = section.has_unread_key("values");
-    let expression = section.parse_string("query", |text| match text.trim() {
-        "" => Err("must select a counter, such as 'http_requests_total'".to_owned()),
-        text if has_values || prometheus::is_plain_series_selector(text) => Ok(text.to_owned()),
-        _ => Err(
-            "the query does more than select a counter, so `values` must say what it \
-             returns. Add values = \"per_second\" for rate(...), or values = \"per_minute\" \
-             for increase(...[1m])"
-                .to_owned(),
-        ),
-    });
-    let values = section.parse_string("values", |word| {
-        word.parse::<MetricValueKind>()
-            .map_err(|_| "must be one of: counter, per_second, per_minute".to_owned())
-    });
-    // In a sum of counters, the restart of one process would look like a flood of responses.
-    if let (Some(values), Some(expression)) = (&values, &expression)
-        && *values.get_ref() == MetricValueKind::Counter
-        && !prometheus::is_plain_series_selector(expression.get_ref())
-    {
-        section.report_error(
-            &expression.span(),
-            "with values = \"counter\", `query` may only select series, such as \
-             'http_requests_total{job=\"payments\"}'. unstuck adds the series up itself",
-        );
-    }
-    let status_label = section.read_string("status_label");
-    let token_variable = section.parse_string("token_env", secrets::parse_env_var_name);
-    section.report_unknown_keys();
-    Some(ResponseCountSource::Prometheus {
-        query: PrometheusQuery {
-            address: address?.into_inner(),
-            expression: expression?.into_inner(),
-            values: values.map_or(MetricValueKind::Counter, WithSourceSpan::into_inner),
-            status_label: status_label.map(WithSourceSpan::into_inner),
-            key_in_use,
-        },
-        token_variable: token_variable.map(WithSourceSpan::into_inner),
-    })
 }

@@ -3,35 +3,32 @@
 
 use std::path::{Path, PathBuf};
 
-use declared::{TomlReader, TomlSection};
 use pgconnect::{MAX_SECRET_BYTES, PASSWORD_COMMAND_TIMEOUT, SecretCommand};
-use provider::SecretSource;
+use provider::{ProviderSection, SecretSource};
 use secrecy::SecretString;
+use tomlfile::{Mistake, Place};
 
 use super::source::read_bounded;
 
 /// Reads `secret_file` or `secret_command` of a provider's section. Neither the file nor the command is touched yet.
-pub fn read_secret_source(config: &Path, section: &mut TomlSection<'_>) -> Option<SecretSource> {
-    let file = section.read_string("secret_file");
-    let command = section.parse_string("secret_command", SecretCommand::new);
-    match (file, command) {
-        (Some(file), Some(_)) => {
-            section.report_error(
-                &file.span(),
-                "give either `secret_file` or `secret_command`, not both",
-            );
-            None
+pub fn secret_source(
+    config: &Path,
+    section: &ProviderSection,
+    at: &Place<'_>,
+) -> Option<SecretSource> {
+    if let Some(file) = &section.secret_file {
+        if section.secret_command.is_some() {
+            at.key("secret_file")
+                .report("give either `secret_file` or `secret_command`, not both");
         }
-        (Some(file), None) => Some(file_source(config.with_file_name("").join(file.get_ref()))),
-        (None, Some(command)) => {
-            let command = command.into_inner();
-            let place = "the output of secret_command".to_owned();
-            Some(SecretSource::new(place, move || {
-                command.run_blocking("secret_command")
-            }))
-        }
-        (None, None) => None,
+        return Some(file_source(config.with_file_name("").join(file)));
     }
+    let command = SecretCommand::new(section.secret_command.as_ref()?);
+    let command = at.key("secret_command").check(command)?;
+    let place = "the output of secret_command".to_owned();
+    Some(SecretSource::new(place, move || {
+        command.run_blocking("secret_command")
+    }))
 }
 
 fn file_source(path: PathBuf) -> SecretSource {
@@ -49,45 +46,48 @@ fn file_source(path: PathBuf) -> SecretSource {
     })
 }
 
-/// Parses the name of an environment variable. An address or a key in its place is refused without
-/// being repeated.
-pub fn parse_env_var_name(text: &str) -> Result<String, String> {
-    let starts = text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
-    let rest = text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    if starts && rest && !looks_like_secret_key(text) {
-        Ok(text.to_owned())
-    } else {
-        Err(
-            "must be the name of an environment variable, such as \"UNSTUCK_PROD_URL\". Never \
-         write the secret itself into this file"
-                .to_owned(),
-        )
+/// Checks the name of an environment variable. An address or a key in its place is refused without being repeated.
+pub fn check_variable(name: Option<&str>, at: &Place<'_>) {
+    if name.is_some_and(|name| !is_variable_name(name)) {
+        at.report(
+            "must be the name of an environment variable, such as \"UNSTUCK_PROD_URL\". Never write the secret itself \
+             into this file",
+        );
     }
 }
 
-/// Reports passwords and secret keys in the configuration. It searches comments too, because a commented-out password
+fn is_variable_name(text: &str) -> bool {
+    text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+        && !looks_like_secret_key(text)
+}
+
+/// Finds passwords and secret keys in the configuration. It searches comments too, because a commented-out password
 /// is still in the file.
-pub fn report_secrets_in_text(text: &str, reading: &TomlReader<'_>) {
-    let mut start: usize = 0;
-    for line in text.split_inclusive('\n') {
-        let place = start..start;
-        if has_url_with_password(line) {
-            reading.report_error(
-                &place,
+pub fn find_secrets(text: &str) -> Vec<Mistake> {
+    let mut found = Vec::new();
+    for (line, text) in (1..).zip(text.lines()) {
+        let mut report = |what: &str| {
+            found.push(Mistake {
+                line,
+                what: what.to_owned(),
+            });
+        };
+        if has_url_with_password(text) {
+            report(
                 "this line contains an address with a password. Move the address into an \
                  environment variable, and change the password",
             );
         }
-        let mut words = line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         if words.any(looks_like_secret_key) {
-            reading.report_error(
-                &place,
+            report(
                 "this line contains a provider's secret key. Move the key into an \
                  environment variable, and rotate it at the provider",
             );
         }
-        start = start.saturating_add(line.len());
     }
+    found
 }
 
 /// Whether the line contains `scheme://user:password@host`.
@@ -117,10 +117,7 @@ mod tests {
     use super::*;
 
     fn lines_with_secrets(text: &str) -> Vec<usize> {
-        let reading = TomlReader::new(text);
-        report_secrets_in_text(text, &reading);
-        reading
-            .into_errors()
+        find_secrets(text)
             .iter()
             .map(|mistake| mistake.line)
             .collect()
@@ -139,8 +136,8 @@ mod tests {
     }
 
     #[test]
-    fn invalid_env_var_name_is_rejected_without_echoing_secrets() {
-        assert!(parse_env_var_name("UNSTUCK_PROD_URL").is_ok());
+    fn an_address_or_a_key_is_not_the_name_of_a_variable() {
+        assert!(is_variable_name("UNSTUCK_PROD_URL"));
         for bad in [
             "postgres://me:hunter2@db/x",
             "",
@@ -149,11 +146,7 @@ mod tests {
             "$X",
             "sk_live_abcd1234",
         ] {
-            let why = parse_env_var_name(bad).unwrap_err();
-            assert!(
-                !why.contains("hunter2") && !why.contains("abcd1234"),
-                "{why}"
-            );
+            assert!(!is_variable_name(bad), "{bad}");
         }
     }
 }

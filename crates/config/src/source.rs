@@ -118,15 +118,12 @@ pub fn read_file_with_limits(path: &Path) -> Result<String, ConfigError> {
         ConfigError::Unreadable(path.to_owned(), why)
     };
     let bytes = read_bounded(path, MAX_FILE_BYTES, FILE_READ_TIMEOUT).map_err(failed)?;
-    let text = String::from_utf8(bytes).map_err(|error| {
-        let before = error.utf8_error().valid_up_to();
-        let lines = error
-            .as_bytes()
-            .iter()
-            .take(before)
-            .filter(|byte| **byte == b'\n')
-            .count();
-        ConfigError::NotText(path.to_owned(), lines.saturating_add(1))
-    })?;
+    let (text, _, has_invalid_bytes) = encoding_rs::UTF_8.decode(&bytes);
+    if has_invalid_bytes {
+        let valid = text
+            .lines()
+            .take_while(|line| !line.contains(char::REPLACEMENT_CHARACTER));
+        return Err(ConfigError::NotText(path.to_owned(), valid.count() + 1));
+    }
     Ok(safetext::convert_cr_line_endings(&text).into_owned())
 }

@@ -69,24 +69,16 @@ fn every_default_is_documented() {
     for key in ["schema", "pooling", "file", "settle", "handed_over"] {
         assert!(example.contains(key), "{key}");
     }
-    let policy = serde_json::to_value(Policy::default()).unwrap();
-    for key in policy.as_object().unwrap().keys() {
-        let named = match key.as_str() {
-            "approval_limits" => "[policy.approval]".to_owned(),
-            "compare_filter" => "\ncompare_only = ".to_owned(),
-            "rules" => "[policy.rules]".to_owned(),
-            key => format!("\n{key} = "),
-        };
-        assert!(
-            example.contains(&named),
-            "unstuck.example.toml has no {key}"
-        );
-    }
-    for key in policy["rules"].as_object().unwrap().keys() {
-        assert!(
-            example.contains(&format!("\n{} = ", key.trim_end_matches("_s"))),
-            "unstuck.example.toml has no {key}"
-        );
+    let schema: serde_json::Value = serde_json::from_str(&crate::json_schema()).unwrap();
+    for table in ["Policy", "RuleParameters"] {
+        for key in schema["definitions"][table]["x-order"].as_array().unwrap() {
+            let key = key.as_str().unwrap();
+            assert!(
+                example.contains(&format!("{key} = "))
+                    || example.contains(&format!("[policy.{key}]")),
+                "unstuck.example.toml has no {key}"
+            );
+        }
     }
 }
 
@@ -98,53 +90,127 @@ fn an_empty_file_is_all_defaults() {
 }
 
 #[test]
-fn all_mistakes_are_reported_at_once_with_file_and_line() {
+fn the_mistakes_in_values_are_reported_together_with_file_and_line() {
     let message = config_error_message(
         r#"environment = "nowhere"
-poll = "500ms"
+poll = "2h"
 theme = "pink"
-colour = 1
 [environments.prod]
-kind = "prod"
-databse_url_env = "X"
+kind = "production"
 providers = ["stirpe"]
 [environments."Prod EU"]
 kind = "production"
 [policy]
 hold_max = "2h"
 not_found_gap = "1h"
-ticket_pattern = "("
-stuck_after = 300
-[policy.rules]
-retention_s = 5
-[normal]
-stuk = 0
-stuck = -1
+lookup_max_age = "0s"
 [providers.adyen]
+[providers.stripe]
 base_url = "http://example.com"
 "#,
     );
     for part in [
-        "/c/unstuck.toml:1: `environment` must be the name",
+        "/c/unstuck.toml:1: `environment`: must be the name",
         "/c/unstuck.toml:2: `poll`",
         "/c/unstuck.toml:3: `theme`",
-        "/c/unstuck.toml:4: unknown key `colour` at the top of the file",
-        "/c/unstuck.toml:6: `environments.prod.kind`",
-        "/c/unstuck.toml:7: unknown key `databse_url_env` in [environments.prod]; did you mean `database_url_env`?",
-        "/c/unstuck.toml:8: there is no section [providers.stirpe]",
-        "/c/unstuck.toml:9: an environment's name",
-        "/c/unstuck.toml:12: `policy.hold_max`",
-        "`policy.not_found_gap` must not be longer",
-        "/c/unstuck.toml:14: `policy.ticket_pattern`",
-        "/c/unstuck.toml:15: `policy.stuck_after` must be a string in quotes",
-        "/c/unstuck.toml:17: unknown key `retention_s` in [policy.rules]",
-        "/c/unstuck.toml:19: `stuk` in [normal] is not a signal",
-        "/c/unstuck.toml:20: `normal.stuck` must be a whole number",
-        "/c/unstuck.toml:21: there is no built-in adapter",
-        "/c/unstuck.toml:22: `providers.adyen.base_url`",
-        "17 mistakes in the configuration; nothing was started.",
+        "/c/unstuck.toml:6: `environments.prod.providers`: there is no section [providers.stirpe]",
+        "/c/unstuck.toml:7: `environments.Prod EU`: an environment's name",
+        "/c/unstuck.toml:10: `policy.hold_max`",
+        "/c/unstuck.toml:11: `policy.not_found_gap`: must not be longer",
+        "/c/unstuck.toml:12: `policy.lookup_max_age`",
+        "/c/unstuck.toml:13: `providers.adyen.adapter`: there is no built-in adapter",
+        "/c/unstuck.toml:15: `providers.stripe.base_url`",
+        "10 mistakes in the configuration; nothing was started.",
     ] {
         assert!(message.contains(part), "{part}\nin\n{message}");
+    }
+}
+
+#[test]
+fn a_mistake_of_form_names_its_line_and_its_key_but_not_its_value() {
+    for (text, mistake) in [
+        (
+            "colour = 'hunter2'",
+            ":1: unknown key `colour` at the top of the file; the valid keys are: environment, ",
+        ),
+        (
+            "poll = '500ms'",
+            ":1: `poll`: must be a duration such as \"90s\", \"5m\" or \"24h\", in whole seconds",
+        ),
+        ("poll = '5M'", ":1: `poll`: must not use a capital M"),
+        ("poll = 'hunter2'", ":1: `poll`: must be a duration"),
+        ("policy = 'hunter2'", ":1: `policy`: must be a table"),
+        ("\n[environments.a]", ":2: `environments.a.kind` is missing"),
+        (
+            "[environments.a]\nkind = 'hunter2'",
+            ":2: `environments.a.kind`: must be one of: production, staging, development, demo",
+        ),
+        (
+            "[environments.a]\nkind = 'x`, expected `hunter2'",
+            ":2: `environments.a.kind`: must be one of: production",
+        ),
+        (
+            "[environments.a]\nkind = 2",
+            ":2: `environments.a.kind`: must be a string in quotes",
+        ),
+        (
+            "[environments.a]\nproviders = 'hunter2'",
+            ":2: `environments.a.providers`: must be a list",
+        ),
+        (
+            "[environments.a]\ndatabse_url_env = 'X'",
+            ":2: unknown key `databse_url_env` in [environments.a]; did you mean `database_url_env`?",
+        ),
+        (
+            "[policy]\nclock_skwe = '1m'",
+            ":2: unknown key `clock_skwe` in [policy]; did you mean `clock_skew`?",
+        ),
+        (
+            "[policy]\nclock_skew = 300",
+            ":2: `policy.clock_skew`: must be a string in quotes",
+        ),
+        (
+            "[policy]\nunique_orders = 'a, expected hunter2'",
+            ":2: `policy.unique_orders`: must be true or false",
+        ),
+        (
+            "[policy]\nticket_pattern = '(hunter2'",
+            ":2: `policy.ticket_pattern`: is not a valid regular expression",
+        ),
+        (
+            "[policy.approval]\neur = 1",
+            ":1: `policy.approval`: `eur` must be three capital letters",
+        ),
+        (
+            "[policy.rules]\nretention_s = 5",
+            ":2: unknown key `retention_s` in [policy.rules]",
+        ),
+        (
+            "[normal]\nstuk = 0",
+            ":2: unknown key `stuk` in [normal]; did you mean `stuck`?",
+        ),
+        (
+            "[normal]\nstuck = -1",
+            ":2: `normal.stuck`: must be a whole number of 0 or more",
+        ),
+        (
+            "[normal]\nstuck = 'hunter2'",
+            ":2: `normal.stuck`: must be a whole number of 0 or more",
+        ),
+        (
+            "[schemas.a.tables.payment]",
+            ":1: unknown key `payment` in [schemas.a.tables]; did you mean `payments`?",
+        ),
+        (
+            "[schemas.a.tables.payments]\nid = 2",
+            ":2: `schemas.a.tables.payments.id`: must be a column, a list, { value",
+        ),
+    ] {
+        let message = config_error_message(text);
+        assert!(
+            message.contains(mistake) && !message.contains("hunter2"),
+            "{mistake}\nin\n{message}"
+        );
     }
 }
 
@@ -167,7 +233,7 @@ fn an_alias_sets_the_same_value_as_its_key() {
 }
 
 #[test]
-fn setting_both_key_and_alias_gives_one_error_that_names_both() {
+fn setting_both_key_and_alias_is_a_mistake() {
     for (table, key, alias, value) in [
         ("policy", "skew", "clock_skew", "'1m'"),
         ("providers.stripe", "settle", "visibility_delay", "'1m'"),
@@ -176,7 +242,7 @@ fn setting_both_key_and_alias_gives_one_error_that_names_both() {
     ] {
         let message =
             config_error_message(&format!("[{table}]\n{key} = {value}\n{alias} = {value}\n"));
-        let both = format!(":3: `{table}.{key}` and `{table}.{alias}`");
+        let both = format!(":2: `{table}.{key}`: is also set under its second name");
         assert!(
             message.contains(&both) && message.contains("1 mistake"),
             "{message}"
@@ -185,19 +251,29 @@ fn setting_both_key_and_alias_gives_one_error_that_names_both() {
 }
 
 #[test]
-fn error_in_aliased_key_names_the_alias() {
-    let message = config_error_message("[policy]\nlookup_max_age = '0s'\nclock_skwe = '1m'\n");
-    assert!(message.contains(":2: `policy.lookup_max_age`"), "{message}");
-    assert!(message.contains("did you mean `clock_skew`?"), "{message}");
+fn every_syntax_error_is_reported() {
+    let message = config_error_message("poll = \n[policy]\nskew = '5s'\n[normal\n");
+    assert!(
+        message.contains(":1:") && message.contains(":4:"),
+        "{message}"
+    );
 }
 
 #[test]
-fn errors_after_a_syntax_error_are_also_reported() {
-    let message = config_error_message("poll = \n[policy]\nskew = 5\n[normal\n");
-    assert!(
-        message.contains(":1:") && message.contains(":3: `policy.skew`") && message.contains(":4:"),
-        "{message}"
-    );
+fn a_byte_order_mark_says_how_a_file_is_decoded() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("rule.sql");
+    let marked = "\u{feff}-- é\n";
+    for bytes in [
+        marked.into(),
+        marked
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .collect::<Vec<u8>>(),
+    ] {
+        std::fs::write(&file, bytes).unwrap();
+        assert_eq!(crate::read_file_with_limits(&file).unwrap(), "-- é\n");
+    }
 }
 
 #[test]

@@ -45,23 +45,26 @@ const REQUIRED_REFERENCE_COLUMNS: &[(&str, &str)] = &[
 /// Returns the built-in reference mapping exactly as its TOML file defines it.
 pub fn reference_mapping() -> &'static Mapping {
     static PARSED_REFERENCE_MAPPING: LazyLock<Mapping> =
-        LazyLock::new(|| parse_mapping_toml(REFERENCE_MAPPING_TOML).0);
+        LazyLock::new(|| parse_mapping_toml(REFERENCE_MAPPING_TOML).unwrap_or_default());
     &PARSED_REFERENCE_MAPPING
 }
 
 /// Returns the built-in table mapping for a database that has only a table of idempotency records.
 pub fn idempotency_only_mapping() -> &'static Mapping {
     static PARSED_IDEMPOTENCY_ONLY_MAPPING: LazyLock<Mapping> =
-        LazyLock::new(|| parse_mapping_toml(IDEMPOTENCY_ONLY_MAPPING_TOML).0);
+        LazyLock::new(|| parse_mapping_toml(IDEMPOTENCY_ONLY_MAPPING_TOML).unwrap_or_default());
     &PARSED_IDEMPOTENCY_ONLY_MAPPING
 }
 
-fn parse_mapping_toml(text: &str) -> (Mapping, Vec<declared::TomlFileError>) {
-    let reading = declared::TomlReader::new(text);
-    let schemas = reading.root_table().read_subtable("schemas");
-    let mapping =
-        schemas.and_then(|schemas| file::parse_mappings("the built-in mapping", schemas).pop());
-    (mapping.unwrap_or_default(), reading.into_errors())
+fn parse_mapping_toml(text: &str) -> Result<Mapping, Vec<tomlfile::Mistake>> {
+    #[derive(serde::Deserialize)]
+    struct File {
+        schemas: std::collections::BTreeMap<String, file::MappingSection>,
+    }
+    tomlfile::read(text, |File { schemas }, top| {
+        let mut mappings = file::mappings("the built-in mapping", schemas, &top.key("schemas"));
+        mappings.pop().unwrap_or_default()
+    })
 }
 
 /// Returns the built-in table mapping applied to the tables of `queries/reference/schema.sql`, for use when no database
@@ -113,7 +116,7 @@ fn fit_built_in_mapping_to_catalog(catalog: Catalog) -> Schema {
         let Some(found) = catalog.get(&table.from) else {
             return false;
         };
-        for (role, kind, required) in relation.column_roles() {
+        for (role, kind, required, _) in relation.column_roles() {
             let is_column = matches!(
                 kind,
                 ColumnRoleKind::Id
@@ -178,8 +181,7 @@ mod tests {
             (REFERENCE_MAPPING_TOML, REFERENCE_MAPPING_NAME),
             (IDEMPOTENCY_ONLY_MAPPING_TOML, IDEMPOTENCY_ONLY_MAPPING_NAME),
         ] {
-            let (mapping, mistakes) = parse_mapping_toml(file);
-            assert_eq!(mistakes, Vec::new());
+            let mapping = parse_mapping_toml(file).unwrap();
             assert_eq!(mapping.name, name);
         }
     }

@@ -1,103 +1,103 @@
-//! Reads `[schemas.NAME]` of a configuration, and finds the mistakes that need no database.
+//! `[schemas.NAME]` of a configuration, and those of its mistakes that need no database.
 
 mod application;
 mod finish;
+mod schema;
 mod table;
 
 use std::collections::BTreeMap;
 
-use declared::TomlSection;
 use payments::undecided::UndecidedPart;
-use strum::VariantNames as _;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use tomlfile::Place;
 
 use super::{Mapping, PlanCacheMode, Relation};
 
 pub use application::MAX_COMMAND_TIMEOUT;
 
-/// Parses the table mapping of every `[schemas.NAME]` section. `file` is the configuration's name in error messages.
-pub fn parse_mappings(file: &str, section: TomlSection<'_>) -> Vec<Mapping> {
-    let named = section.into_named_subtables().into_iter();
-    named
-        .map(|(name, section)| parse_mapping(file, name.into_inner(), section))
-        .collect()
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MappingSection {
+    /// One section for each relation that you map. Map `payments`, `idempotency_keys` or both.
+    #[schemars(schema_with = "schema::tables")]
+    tables: BTreeMap<Relation, BTreeMap<String, table::WrittenRole>>,
+    /// The changes that a resume writes to your tables, or the step by which your application records a payment.
+    /// Default: decisions wait for your service.
+    finish: Option<finish::FinishSection>,
+    /// The roles that `unstuck init --yes` guessed. The first screen and `unstuck check` show them until you remove
+    /// them from this list.
+    #[serde(default)]
+    not_confirmed: Vec<String>,
+    /// The parts of the mapping that nobody has decided yet, and that would raise alarms about old and new payments
+    /// alike: `payments.from`, `payments.status`, `payments.amount`, `payments.order_id` or `orders.paid`. Findings
+    /// that depend on them are NOT KNOWN, and `finish` is refused.
+    #[serde(default)]
+    undecided: Vec<UndecidedPart>,
+    /// Tables that a resume need not write. Listing a table ends the warning that your service writes it when it
+    /// finishes a payment, or that it looks like an unmapped store of idempotency keys. `SCHEMA.*` names all tables of
+    /// a schema.
+    #[serde(default)]
+    ignored_tables: Vec<String>,
+    /// Columns, as `TABLE.COLUMN`, in which a resume may differ from your service. A rehearsal still lists such a
+    /// difference, but counts the payment as agreeing with your service.
+    #[serde(default)]
+    accepted_differences: Vec<String>,
+    /// With `kept`, PostgreSQL plans each poll query once. Use it only after you have measured that this is faster on
+    /// your tables.
+    #[serde(default)]
+    plans: PlanCacheMode,
 }
 
-fn parse_mapping(file: &str, name: String, mut section: TomlSection<'_>) -> Mapping {
-    let not_confirmed = section
-        .read_string_list("not_confirmed")
-        .map(toml::Spanned::into_inner)
-        .unwrap_or_default();
-    let undecided = section.parse_string_list("undecided", |name| {
-        let parts = UndecidedPart::VARIANTS.join(", ");
-        name.parse::<UndecidedPart>()
-            .map_err(|_| format!("must list some of {parts}"))
-    });
-    let ignored_tables = section
-        .read_string_list("ignored_tables")
-        .map(toml::Spanned::into_inner)
-        .unwrap_or_default();
-    let accepted_differences = section.parse_string_list("accepted_differences", |name| {
-        let parts = name.rsplit_once('.');
-        match parts.filter(|(table, column)| !table.is_empty() && !["", "*"].contains(column)) {
-            Some(_) => Ok(name.to_owned()),
-            None => Err(
-                "must list columns as TABLE.COLUMN. A whole table belongs in `ignored_tables`"
-                    .to_owned(),
-            ),
-        }
-    });
-    let plans = section.parse_string("plans", |word| match word {
-        "kept" => Ok(PlanCacheMode::Kept),
-        "as_needed" => Ok(PlanCacheMode::AsNeeded),
-        _ => Err("must be \"as_needed\" or \"kept\"".to_owned()),
-    });
-    section.require_key("tables");
-    let mut tables = BTreeMap::new();
-    for (name, section) in section
-        .read_subtable("tables")
-        .map(TomlSection::into_named_subtables)
-        .unwrap_or_default()
-    {
-        match name.get_ref().parse::<Relation>().ok() {
-            Some(relation) => {
-                drop(tables.insert(relation, table::parse_table_mapping(relation, section)));
-            }
-            None => section.report_error(
-                &name.span(),
-                format!(
-                    "unknown table. Use one of {}",
-                    Relation::all_names().join(", ")
-                ),
-            ),
-        }
-    }
-    let plans = plans.map(toml::Spanned::into_inner).unwrap_or_default();
-    let mut mapping = Mapping {
-        name,
-        file: file.to_owned(),
-        tables,
-        finish: None,
-        plans,
-        not_confirmed,
-        undecided: undecided.into_iter().collect(),
-        ignored_tables,
-        accepted_differences,
+/// `file` is the configuration's name in later messages.
+pub fn mappings(
+    file: &str,
+    sections: BTreeMap<String, MappingSection>,
+    at: &Place<'_>,
+) -> Vec<Mapping> {
+    let mapping = |(name, section): (String, MappingSection)| {
+        section.into_mapping(file, &name, &at.key(&name))
     };
-    for (line, what) in table::find_missing_column_role_errors(&mapping) {
-        section.report_error_on_line(line, what);
+    sections.into_iter().map(mapping).collect()
+}
+
+impl MappingSection {
+    fn into_mapping(self, file: &str, name: &str, at: &Place<'_>) -> Mapping {
+        let is_column = |name: &String| {
+            let parts = name.rsplit_once('.');
+            parts.is_some_and(|(table, column)| !table.is_empty() && !["", "*"].contains(&column))
+        };
+        if !self.accepted_differences.iter().all(is_column) {
+            at.key("accepted_differences").report(
+                "must list columns as TABLE.COLUMN. A whole table belongs in `ignored_tables`",
+            );
+        }
+        let tables = self.tables.into_iter().map(|(relation, roles)| {
+            let at = at.key("tables").key(relation.as_str());
+            (relation, table::relation_mapping(relation, roles, &at))
+        });
+        let mut mapping = Mapping {
+            name: name.to_owned(),
+            file: file.to_owned(),
+            tables: tables.collect(),
+            finish: None,
+            plans: self.plans,
+            not_confirmed: self.not_confirmed,
+            undecided: self.undecided.into_iter().collect(),
+            ignored_tables: self.ignored_tables,
+            accepted_differences: self.accepted_differences,
+        };
+        for (line, what) in table::find_missing_column_role_errors(&mapping) {
+            at.report_on_line(line, what);
+        }
+        mapping.finish = self
+            .finish
+            .map(|finish| finish.into_config(&mapping, &at.key("finish")));
+        if let (Some(_), Some(part)) = (&mapping.finish, mapping.undecided.first()) {
+            at.key("undecided").report(format!(
+                "no payment can be finished while {part} is undecided. Correct that line if it is wrong, and take it out of `undecided`"
+            ));
+        }
+        mapping
     }
-    mapping.finish = section
-        .read_subtable("finish")
-        .map(|finish| finish::parse_finish_config_section(&mapping, finish));
-    let first_line = mapping.tables.values().map(|table| table.line).min();
-    if let (Some(_), Some(part), Some(line)) =
-        (&mapping.finish, mapping.undecided.first(), first_line)
-    {
-        let what = format!(
-            "no payment can be finished while {part} is undecided. Correct that line if it is wrong, and take it out of `undecided`"
-        );
-        section.report_error_on_line(line, what);
-    }
-    section.report_unknown_keys();
-    mapping
 }

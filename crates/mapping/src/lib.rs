@@ -6,7 +6,7 @@
 //! A team's SQL becomes a [`statement::Checked`] only here, after it has passed the [`gate`]. The crate opens no
 //! connection: the store lends it one as a [`database::Database`].
 //!
-//! A new role is declared in `roles.rs`, and described in `crates/config/src/schema/roles.rs`.
+//! A new role is declared and described in `roles.rs`.
 
 pub mod built_in;
 pub mod calls;
@@ -43,7 +43,6 @@ use monitor::snapshot::DataWarning;
 use payments::terms::{PaidState, PaymentsAllowedPerOrder};
 use payments::time::Seconds;
 use payments::undecided::UndecidedPart;
-use strum::VariantArray as _;
 
 pub use catalog::{DatabaseTopology, read_table_columns};
 use finish::ResumeWritesConfig;
@@ -74,12 +73,24 @@ pub struct Mapping {
 }
 
 /// Whether PostgreSQL may plan the polling queries once and reuse the query plans.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    serde::Serialize,
+    serde::Deserialize,
+    schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
 pub enum PlanCacheMode {
     /// PostgreSQL decides when to plan a polling query again. This is the safe choice for tables on which nobody has
     /// measured the query plans.
     #[default]
     AsNeeded,
+    /// Each polling query is planned once.
     Kept,
 }
 
@@ -96,21 +107,37 @@ pub enum PlanCacheMode {
     strum::EnumString,
     strum::IntoStaticStr,
     strum::VariantArray,
+    serde::Deserialize,
+    schemars::JsonSchema,
 )]
 #[strum(serialize_all = "snake_case")]
+#[serde(rename_all = "snake_case")]
 pub enum Relation {
+    /// One row for each idempotency record, which is what your service stores for one key.
     IdempotencyKeys,
+    /// One row for each order or invoice that payments pay.
     Orders,
+    /// One row for each payment or payment attempt.
     Payments,
+    /// One row for each time that a worker took the lease of a record.
     Attempts,
+    /// One row for each change of a payment's status.
     Transitions,
+    /// One row for each refund.
     Refunds,
+    /// One row for each event that your service has to publish.
     Outbox,
+    /// One row for each response of your service.
     ApiRequests,
+    /// One row for each call to a provider.
     ProviderCalls,
+    /// One row for each delivery of a provider's event.
     WebhookEvents,
+    /// One row for each step of a saga.
     SagaSteps,
+    /// One row for each line of a settlement report that you import yourself.
     SettlementLines,
+    /// One row for each deploy, or run of a background job.
     ServiceEvents,
 }
 
@@ -132,13 +159,9 @@ pub struct ColumnSourceWithConfigLine {
 }
 
 /// Where the value of a column role in the table mapping comes from, such as a column, a constant or an SQL expression.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum ColumnRoleSource {
-    /// The name of one column or, if the role is a state such as paid, one value of the status column.
-    One(String),
-    /// The value comes from several columns. If the column role is a state, the list instead holds the values of the
-    /// status column that mean that state.
-    Many(Vec<String>),
     /// The column role has this constant value in every row.
     Value(String),
     /// The value is given by an SQL condition over the table's columns.
@@ -149,7 +172,15 @@ pub enum ColumnRoleSource {
     Template(String),
     /// The setting consists of named parts, each with its columns or values. This form is used for a payment's link to
     /// its idempotency record, and for the recovery points.
+    #[serde(skip)]
     Parts(BTreeMap<String, Vec<String>>),
+    /// The name of one column or, if the role is a state such as paid, one value of the status column.
+    #[serde(untagged)]
+    One(String),
+    /// The value comes from several columns. If the column role is a state, the list instead holds the values of the
+    /// status column that mean that state.
+    #[serde(untagged)]
+    Many(Vec<String>),
 }
 
 /// The kind of value that a column role holds, which decides how the role may be configured and how it becomes SQL.
@@ -206,13 +237,6 @@ impl Relation {
     /// Returns the relation's name as the configuration and the SQL queries write it.
     pub fn as_str(self) -> &'static str {
         self.into()
-    }
-
-    pub fn all_names() -> Vec<&'static str> {
-        Self::VARIANTS
-            .iter()
-            .map(|relation| relation.as_str())
-            .collect()
     }
 }
 
@@ -389,8 +413,8 @@ impl Mapping {
 /// long. Every other duration is short.
 fn parse_duration_setting(role: &str, text: &str) -> Result<payments::time::Seconds, String> {
     if role == "kept_for" {
-        declared::parse_duration_with_months(text)
+        payments::setting::parse_duration_with_months(text)
     } else {
-        declared::parse_duration(text)
+        payments::setting::parse_duration(text)
     }
 }

@@ -59,7 +59,6 @@ impl CustomRule {
     /// # Errors
     /// Every mistake in the header, and the first one in the query.
     pub fn parse(file: &str, text: &str) -> Result<Self, Vec<RuleFileError>> {
-        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let (header, query) = match (
             header::parse_custom_rule_header(file, text),
             parse_rule_query(text),

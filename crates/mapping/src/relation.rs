@@ -117,7 +117,7 @@ impl<'s> MappedRelation<'s> {
     /// Returns the name and the SQL of every column that a query may use from this mapped table.
     pub(super) fn columns(&self) -> Vec<(String, String)> {
         let mut columns = Vec::new();
-        for (role, kind, required) in self.relation.column_roles() {
+        for (role, kind, required, _) in self.relation.column_roles() {
             self.add_columns_for_role(role, *kind, *required, &mut columns);
         }
         for (name, sql) in self.computed_columns_sql() {

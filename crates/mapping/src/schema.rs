@@ -433,7 +433,7 @@ impl Schema {
         relation: Relation,
         table: &RelationMapping,
     ) -> Option<(usize, String)> {
-        relation.column_roles().iter().find_map(|(role, kind, _)| {
+        relation.column_roles().iter().find_map(|(role, kind, ..)| {
             let (needed, fitting, conversion): (_, &[&str], _) = if *kind == ColumnRoleKind::Time {
                 (
                     "a time",
@@ -526,8 +526,8 @@ fn mapped_sql_expressions(
         let kind = relation
             .column_roles()
             .iter()
-            .find(|(name, _, _)| name == role)
-            .map_or(ColumnRoleKind::Id, |(_, kind, _)| *kind);
+            .find(|(name, ..)| name == role)
+            .map_or(ColumnRoleKind::Id, |(_, kind, ..)| *kind);
         let sql: Vec<String> = match (&placed.source, kind) {
             (ColumnRoleSource::Where(condition), _) => vec![format!("({condition}) IS TRUE")],
             (

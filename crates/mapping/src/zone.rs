@@ -110,7 +110,7 @@ impl MappedRelation<'_> {
 
     fn has_timestamps_without_zone(&self) -> bool {
         let mut roles = self.relation.column_roles().iter();
-        roles.any(|(role, kind, _)| {
+        roles.any(|(role, kind, ..)| {
             *kind == ColumnRoleKind::Time && self.is_timestamp_without_zone(role)
         })
     }

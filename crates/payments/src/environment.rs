@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
     Deserialize,
     strum::EnumString,
     strum::IntoStaticStr,
+    schemars::JsonSchema,
 )]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
@@ -24,6 +25,7 @@ pub enum EnvironmentKind {
     Production,
     /// A test copy of production.
     Staging,
+    /// A developer's own database.
     Development,
     /// The demo's temporary database.
     Demo,

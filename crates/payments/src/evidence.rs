@@ -44,7 +44,20 @@ pub use subject::LookupSubject;
 pub use unknown_id::UnknownIdReason;
 
 /// The state of a charge in terms that are the same for all providers. Recovery decisions are based on this state.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::VariantArray)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    Serialize,
+    Deserialize,
+    strum::VariantArray,
+    PartialOrd,
+    Ord,
+    schemars::JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum ChargeStatusClass {
     /// The customer was charged. This state is final.
@@ -55,6 +68,7 @@ pub enum ChargeStatusClass {
     Pending,
     /// The provider is waiting for the customer to complete the payment.
     Open,
+    /// The charge was declined or cancelled for good.
     Failed,
     /// Charged and then refunded, or cancelled after capture.
     Reversed,
@@ -67,7 +81,7 @@ pub enum ChargeStatusClass {
     /// A checkout or an invoice that has ended as paid without a charge: by a trial, a whole discount, a credit balance or
     /// a payment outside the provider. This state is final.
     Settled,
-    /// A status that the adapter does not list. It is never treated as final.
+    /// The meaning of the status is not known, as for any that the adapter does not list. It is never final.
     Unrecognised,
 }
 

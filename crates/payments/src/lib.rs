@@ -18,13 +18,17 @@ pub mod fingerprint;
 pub mod links;
 pub mod names;
 pub mod payment;
-pub mod policy;
 pub mod query;
 pub mod refusal;
 pub mod resume;
 pub mod spelling;
 pub mod timeline;
 pub mod undecided;
+
+// What a team configures, and how it writes the values
+pub mod setting;
+
+pub mod policy;
 
 // What the provider shows
 pub mod evidence;

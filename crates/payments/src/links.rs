@@ -20,18 +20,18 @@ use serde::{Deserialize, Serialize};
     strum::Display,
     strum::EnumString,
     strum::VariantArray,
+    schemars::JsonSchema,
 )]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ChargeLinkColumn {
     /// The order number that customers quote, which is mapped as `orders.code`.
     OrderCode,
-    /// The charge's field holds the value of our column `payments.order_id`.
+    /// The order's id, which is mapped as `payments.order_id`.
     Order,
-    /// The column `payments.reference`, by which the application names the payment to the provider if it does not use
-    /// the payment's id.
+    /// The value by which the application names the payment to the provider, which is mapped as `payments.reference`.
     Reference,
-    /// The payment's id, which is `payments.id` in the table mapping.
+    /// The payment's id, which is mapped as `payments.id`.
     Payment,
     /// The idempotency key that is sent to the provider.
     Key,

@@ -6,60 +6,86 @@ mod filter;
 use std::collections::BTreeMap;
 
 use regex_lite::Regex;
-use serde::{Deserialize, Serialize};
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::environment::{Environment, LiveOrTestMode};
 use crate::ids::{Holder, Operator, ProviderName};
 use crate::money::{Currency, Money};
+use crate::setting::{self, Duration, OneOrMore};
 use crate::time::Seconds;
 
 pub use filter::ChargeFilter;
 
 /// The time limits and other settings that the payments team configures. Every field can be set in `[policy]`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
 pub struct Policy {
-    /// A record counts as stuck this long after its lease ended.
+    /// A record counts as stuck this long after its lease expired.
+    #[serde(with = "Duration")]
     pub stuck_after: Seconds,
-    /// The maximum age of a plan. An older plan is refused.
+    /// A plan older than this is refused and has to be made again. Its second name is `plan_expires_after`.
+    #[serde(with = "Duration", alias = "plan_expires_after")]
     pub plan_life: Seconds,
-    /// The maximum age of a lookup that a decision may use, counted from its start.
+    /// A lookup that started longer ago than this is not used for a decision. Its second name is `lookup_max_age`.
+    #[serde(with = "Duration", alias = "lookup_max_age")]
     pub evidence_freshness: Seconds,
-    /// The minimum time between two provider lookups that found no charge, for the two together to prove that there is
-    /// none.
+    /// The shortest time between the two lookups that prove that a charge does not exist.
+    #[serde(with = "Duration")]
     pub not_found_gap: Seconds,
-    /// The maximum time between two provider lookups that found no charge, for the two together to prove that there is
-    /// none.
+    /// The longest time between the two lookups that prove that a charge does not exist.
+    #[serde(with = "Duration")]
     pub not_found_gap_max: Seconds,
-    /// The safety margin before the provider forgets an idempotency key. During this last part of its retention, the
-    /// key is no longer relied on.
+    /// The service may retry only if the provider will remember the idempotency key for longer than this.
+    #[serde(with = "Duration")]
     pub key_margin: Seconds,
-    /// The maximum difference between two clocks.
+    /// How far two clocks may differ. Its second name is `clock_skew`.
+    #[serde(with = "Duration", alias = "clock_skew")]
     pub skew: Seconds,
-    /// The longest time after a payment's creation during which the service, its queue or a client's retry may still
-    /// send the payment to the provider. It is used only if the tables have no lease or attempt column, and is then
-    /// required to prove that there is no charge.
+    /// For tables without a lease or attempts, how long after its creation a payment may still be sent. With such
+    /// tables, the provider's "not found" proves nothing unless this is set.
+    #[serde(with = "Duration")]
     pub last_send_after: Option<Seconds>,
-    /// The longest time for which an operator may put a record on hold.
+    /// The longest hold that an operator may put on a record, from `1s` to `15m`.
+    #[serde(with = "Duration")]
     pub hold_max: Seconds,
-    /// The mode, test or live, that a provider's charge must be in. `None` accepts both, as the demo does.
-    pub mode: Option<LiveOrTestMode>,
-    /// Whether order ids are unique across the databases that share a provider, so that no other database has an order
-    /// with the id of one of ours.
-    pub unique_orders: Option<bool>,
-    /// The pattern that a ticket or incident id must match.
-    pub ticket_pattern: TicketPattern,
-    /// The shortest reason that is accepted, in letters.
-    pub reason_min: usize,
-    /// The amounts from which a change in production needs approval. A currency without a limit
-    /// always needs it.
-    pub approval_limits: ApprovalLimits,
-    /// How far back in time live reconciliation compares charges with payments.
+    /// How far back live reconciliation compares charges with payments, from `10m` to `90d`. If `[finish]` has
+    /// `resend`, a value of three days, which is the default, is raised to seven days.
+    #[serde(
+        deserialize_with = "setting::long_duration",
+        serialize_with = "Duration::serialize"
+    )]
+    #[schemars(with = "Duration")]
     pub compare_back: Seconds,
-    /// The time between two listings of the provider's charges.
+    /// How often live reconciliation lists the provider's charges. It must not be longer than `compare_back`.
+    #[serde(with = "Duration")]
     pub compare_every: Seconds,
-    /// The filter that selects our charges in the provider's account.
-    pub compare_filter: ChargeFilter,
-    /// The time limits that the consistency rules depend on. A rule whose limit is missing is reported as NOT KNOWN.
+    /// Live reconciliation compares only charges with these field values, such as `{ "metadata.app" = "shop" }`. A
+    /// value may end in `*`, and a list gives alternatives. Default: every charge.
+    #[schemars(extend("propertyNames" = { "title": "FIELD" }))]
+    pub compare_only: BTreeMap<String, OneOrMore<String>>,
+    /// Live reconciliation leaves out charges with these field values, written as in `compare_only`.
+    #[schemars(extend("propertyNames" = { "title": "FIELD" }))]
+    pub compare_except: BTreeMap<String, OneOrMore<String>>,
+    /// The mode that charges must have, unless the environment sets its own. Default: both are accepted.
+    #[serde(deserialize_with = "setting::mode")]
+    #[schemars(with = "setting::Mode")]
+    pub mode: Option<LiveOrTestMode>,
+    /// Whether order ids are unique across the environments that share a provider. Unless it is true, a charge that is
+    /// linked only by its order makes a ticket's verdict NOT KNOWN in those environments.
+    pub unique_orders: Option<bool>,
+    /// A regular expression that the whole ticket id of an action must match.
+    pub ticket_pattern: TicketPattern,
+    /// The minimum length of the reason for an action, in letters. It can be at most 500. Its second name is
+    /// `reason_min_length`.
+    #[serde(alias = "reason_min_length")]
+    pub reason_min: usize,
+    /// The amount in minor units from which marking a payment as paid or failed needs an approver in production, such
+    /// as `EUR = 10000`. A currency that is not listed always needs one. Default: always an approver.
+    #[serde(rename = "approval", deserialize_with = "approval_limits")]
+    #[schemars(with = "BTreeMap<String, u64>", extend("propertyNames" = { "title": "CURRENCY" }))]
+    pub approval_limits: ApprovalLimits,
+    /// Facts about your service that the rules depend on. A built-in rule whose value is not set is off.
     pub rules: RuleParameters,
 }
 
@@ -82,28 +108,76 @@ impl Default for Policy {
             approval_limits: ApprovalLimits::default(),
             compare_back: Seconds(72 * 3_600),
             compare_every: Seconds(300),
-            compare_filter: ChargeFilter::default(),
+            compare_only: BTreeMap::new(),
+            compare_except: BTreeMap::new(),
             rules: RuleParameters::default(),
         }
     }
 }
 
+impl Policy {
+    pub fn compare_filter(&self) -> ChargeFilter {
+        let patterns = |fields: &BTreeMap<String, OneOrMore<String>>| {
+            fields
+                .iter()
+                .map(|(field, values)| (field.clone(), values.0.clone()))
+                .collect()
+        };
+        ChargeFilter {
+            only: patterns(&self.compare_only),
+            except: patterns(&self.compare_except),
+        }
+    }
+}
+
+fn approval_limits<'de, D: Deserializer<'de>>(from: D) -> Result<ApprovalLimits, D::Error> {
+    let limit = |(code, minor): (String, i64)| {
+        if code.len() != 3 || !code.bytes().all(|letter| letter.is_ascii_uppercase()) || minor < 0 {
+            let why = format!(
+                "`{code}` must be three capital letters, such as EUR, and have an amount of 0 or more"
+            );
+            return Err(serde::de::Error::custom(why));
+        }
+        Ok(Money::new(minor, code.as_str()))
+    };
+    BTreeMap::deserialize(from)?
+        .into_iter()
+        .map(limit)
+        .collect()
+}
+
+fn seconds<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u64>, D::Error> {
+    Duration::deserialize(from).map(|Seconds(seconds)| Some(seconds))
+}
+
 /// The time limits, in seconds, that the consistency rules depend on. They are serialised and passed to every rule's
 /// SQL as its `$policy` parameter.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
 pub struct RuleParameters {
-    /// The time for which the payment service keeps an idempotency key.
+    /// How long the service keeps an idempotency record. Default: `kept_for` of the mapping.
+    #[serde(rename(deserialize = "retention"), deserialize_with = "seconds")]
+    #[schemars(rename = "retention", with = "Duration")]
     pub retention_s: Option<u64>,
-    /// Several idempotency keys for one order within this time count as one client that retries with new keys.
+    /// Several keys for one order within this time mean that a client retries with new keys.
+    #[serde(rename(deserialize = "retry_window"), deserialize_with = "seconds")]
+    #[schemars(rename = "retry_window", with = "Duration")]
     pub retry_window_s: Option<u64>,
-    /// The timeout of provider calls. A lease must be longer.
+    /// The timeout of the service's calls to the provider. A lease must be longer.
+    #[serde(rename(deserialize = "provider_timeout"), deserialize_with = "seconds")]
+    #[schemars(rename = "provider_timeout", with = "Duration")]
     pub provider_timeout_s: Option<u64>,
-    /// An event that stays unpublished for longer is a violation.
+    /// An outbox event that stays unpublished for longer is a violation.
+    #[serde(rename(deserialize = "outbox_limit"), deserialize_with = "seconds")]
+    #[schemars(rename = "outbox_limit", with = "Duration")]
     pub outbox_limit_s: Option<u64>,
-    /// The longest time that a saga may make no progress after its pivot step (its point of no return) before it
-    /// violates a rule.
+    /// The checkout of a paid order that makes no progress for longer is a violation.
+    #[serde(rename(deserialize = "saga_limit"), deserialize_with = "seconds")]
+    #[schemars(rename = "saga_limit", with = "Duration")]
     pub saga_limit_s: Option<u64>,
-    /// The grace period for new rows: the rules do not check rows that are younger than this.
+    /// Rows younger than this are not checked yet. Default: no delay.
+    #[serde(rename(deserialize = "grace"), deserialize_with = "seconds")]
+    #[schemars(rename = "grace", with = "Duration")]
     pub grace_s: Option<u64>,
 }
 
@@ -179,7 +253,7 @@ impl OperatorContext {
 }
 
 /// The pattern that a ticket id must match.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub struct TicketPattern {
     regex: Regex,
@@ -189,7 +263,8 @@ pub struct TicketPattern {
 impl TicketPattern {
     /// Parses a regular expression that must match the whole ticket id.
     pub fn parse(pattern: &str) -> Result<Self, String> {
-        let regex = Regex::new(&format!("^(?:{pattern})$")).map_err(|error| error.to_string())?;
+        let regex = Regex::new(&format!("^(?:{pattern})$"))
+            .map_err(|error| format!("is not a valid regular expression: {error}"))?;
         Ok(Self {
             regex,
             written: pattern.to_owned(),

@@ -171,7 +171,9 @@ pub enum OrderPaymentModel {
 /// Says whether only test charges, or also live ones, may be used to resume a payment outside production. Refusing live
 /// charges reveals a production database that was installed as another kind of environment, which needs fewer
 /// approvals.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum NonProductionChargeModes {
     #[default]

@@ -16,8 +16,7 @@ use crate::finding::FindingKind;
     Serialize,
     Deserialize,
     strum::Display,
-    strum::EnumString,
-    strum::VariantNames,
+    schemars::JsonSchema,
 )]
 pub enum UndecidedPart {
     /// Charges without a row may belong to another table, or to another application.

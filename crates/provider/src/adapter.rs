@@ -231,15 +231,6 @@ impl Adapter {
         self
     }
 
-    /// Returns the adapter, changed to read its API secret from the given environment variable.
-    #[must_use]
-    pub fn with_secret_variable(mut self, variable: impl Into<String>) -> Self {
-        if let Some(auth) = &mut self.auth {
-            auth.variable = variable.into();
-        }
-        self
-    }
-
     /// Returns the adapter, changed to read its API secret from `source` unless the environment variable is set.
     #[must_use]
     pub fn with_secret_source(mut self, source: SecretSource) -> Self {
@@ -248,40 +239,39 @@ impl Adapter {
         }
         self
     }
-
-    /// Sets the environment variable that holds the second credential, such as a client id.
-    pub fn set_second_credential_variable(
-        &mut self,
-        variable: impl Into<String>,
-    ) -> Result<(), SecondCredentialUnsupported> {
-        let auth = self
-            .auth
-            .as_mut()
-            .filter(|auth| auth.accepts_second_credential());
-        auth.ok_or(SecondCredentialUnsupported)?.user_variable = Some(variable.into());
-        Ok(())
-    }
 }
 
-/// The error for a second credential, such as a client id, that is configured for an adapter which does not accept one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("this adapter takes no second credential. Remove the line")]
-pub struct SecondCredentialUnsupported;
-
 /// A charge state that is determined by several fields of the provider's response together.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct MultiFieldStatusRule {
+    /// The state of an object that matches.
     pub class: ChargeStatusClass,
+    /// The value that each field must have. A list gives alternatives. In a pointer, `*` stands for every item of a
+    /// list. As a value, `*` matches anything but null, `"T0*"` matches by prefix, and `">0"` matches any positive
+    /// number.
     pub when: JsonFieldCondition,
-    /// The text that is shown in place of the provider's own status when this rule matches a charge.
+    /// The text that is shown in place of the provider's status.
     pub label: Option<String>,
 }
 
 /// A provider's treatment of the part of an authorisation hold that was never captured.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    serde::Serialize,
+    serde::Deserialize,
+    schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
 pub enum UncapturedAmountPolicy {
     /// The provider releases the uncaptured part of the authorisation, and no field of the charge reports that amount.
     #[default]
+    #[serde(rename = "falls_off")]
     Released,
     /// The uncaptured amount may be counted as refunded, though it was never paid (Stripe).
     CountsAsRefunded,
@@ -289,7 +279,18 @@ pub enum UncapturedAmountPolicy {
 
 /// The way an idempotency key is written in the request header to the provider. A provider that takes the header
 /// literally treats `"k"` and `k` as different keys, so the adapter has to declare which form the service sends.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    serde::Serialize,
+    serde::Deserialize,
+    schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
 pub enum KeyEncoding {
     #[default]
     Raw,
@@ -411,7 +412,9 @@ pub enum LookupResponseShape {
 }
 
 /// The pagination settings of a list.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(try_from = "crate::adapter::file::PagingSection")]
+#[schemars(with = "crate::adapter::file::PagingSection")]
 pub struct Paging {
     /// The response field that says whether more pages follow. If none is configured, more pages follow whenever the
     /// response has a cursor.
@@ -464,7 +467,18 @@ pub enum ListedChargeDetail {
 }
 
 /// Whether the captured amount may include fees that the customer paid on top.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    serde::Serialize,
+    serde::Deserialize,
+    schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
 pub enum CustomerFeeHandling {
     #[default]
     Separate,
@@ -472,7 +486,18 @@ pub enum CustomerFeeHandling {
 }
 
 /// The condition under which a lookup is sent.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    serde::Serialize,
+    serde::Deserialize,
+    schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
 pub enum LookupSendCondition {
     #[default]
     Always,
@@ -496,7 +521,8 @@ pub enum ProviderFilterSupport {
 }
 
 /// Whether a lookup can miss a charge that exists.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum LookupConsistency {
     Strong,
     /// The lookup uses the provider's search index, which may lag behind.
@@ -504,7 +530,9 @@ pub enum LookupConsistency {
     Search,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(try_from = "crate::adapter::file::NotFoundSection")]
+#[schemars(with = "crate::adapter::file::NotFoundSection")]
 pub struct NotFoundPattern {
     pub status: u16,
     /// The JSON field that holds the error code, and the code that means "not found". `None` stands for a response
@@ -523,7 +551,8 @@ pub enum NotFoundProof {
 }
 
 /// Who can confirm a Stripe payment intent again after a decline.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum WhoRetriesDeclinedIntent {
     #[default]
     Customer,

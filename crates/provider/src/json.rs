@@ -178,8 +178,18 @@ impl<'de: 'a, 'a> Deserialize<'de> for JsonMembersWithUniqueKeys<'a> {
 }
 
 /// A parsed JSON pointer.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(try_from = "String")]
+#[schemars(with = "String", title = "pointer")]
 pub struct JsonPointer(Vec<String>);
+
+impl TryFrom<String> for JsonPointer {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        Self::parse(&text)
+    }
+}
 
 impl JsonPointer {
     /// Parses a JSON pointer such as `/data/0/id`.

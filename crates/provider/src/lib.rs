@@ -49,14 +49,13 @@ mod customer;
 // Every request that those can send
 mod requests;
 
-pub use ::declared;
+pub use adapter::Adapter;
 pub use adapter::address::validate_base_url as check_address;
-pub use adapter::file::parse_adapter_file as read_adapter;
+pub use adapter::file::{ProviderSection, adapter_json_schema, read_adapter};
 pub use adapter::optional::{
     LookUpFilterConsistency, MissingOptionalLookUpError, OptionalChargeSearchFilter,
 };
 pub use adapter::secret_source::SecretSource;
-pub use adapter::{Adapter, SecondCredentialUnsupported};
 pub use calibrate::ExpectedLiveOrTestMode;
 pub use events::{EventQuery, EventsWanted, ListNotRead, MAX_EVENT_PAGES};
 pub use http::HttpProvider;
@@ -92,6 +91,10 @@ pub const BUILT_IN_ADAPTERS: &[(&str, &str)] = &[
     ("generic", include_str!("adapters/generic.toml")),
     ("lab", include_str!("adapters/lab.toml")),
 ];
+
+pub fn built_in_adapter_names() -> Vec<&'static str> {
+    BUILT_IN_ADAPTERS.iter().map(|(name, _)| *name).collect()
+}
 
 /// Returns the built-in adapter of that name, if there is one.
 pub fn built_in_adapter(name: &str) -> Option<Adapter> {

@@ -21,14 +21,27 @@ const MAX_CLOCK_SKEW: Seconds = Seconds(120);
 /// The most characters that are kept of a method, a path, a key or a scope.
 const MAX_FIELD_CHARS: usize = 255;
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::EnumString)]
-#[strum(serialize_all = "snake_case")]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    serde::Serialize,
+    serde::Deserialize,
+    schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
 pub enum AccessLogFormat {
     /// The format is detected separately for each line of the access log.
     #[default]
     Auto,
+    /// The default format of nginx and Apache.
     Combined,
+    /// Pairs such as `status=409`.
     Logfmt,
+    /// One object on each line.
     Json,
 }
 

@@ -19,8 +19,8 @@ pub use address::{AddressError, PlainHttpPolicy, PrometheusServerUrl};
 pub const MAX_BODY_BYTES: usize = 8 * 1024 * 1024;
 
 /// Says whether the values of a Prometheus query are counters, or responses per second or per minute.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
-#[strum(serialize_all = "snake_case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum MetricValueKind {
     /// The values are Prometheus counters, which only grow until their process restarts.
     Counter,

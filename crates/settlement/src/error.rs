@@ -83,10 +83,11 @@ pub enum BadReport {
 
 impl BadReport {
     pub(super) fn at_line(line: u64, why: impl Into<String>) -> Self {
-        Self::Line {
-            line,
-            why: why.into(),
+        let mut why = why.into();
+        if why.contains(char::REPLACEMENT_CHARACTER) {
+            why += ". It has a byte that is not UTF-8, so name the file's encoding, such as --encoding windows-1252";
         }
+        Self::Line { line, why }
     }
 
     pub(super) fn damaged(what: &'static str, why: &impl std::fmt::Display) -> Self {

@@ -19,7 +19,7 @@ const ROUNDED_ID_MIN_ZEROS_PER_COLUMN: usize = 5;
 
 const DAMAGED_ID_ADVICE: &str = "Load the provider's original file, or import the column as text";
 
-/// Refuses an id in scientific notation, or one that is too long to be stored.
+/// Refuses an id in scientific notation, one with an invalid byte, or one that is too long to be stored.
 pub(super) fn check_id_notation_and_length(id: &str) -> Result<(), String> {
     let is_exponent =
         (id.contains("E+") || id.contains("e+")) && id.replace(',', ".").parse::<f64>().is_ok();
@@ -27,6 +27,8 @@ pub(super) fn check_id_notation_and_length(id: &str) -> Result<(), String> {
         Err(format!(
             "a spreadsheet has turned an id into {id:?}, and its digits are lost. {DAMAGED_ID_ADVICE}"
         ))
+    } else if id.contains(char::REPLACEMENT_CHARACTER) {
+        Err(format!("the id {id:?} cannot be read"))
     } else if id.chars().count() > MAX_ID_CHARS {
         Err(format!(
             "an id is longer than {MAX_ID_CHARS} characters. Check that the columns are not shifted"

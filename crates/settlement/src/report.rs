@@ -14,7 +14,7 @@ use super::format::{
 use super::ids::{self, IdRoundingDetector};
 use super::line::{Line, ParsedReportRecord};
 use super::options::{LongNumericIdPolicy, Options};
-use super::source::{self, EncodingCertainty, RawReportRecord, RecordTerminator};
+use super::source::{self, RawReportRecord, RecordTerminator};
 use super::sums::{AmountColumnTotals, is_totals_row};
 use super::table::{self, ColumnAlignmentCheck};
 use super::time::ReportDateParser;
@@ -208,7 +208,7 @@ impl ReportLineReader<'_> {
         let format = self.report.format;
         let at_line = |why: String| BadReport::at_line(record.line, why);
         self.alignment.check_row(format, row, record)?;
-        reject_damaged_ids(format, row, &line, record.decoding).map_err(at_line)?;
+        reject_damaged_ids(format, row, &line).map_err(at_line)?;
         if let Some(share) = line.share.take() {
             self.batches.add(share).map_err(at_line)?;
         }
@@ -247,7 +247,6 @@ fn reject_damaged_ids(
     format: &SettlementReportFormat,
     row: &Row<'_>,
     line: &Line,
-    decoding: EncodingCertainty,
 ) -> Result<(), String> {
     for name in format.ids {
         ids::check_id_notation_and_length(row.get(name))?;
@@ -258,14 +257,9 @@ fn reject_damaged_ids(
         .iter()
         .chain(&line.aliases)
         .chain(&line.order)
+        .chain(&line.movement)
     {
         ids::check_id_notation_and_length(id)?;
-        if decoding == EncodingCertainty::Guessed && !id.is_ascii() {
-            return Err(format!(
-                "the id {id:?} is not UTF-8 text, so its letters are not certain. Name the \
-                 file's encoding, such as --encoding windows-1252"
-            ));
-        }
     }
     Ok(())
 }

@@ -61,7 +61,6 @@ pub(super) struct RawReportRecord {
     /// The character that separates the record's fields, or `None` for a row of a spreadsheet.
     pub delimiter: Option<char>,
     pub end: RecordTerminator,
-    pub decoding: EncodingCertainty,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,13 +68,6 @@ pub(super) enum RecordTerminator {
     OfLine,
     /// The record ends at the end of the file without a line break, so it may be truncated.
     OfFile,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum EncodingCertainty {
-    Certain,
-    /// The report's record is not valid UTF-8, so it was decoded as Windows-1252.
-    Guessed,
 }
 
 pub(super) type RecordCallback<'a> = &'a mut dyn FnMut(RawReportRecord) -> Result<(), BadReport>;

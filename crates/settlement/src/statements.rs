@@ -13,6 +13,8 @@ use crate::source::{RawReportRecord, read_file_records};
 
 const REQUIRED: RequiredColumns = RequiredColumns(&[&["charge"], &["payment", "key"]]);
 
+const COLUMNS: [&str; 4] = ["payment", "scope", "key", "charge"];
+
 const WANTED: &str = "a table with the columns payment and charge, or scope, key and charge";
 
 /// A line that has something in its column `charge`.
@@ -62,7 +64,7 @@ pub fn read_statements(file: &Path) -> Result<Vec<StatedLine>, BadReport> {
 
 fn read_header(record: RawReportRecord) -> Result<HeaderColumns, BadReport> {
     let columns = HeaderColumns::new(record.fields);
-    for name in ["payment", "scope", "key", "charge"] {
+    for name in COLUMNS {
         if columns.count_with_name(name) > 1 {
             let why = format!("two columns are called {name:?}. Remove or rename one of them");
             return Err(BadReport::at_line(record.line, why));
@@ -84,6 +86,12 @@ fn read_line(
     let Some(statement) = Statement::parse(field("charge")) else {
         return Ok(None);
     };
+    if COLUMNS
+        .iter()
+        .any(|name| field(name).contains(char::REPLACEMENT_CHARACTER))
+    {
+        return Err("it has a byte that is not UTF-8. Save the file as UTF-8".to_owned());
+    }
     if let Some(charge) = statement.charge() {
         check_id_notation_and_length(charge.as_str())?;
         reject_id_formatted_as_number(charge.as_str())?;

@@ -61,19 +61,22 @@ pub enum EvidenceBundleReadError {
 }
 
 pub fn parse_evidence_bundle_bytes(
-    bytes: Vec<u8>,
+    bytes: &[u8],
 ) -> Result<ParsedSupportCaseFile, EvidenceBundleReadError> {
     if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > MAX_EVIDENCE_BUNDLE_BYTES {
         return Err(EvidenceBundleReadError::TooLarge);
     }
-    let text = String::from_utf8(bytes)
-        .map_err(|error| EvidenceBundleReadError::NoText(error.utf8_error().valid_up_to()))?;
+    let (text, _, has_invalid_bytes) = encoding_rs::UTF_8.decode(bytes);
+    if has_invalid_bytes {
+        return Err(EvidenceBundleReadError::NoText(
+            encoding_rs::Encoding::utf8_valid_up_to(bytes),
+        ));
+    }
     parse_evidence_bundle(&text)
 }
 
 /// Parses a support case from the text of an evidence bundle, as JSON if it begins like JSON and otherwise as TOML.
 pub fn parse_evidence_bundle(text: &str) -> Result<ParsedSupportCaseFile, EvidenceBundleReadError> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     if value_count_upper_bound(text) > MAX_EVIDENCE_BUNDLE_VALUES {
         return Err(EvidenceBundleReadError::TooMuch);
     }

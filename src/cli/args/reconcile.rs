@@ -37,7 +37,7 @@ pub struct ReconcileArgs {
     /// The zone of times that name none or an unknown one, such as +08:00 [default: UTC]
     #[arg(long, value_name = "OFFSET", allow_hyphen_values = true, value_parser = parse_utc_offset)]
     time_zone: Option<FixedOffset>,
-    /// The encoding of a text file that is neither UTF-8 nor UTF-16, such as windows-1258
+    /// The encoding of a text file that is not UTF-8 and has no byte order mark, such as windows-1252
     #[arg(long, value_name = "NAME", value_parser = parse_text_encoding)]
     encoding: Option<TextEncoding>,
     /// Accept lines of this unknown type as neither payments, refunds nor chargebacks (repeatable)

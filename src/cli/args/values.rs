@@ -40,7 +40,7 @@ pub(super) fn parse_lookup_id(text: &str) -> Result<EvidenceId, String> {
 
 /// Reads a duration, a date or a moment. A time without a zone is UTC, like every time that is shown.
 pub(in crate::cli) fn since(text: &str) -> Result<TimeRangeStart, String> {
-    let not_a_duration = match declared::parse_duration_with_months(text) {
+    let not_a_duration = match payments::setting::parse_duration_with_months(text) {
         Ok(length) => return Ok(TimeRangeStart::Back(length)),
         Err(why) => why,
     };

@@ -151,7 +151,7 @@ pub(super) fn parse_yes_or_no(reply: &str) -> Option<bool> {
 }
 
 fn parse_duration(reply: &str) -> Result<String, String> {
-    if declared::parse_duration(reply).is_ok_and(|duration| duration.0 > 0) {
+    if payments::setting::parse_duration(reply).is_ok_and(|duration| duration.0 > 0) {
         return Ok(reply.to_owned());
     }
     Err("Write a duration with its unit, such as 90s or 5m.".to_owned())

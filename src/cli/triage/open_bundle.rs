@@ -26,7 +26,7 @@ pub fn read_evidence_bundle(file: &Path) -> Result<ParsedSupportCaseFile, Eviden
         }
         read_up_to_size_limit(File::open(file).map_err(unreadable)?).map_err(unreadable)?
     };
-    parse_evidence_bundle_bytes(bytes)
+    parse_evidence_bundle_bytes(&bytes)
 }
 
 fn read_up_to_size_limit(from: impl Read) -> std::io::Result<Vec<u8>> {

@@ -4,10 +4,10 @@ use crate::support::closed_port::with_closed_port;
 use crate::support::command::Place;
 
 #[test]
-fn all_mistakes_come_at_once_with_file_and_line() {
+fn the_mistakes_in_values_come_at_once_with_file_and_line() {
     let place = Place::new().file(
         "unstuck.toml",
-        "poll = \"5\"\ncolour = 1\n\n[policy]\nskew = 7\nhold = \"1m\"\n",
+        "poll = \"5h\"\ntheme = \"pink\"\n\n[policy]\nplan_life = \"0s\"\nhold_max = \"1h\"\n",
     );
     for words in [
         vec!["check"],

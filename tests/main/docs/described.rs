@@ -1,15 +1,9 @@
-//! Reads the keys of the configuration and of adapters from the JSON Schemas in `docs`.
-//!
-//! CONTRIBUTING.md lists what those files express by convention, such as an alias.
+//! Reads the keys of the configuration and of adapters from their JSON Schemas.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
-use serde::de::{MapAccess, Visitor};
-use serde::{Deserialize, Deserializer};
+use serde::Deserialize;
 use serde_json::Value;
-
-use super::pages::page;
 
 /// A kind of TOML file that users write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,8 +21,11 @@ impl Document {
     }
 
     pub fn keys(self) -> Vec<Key> {
-        let file = self.schema_file();
-        let root: Schema = serde_json::from_str(&page(file)).expect(file);
+        let text = match self {
+            Self::Configuration => config::json_schema(),
+            Self::Adapter => provider::adapter_json_schema(),
+        };
+        let root: Schema = serde_json::from_str(&text).unwrap();
         root.keys(&root)
     }
 }
@@ -83,7 +80,9 @@ struct Schema {
     items: Option<Box<Schema>>,
     required: Vec<String>,
     r#else: Option<Box<Schema>>,
-    properties: Properties,
+    properties: BTreeMap<String, Schema>,
+    #[serde(rename = "x-order")]
+    order: Vec<String>,
     property_names: Option<Box<Schema>>,
     additional_properties: Option<OtherKeys>,
     definitions: BTreeMap<String, Schema>,
@@ -92,39 +91,33 @@ struct Schema {
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum OtherKeys {
-    Allowed(bool),
     Like(Box<Schema>),
+    Refused(serde::de::IgnoredAny),
 }
 
 impl Schema {
-    /// Follows a reference. It stands in `allOf`, because draft 7 ignores the keywords beside `$ref`.
+    /// Follows a reference. Beside other keywords it stands in `allOf`, because draft 7 would ignore them.
     fn resolve<'s>(&'s self, root: &'s Self) -> &'s Self {
-        let Some(target) = self.all_of.first() else {
-            return self;
-        };
-        let name = target.reference.strip_prefix("#/definitions/").unwrap();
-        root.definitions.get(name).expect(name)
+        let target = self.all_of.first().unwrap_or(self);
+        match target.reference.strip_prefix("#/definitions/") {
+            Some(name) => root.definitions[name].resolve(root),
+            None => self,
+        }
     }
 
     fn keys(&self, root: &Self) -> Vec<Key> {
-        let table = self.resolve(root);
         // The condition of an `if` is the exception, so the manual shows what is required otherwise.
-        let required = &table.r#else.as_deref().unwrap_or(table).required;
-        let mut keys = Vec::<Key>::new();
-        for (name, property) in &table.properties.0 {
-            let shape = property.shape(root);
-            if let Some((_, original)) = property.description.split_once(" An alias of ") {
-                let key = keys.last_mut().unwrap();
-                assert_eq!(
-                    original,
-                    format!("`{}`.", key.name),
-                    "an alias follows its key"
-                );
-                assert_eq!(shape, key.shape, "{name}");
-                key.alias = Some(name.clone());
-                continue;
-            }
-            let mut description = property.description.as_str();
+        let required = &self.r#else.as_deref().unwrap_or(self).required;
+        let mut keys = Vec::new();
+        for name in &self.order {
+            let property = &self.properties[name];
+            let (mut description, alias) = match property
+                .description
+                .split_once(" Its second name is ")
+            {
+                Some((description, alias)) => (description, Some(alias.trim_matches(['`', '.']))),
+                None => (property.description.as_str(), None),
+            };
             let fallback = if required.contains(name) {
                 Fallback::Required
             } else if let Some(value) = &property.default {
@@ -137,8 +130,8 @@ impl Schema {
             };
             keys.push(Key {
                 name: name.clone(),
-                alias: None,
-                shape,
+                alias: alias.map(str::to_owned),
+                shape: property.shape(root),
                 fallback,
                 description: description.to_owned(),
             });
@@ -154,53 +147,35 @@ impl Schema {
         if !schema.r#enum.is_empty() {
             return Shape::Choice(schema.r#enum.clone());
         }
-        if let Some(table) = schema.any_of.first() {
-            return Shape::OneOrMore(table.keys(root));
-        }
-        if let Some(items) = &schema.items {
-            return match items.resolve(root).type_name() {
-                "object" => Shape::Tables(items.keys(root)),
-                name => Shape::Named(format!("list of {name}s")),
+        if let Some(item) = schema.any_of.first() {
+            return match item.shape(root) {
+                Shape::Table(keys) => Shape::OneOrMore(keys),
+                Shape::Named(name) => Shape::Named(format!("{name} or list")),
+                other => panic!("{other:?} has no name"),
             };
         }
-        match (&schema.additional_properties, &schema.property_names) {
-            (Some(OtherKeys::Like(values)), Some(names)) => {
-                Shape::Map(names.title.clone().unwrap(), Box::new(values.shape(root)))
+        if let Some(item) = &schema.items {
+            return match item.shape(root) {
+                Shape::Table(keys) => Shape::Tables(keys),
+                Shape::Named(name) => Shape::Named(format!("list of {name}s")),
+                Shape::Choice(_) => Shape::Named("list of strings".to_owned()),
+                other => panic!("{other:?} has no name"),
+            };
+        }
+        match &schema.additional_properties {
+            Some(OtherKeys::Like(values)) if schema.order.is_empty() => {
+                let name = schema
+                    .property_names
+                    .as_ref()
+                    .and_then(|names| names.title.as_deref());
+                Shape::Map(
+                    name.unwrap_or("NAME").to_owned(),
+                    Box::new(values.shape(root)),
+                )
             }
-            (Some(OtherKeys::Allowed(false)), _) => Shape::Table(schema.keys(root)),
-            (Some(_), _) => Shape::OpenTable(schema.keys(root)),
-            (None, _) => Shape::Named(schema.type_name().to_owned()),
+            Some(OtherKeys::Like(_)) => Shape::OpenTable(schema.keys(root)),
+            Some(OtherKeys::Refused(_)) => Shape::Table(schema.keys(root)),
+            None => Shape::Named(schema.r#type.as_str().expect("a single type").to_owned()),
         }
-    }
-
-    fn type_name(&self) -> &str {
-        self.r#type
-            .as_str()
-            .expect("a single type, or a definition with a title")
-    }
-}
-
-/// Properties in the order of the file, which is the order of the manual. A map of `serde_json` would sort them.
-#[derive(Default)]
-struct Properties(Vec<(String, Schema)>);
-
-impl<'de> Deserialize<'de> for Properties {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(Self::default())
-    }
-}
-
-impl<'de> Visitor<'de> for Properties {
-    type Value = Self;
-
-    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("an object of schemas")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Self, A::Error> {
-        while let Some(entry) = map.next_entry()? {
-            self.0.push(entry);
-        }
-        Ok(self)
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::described::{Document, Fallback, Key, Shape};
-use super::pages::{generated, page, table};
+use super::pages::{generated, generated_file, table};
 use crate::support::command::Place;
 
 /// One table of a TOML file.
@@ -143,10 +143,7 @@ fn the_json_schemas_are_what_the_command_prints() {
         // The schema is most useful while the configuration has mistakes.
         let ran = Place::new().file("unstuck.toml", "poll = ").run(words);
         assert_eq!(ran.code, 0, "{}", ran.complained);
-        assert!(
-            ran.output == page(file),
-            "unstuck {words:?} does not print {file}"
-        );
+        generated_file(file, &ran.output);
     }
 }
 

@@ -283,7 +283,7 @@ fn mistakes_in_the_step_say_what_to_write() {
         ("command = ['x']\ncommand_timeout = '1h'", "from 1s to 15m"),
         ("step = 'x'\ncommand_timeout = '5s'", "needs `command`"),
         ("step = 'x'\nresend_at_once = 1", "needs `resend`"),
-        ("step_without_ref = 'x'", "Add one of them"),
+        ("step_without_ref = 'x'", "needs `event` or `step`"),
         (
             "step = 'x'\nlate_worker = 'guarded'\nadopt.payments = { state = 'paid' }",
             "Remove one of them",

@@ -16,11 +16,7 @@ fn a_mistake_names_its_line_and_what_to_write() {
     for (text, line, advice) in [
         ("[responses]", 1, "Add file = "),
         ("[responses]\nfile = 'a'\ncommand = ['b']", 1, "keep one"),
-        (
-            "[responses]\ncommand = 'kubectl logs'",
-            2,
-            "no shell is used",
-        ),
+        ("[responses]\ncommand = 'kubectl logs'", 2, "must be a list"),
         ("[responses]\ncommand = []", 2, "is empty"),
         ("[responses]\nfile = 'a'\nformat = 'csv'", 3, "logfmt"),
         ("[responses]\nfile = 'a'\npath = ['/p']", 3, "mean `paths`"),
@@ -35,7 +31,7 @@ fn a_mistake_names_its_line_and_what_to_write() {
             3,
             "the valid keys are: time",
         ),
-        (prometheus, 1, "needs `query`"),
+        (prometheus, 1, "`responses.prometheus.query` is missing"),
         (
             &format!("{prometheus}\nquery = 'rate(a[1m])'"),
             3,

@@ -91,7 +91,7 @@ fn mistakes_in_a_teams_sections_are_named_with_their_line() {
     is_refused(
         "[keys]\nresume = \"n\"",
         &[],
-        "keys that act on payments are fixed",
+        "unknown key `resume` in [keys]; the valid keys are: down, up",
     );
     is_refused(
         "[links]\nlogs = \"https://l/{ordr}\"",

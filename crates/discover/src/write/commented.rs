@@ -69,7 +69,7 @@ pub(crate) fn missing_role_lines(name: &str, relation: &crate::ProposedTableMapp
     let roles = name
         .parse()
         .map_or(&[][..], mapping::Relation::column_roles);
-    let missing = roles.iter().filter(|(role, _, is_required)| {
+    let missing = roles.iter().filter(|(role, _, is_required, _)| {
         *is_required && relation.field_mapping_for_role(role).is_none()
     });
     missing

@@ -5,8 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use declared::{TomlFileError, TomlReader, TomlSection};
-use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
+use payments::links::ChargeFieldLinks;
 
 const PRESET_FILES: &[&str] = &[
     include_str!("presets/pretix.toml"),
@@ -24,14 +23,16 @@ const PROVIDER_PLACEHOLDER: &str = "'@provider'";
 /// Column names by the name of their table.
 pub type ColumnNamesByTable = BTreeMap<String, BTreeSet<String>>;
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, serde::Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Preset {
     pub name: String,
     /// The version of the application that the preset was made from.
     pub version: String,
     pub links: ChargeFieldLinks,
     columns: ColumnNamesByTable,
-    mapping: &'static str,
+    #[serde(skip)]
+    mapping: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,57 +53,12 @@ pub fn all_presets() -> Vec<Preset> {
         .collect()
 }
 
-fn parse_preset(text: &'static str) -> Result<Preset, Vec<TomlFileError>> {
-    let start = text.find(MAPPING_HEADING).unwrap_or(text.len());
-    let (head, mapping) = text.split_at(start);
-    let reading = TomlReader::new(head);
-    let mut top = reading.root_table();
-    let mut required = |key| {
-        let value = top.read_required_string(key);
-        value.map(toml::Spanned::into_inner).unwrap_or_default()
-    };
-    let preset = Preset {
-        name: required("name"),
-        version: required("version"),
-        links: top
-            .read_subtable("links")
-            .map(parse_links_section)
-            .unwrap_or_default(),
-        columns: top
-            .read_subtable("columns")
-            .map(parse_columns_section)
-            .unwrap_or_default(),
-        mapping,
-    };
-    top.report_unknown_keys();
-    let mistakes = reading.into_errors();
-    mistakes.is_empty().then_some(preset).ok_or(mistakes)
-}
-
-fn parse_links_section(mut section: TomlSection<'_>) -> ChargeFieldLinks {
-    let mut links = ChargeFieldLinks::default();
-    for (name, field) in
-        section.read_remaining_values("a text", |value| value.as_str().map(str::to_owned))
-    {
-        match name.get_ref().parse::<ChargeLinkColumn>() {
-            Ok(column) => links.set(column, field),
-            Err(_) => section.report_error(&name.span(), "there is no such link"),
-        }
-    }
-    links
-}
-
-fn parse_columns_section(mut section: TomlSection<'_>) -> ColumnNamesByTable {
-    let tables = section.read_remaining_values("a list of columns", |value| {
-        let names = value.as_array()?.iter();
-        names
-            .map(|name| name.get_ref().as_str().map(str::to_owned))
-            .collect::<Option<BTreeSet<String>>>()
-    });
-    let tables = tables.into_iter();
-    tables
-        .map(|(table, columns)| (table.into_inner(), columns))
-        .collect()
+fn parse_preset(text: &str) -> Result<Preset, toml::de::Error> {
+    let (head, mapping) = text.split_at(text.find(MAPPING_HEADING).unwrap_or(text.len()));
+    Ok(Preset {
+        mapping: mapping.to_owned(),
+        ..toml::from_str(head)?
+    })
 }
 
 impl Preset {

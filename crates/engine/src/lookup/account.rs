@@ -95,7 +95,7 @@ impl ProviderAccountContext {
         let policy = setup.policy;
         let settings = guard::plan::hash_plan_parts(&[
             &setup.provider.canonical_settings_text(),
-            &policy.compare_filter.fingerprint_text(),
+            &policy.compare_filter().fingerprint_text(),
             &policy.mode.map(|mode| mode.to_string()).unwrap_or_default(),
         ]);
         let scope = LiveReconciliationSettings {
@@ -103,7 +103,7 @@ impl ProviderAccountContext {
             others: setup.other_providers,
             back: policy.compare_back,
             every: policy.compare_every,
-            filter: policy.compare_filter,
+            filter: policy.compare_filter(),
             settings: settings.to_string(),
             capabilities: setup.provider.listing_capabilities(),
             change_lists: setup.provider.change_list_names(),

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use declared::TomlSection;
-use payments::terms::{
-    NonProductionChargeModes, Placeholder, SecondDelivery, SendFence, UnchargedTerms,
-};
-use strum::VariantArray as _;
-use toml::de::DeValue;
+use payments::setting::{Duration, OneOrMore};
+use payments::terms::{NonProductionChargeModes, SendFence, UnchargedTerms};
+use payments::time::Seconds;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use toml::Value;
+use tomlfile::Place;
 
-use super::application::{parse_command, parse_command_timeout, parse_mark_paid_settings};
 use crate::finish::{
     ConfiguredRowValues, ConfiguredValue, DirectWriteAction, Expression, FinishStepWrites,
     LateWorkerBehaviour, ResumeWritesConfig, RowInsert,
@@ -35,94 +35,149 @@ const LATE_WORKER_HELP: &str = "describe a worker that is still running after it
 const MARK_PAID_CONFLICT_MESSAGE: &str = "a payment is marked as paid either by your application (`resend`, `event`, `step`, `command`) or by \
  the direct writes under `adopt`, not by both. Remove one of them";
 
-pub(super) fn parse_finish_config_section(
-    mapping: &Mapping,
-    mut section: TomlSection<'_>,
-) -> ResumeWritesConfig {
-    let definition = section.canonical_text();
-    let guarded = section.parse_string("late_worker", |word| {
-        if word == "guarded" {
-            Ok(())
-        } else {
-            Err(format!("must {LATE_WORKER_HELP}"))
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct FinishSection {
+    /// Declares that a worker's last transaction fails once the record is finished. Steps that write rows need either
+    /// this or `worker_life`.
+    pub late_worker: Option<LateWorker>,
+    /// How long a worker may still write after its lease expired. A resume waits this long.
+    #[serde(with = "Duration")]
+    worker_life: Option<Seconds>,
+    /// The charges that can finish a payment outside production. Allow live ones only for a copy of the production
+    /// database.
+    staging_charges: NonProductionChargeModes,
+    /// Turns on the steps that correct a failed or refunded payment, or that mark the waiting order of a paid payment
+    /// as paid. Each needs an approver.
+    corrections: bool,
+    /// The type of the provider's event that makes your application record a payment. The operator is told to send that
+    /// event again.
+    pub event: Option<String>,
+    /// Your own instruction for recording a payment in the application.
+    pub step: Option<String>,
+    /// An instruction that replaces `event` and `step` when the payment stores no provider id.
+    pub step_without_ref: Option<String>,
+    /// The id of the Stripe webhook endpoint whose handler records payments. A resume has Stripe's CLI send the
+    /// payment's events to it again.
+    pub resend: Option<String>,
+    /// The number of payments that `resend` sends at the same time, from the default of 1 to 8. Raise it only if your
+    /// handler changes no stock or balance without a lock.
+    pub resend_at_once: Option<usize>,
+    /// Declares that a second delivery of an event changes nothing. Without it, `resend` waits until Stripe's own
+    /// retries are over.
+    pub idempotent_handler: bool,
+    /// A program and its arguments that record the payment in your application. It runs without a shell after the
+    /// decision is stored.
+    pub command: Option<Vec<String>>,
+    /// Your program, with its arguments, that continues the payment of a record without a charge. It charges the
+    /// customer, so it must take your service's lease and send the same provider key. It is run in the same way as
+    /// `command`, but may be combined with `adopt`, and cannot use the placeholders `{ref}` and `{event}`.
+    pub retry_command: Option<Vec<String>>,
+    /// Declares that a worker commits the next recovery point before it calls the provider, and cannot call once the
+    /// record is finished. A record at `not_sent` can then be marked as not charged while the provider still remembers
+    /// its key.
+    fenced_send: bool,
+    /// The time limit of `command` and `retry_command`, from `1s` to `15m`.
+    #[serde(default = "default_command_timeout", with = "Duration")]
+    pub command_timeout: Seconds,
+    /// The writes that mark a payment as paid when the provider has the money. It cannot be combined with `event`,
+    /// `step` or `command`. Default: the decision waits for your service.
+    adopt: Option<StepSection>,
+    /// The writes for a charge that was declined, was refunded in full, or is proven not to exist. Default: the
+    /// decision waits for your service.
+    fail: Option<StepSection>,
+    /// The writes for an operator's hold. Even an empty section makes a hold take the lease, which blocks your workers.
+    /// Default: a hold is advisory.
+    hold: Option<StepSection>,
+    /// The writes for the release of a hold. Default: only the lease is ended.
+    release: Option<StepSection>,
+}
+
+fn default_command_timeout() -> Seconds {
+    Seconds(30)
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum LateWorker {
+    Guarded,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct StepSection {
+    /// The columns to set on the record.
+    idempotency_keys: Option<Row>,
+    /// The columns to set on the payment. If no unfinished state of payments is mapped, the row is inserted.
+    payments: Option<Row>,
+    /// The columns to set on the order.
+    orders: Option<Row>,
+    /// The columns to set on the row of the current attempt.
+    attempts: Option<Row>,
+    /// Rows to insert, by the name of their table. The key `"@from"` limits a row to payments whose earlier state it
+    /// lists. It may list `created`, `open`, `unknown` and `failed`.
+    #[serde(default)]
+    #[schemars(extend("propertyNames" = { "title": "TABLE" }))]
+    insert: BTreeMap<String, OneOrMore<Row>>,
+    /// The same updates, under the names that the tables have in the database.
+    #[serde(flatten)]
+    by_table: BTreeMap<String, Row>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(transparent)]
+#[schemars(title = "row", with = "serde_json::Map<String, serde_json::Value>")]
+struct Row(BTreeMap<String, Value>);
+
+impl FinishSection {
+    pub(super) fn into_config(self, mapping: &Mapping, at: &Place<'_>) -> ResumeWritesConfig {
+        let has_guessed_points = mapping
+            .not_confirmed
+            .iter()
+            .any(|role| role == "idempotency_keys.points");
+        let uncharged = UnchargedTerms {
+            retry_command: self.retry_command(at),
+            send: match (self.fenced_send, has_guessed_points) {
+                (true, true) => SendFence::OnGuessedPoints,
+                (true, false) => SendFence::Declared,
+                (false, _) => SendFence::Undeclared,
+            },
+        };
+        let application = self.application(at);
+        if application.is_some() && self.adopt.is_some() {
+            at.key("adopt").report(MARK_PAID_CONFLICT_MESSAGE);
         }
-    });
-    let life = section
-        .read_duration("worker_life")
-        .map(toml::Spanned::into_inner);
-    let staging_charges = section.parse_string("staging_charges", |word| match word {
-        "test" => Ok(NonProductionChargeModes::Test),
-        "test_or_live" => Ok(NonProductionChargeModes::TestOrLive),
-        _ => Err("must be \"test\" or \"test_or_live\"".to_owned()),
-    });
-    let corrections = section.read_typed_value("corrections", "true or false", DeValue::as_bool);
-    let fenced_send = section.read_typed_value("fenced_send", "true or false", DeValue::as_bool);
-    let timeout = parse_command_timeout(&mut section);
-    let uncharged = UnchargedTerms {
-        retry_command: parse_command(
-            &mut section,
-            "retry_command",
-            timeout,
-            &[Placeholder::Ref, Placeholder::Event],
-        ),
-        send: match fenced_send.map(toml::Spanned::into_inner) {
-            Some(true)
-                if mapping
-                    .not_confirmed
-                    .iter()
-                    .any(|role| role == "idempotency_keys.points") =>
-            {
-                SendFence::OnGuessedPoints
-            }
-            Some(true) => SendFence::Declared,
-            Some(false) | None => SendFence::Undeclared,
-        },
-    };
-    let mut application = parse_mark_paid_settings(&mut section, timeout);
-    // A guarded last write ends the warning about a late webhook. It is not enough for sending one.
-    if let Some(application) = &mut application
-        && guarded.is_some()
-        && application.resend.is_none()
-    {
-        application.second_delivery = SecondDelivery::ChangesNothing;
-    }
-    let steps: BTreeMap<DirectWriteAction, FinishStepWrites> = DirectWriteAction::VARIANTS
-        .iter()
-        .filter_map(|step| {
-            Some((
-                *step,
-                parse_updates_and_inserts(mapping, section.read_subtable(step.as_str())?),
-            ))
-        })
-        .collect();
-    if let (Some(_), Some(adopt)) = (&application, steps.get(&DirectWriteAction::Adopt)) {
-        section.report_error_on_line(adopt.line, MARK_PAID_CONFLICT_MESSAGE);
-    }
-    // A late worker can only overwrite what the installed function writes, or send after a proof of absence.
-    let may_omit_both = application.is_some()
-        && steps.is_empty()
-        && uncharged == UnchargedTerms::default()
-        && life.is_none();
-    if guarded.is_some() == life.is_some() && !may_omit_both {
-        section.report_error(
-            &section.source_span(),
-            format!(
-                "[schemas.{}.finish] needs `late_worker` or `worker_life` to {LATE_WORKER_HELP}",
-                mapping.name
-            ),
-        );
-    }
-    section.report_unknown_keys();
-    ResumeWritesConfig {
-        late_worker: life.map_or(LateWorkerBehaviour::Guarded, LateWorkerBehaviour::LivesFor),
-        staging_charges: staging_charges
-            .map(toml::Spanned::into_inner)
-            .unwrap_or_default(),
-        corrections: corrections.is_some_and(toml::Spanned::into_inner),
-        uncharged,
-        steps,
-        application,
-        definition,
+        let mut steps = BTreeMap::new();
+        for (action, step) in [
+            (DirectWriteAction::Adopt, self.adopt),
+            (DirectWriteAction::Fail, self.fail),
+            (DirectWriteAction::Hold, self.hold),
+            (DirectWriteAction::Release, self.release),
+        ] {
+            steps.extend(
+                step.map(|step| (action, step_writes(step, mapping, &at.key(action.as_str())))),
+            );
+        }
+        // A late worker can only overwrite what the installed function writes, or send after a proof of absence.
+        let may_omit_both = application.is_some()
+            && steps.is_empty()
+            && uncharged == UnchargedTerms::default()
+            && self.worker_life.is_none();
+        if self.late_worker.is_some() == self.worker_life.is_some() && !may_omit_both {
+            at.report(format!(
+                "needs `late_worker` or `worker_life` to {LATE_WORKER_HELP}"
+            ));
+        }
+        ResumeWritesConfig {
+            late_worker: self
+                .worker_life
+                .map_or(LateWorkerBehaviour::Guarded, LateWorkerBehaviour::LivesFor),
+            staging_charges: self.staging_charges,
+            corrections: self.corrections,
+            uncharged,
+            steps,
+            application,
+            definition: at.canonical_text(),
+        }
     }
 }
 
@@ -149,131 +204,120 @@ fn find_relation_by_name(mapping: &Mapping, name: &str) -> Option<Relation> {
     )
 }
 
-fn parse_updates_and_inserts(mapping: &Mapping, mut section: TomlSection<'_>) -> FinishStepWrites {
+fn step_writes(step: StepSection, mapping: &Mapping, at: &Place<'_>) -> FinishStepWrites {
     let mut writes = FinishStepWrites {
-        line: section.line_number(&section.source_span()),
+        line: at.line(),
         ..FinishStepWrites::default()
     };
-    for (name, rows) in section
-        .read_subtable("insert")
-        .map(TomlSection::into_named_table_lists)
-        .unwrap_or_default()
-    {
-        let mapped = find_relation_by_name(mapping, name.get_ref())
+    for (name, OneOrMore(rows)) in step.insert {
+        let mapped = find_relation_by_name(mapping, &name)
             .and_then(|relation| mapping.tables.get(&relation));
-        let table = mapped.map_or(name.get_ref(), |table| &table.from);
-        for mut section in rows {
-            let only_from = section.parse_string_list(INSERT_STATE_FILTER_CONFIG_KEY, |state| {
-                if UNFINISHED_PAYMENT_STATES.contains(&state) || state == "failed" {
-                    Ok(state.to_owned())
-                } else {
-                    Err(format!(
-                        "must list some of {}, failed",
-                        UNFINISHED_PAYMENT_STATES.join(", ")
-                    ))
-                }
+        let table = mapped.map_or(&name, |table| &table.from);
+        for (index, mut row) in rows.into_iter().enumerate() {
+            let at = at.key("insert").key(&name).item(index);
+            let states = row.0.remove(INSERT_STATE_FILTER_CONFIG_KEY);
+            let states = states.and_then(|states| {
+                at.key(INSERT_STATE_FILTER_CONFIG_KEY)
+                    .check(earlier_states(states))
             });
             writes.inserts.push(RowInsert {
                 table: table.clone(),
-                row: parse_row_values(section),
-                only_from,
+                row: row_values(row, &at),
+                only_from: states.unwrap_or_default(),
             });
         }
     }
-    for (name, section) in section.into_named_subtables() {
-        let Some(relation) = find_relation_by_name(mapping, name.get_ref())
-            .filter(|relation| TABLES_UPDATABLE_ON_RESUME.contains(relation))
+    let mut updates = step.by_table;
+    let by_relation = [
+        step.idempotency_keys,
+        step.payments,
+        step.orders,
+        step.attempts,
+    ];
+    for (relation, row) in TABLES_UPDATABLE_ON_RESUME.iter().zip(by_relation) {
+        updates.extend(row.map(|row| (relation.as_str().to_owned(), row)));
+    }
+    for (name, row) in updates {
+        let at = at.key(&name);
+        let relation = find_relation_by_name(mapping, &name);
+        let Some(relation) =
+            relation.filter(|relation| TABLES_UPDATABLE_ON_RESUME.contains(relation))
         else {
             let known: Vec<&str> = TABLES_UPDATABLE_ON_RESUME
                 .iter()
                 .filter(|relation| mapping.tables.contains_key(relation))
                 .map(|relation| relation.as_str())
                 .collect();
-            let name_text = name.get_ref();
-            section.report_error(
-                &name.span(),
-                format!(
-                    "a step can only update {}. To add a row to another table, write \
-                     insert.{name_text}",
-                    known.join(", ")
-                ),
-            );
+            let known = known.join(", ");
+            at.report(format!(
+                "a step can only update {known}. To add a row to another table, write insert.{name}"
+            ));
             continue;
         };
-        let row = parse_row_values(section);
-        let known = writes
+        let row = row_values(row, &at);
+        let empty = ConfiguredRowValues {
+            line: row.line,
+            values: BTreeMap::new(),
+        };
+        writes
             .updates
             .entry(relation)
-            .or_insert_with(|| ConfiguredRowValues {
-                line: row.line,
-                ..ConfiguredRowValues::default()
-            });
-        known.values.extend(row.values);
+            .or_insert(empty)
+            .values
+            .extend(row.values);
     }
     writes
 }
 
-fn parse_row_values(mut section: TomlSection<'_>) -> ConfiguredRowValues {
-    let line = section.line_number(&section.source_span());
-    let mut values = BTreeMap::new();
-    for (column, value) in
-        section.read_remaining_values("a value", |written| Some(parse_column_value(written)))
-    {
-        match value {
-            Ok(value) => drop(values.insert(column.into_inner(), value)),
-            Err(why) => {
-                section.report_error(&column.span(), format!("`{}`: {why}", column.get_ref()));
-            }
-        }
+fn earlier_states(written: Value) -> Result<Vec<String>, String> {
+    let is_valid =
+        |state: &String| UNFINISHED_PAYMENT_STATES.contains(&state.as_str()) || state == "failed";
+    match written.try_into::<Vec<String>>() {
+        Ok(states) if states.iter().all(is_valid) => Ok(states),
+        Ok(_) | Err(_) => Err(format!(
+            "must list some of {}, failed",
+            UNFINISHED_PAYMENT_STATES.join(", ")
+        )),
     }
-    if values.is_empty() {
-        section.report_error(
-            &section.source_span(),
-            "name at least one column and its value",
-        );
-    }
-    ConfiguredRowValues { values, line }
 }
 
-fn parse_column_value(written: &DeValue<'_>) -> Result<ConfiguredValue, String> {
-    let not_a_number = || "this number cannot be stored".to_owned();
+fn row_values(Row(columns): Row, at: &Place<'_>) -> ConfiguredRowValues {
+    if columns.is_empty() {
+        at.report("name at least one column and its value");
+    }
+    let mut values = BTreeMap::new();
+    for (column, written) in columns {
+        let value = at.key(&column).check(column_value(&written));
+        values.extend(value.map(|value| (column, value)));
+    }
+    ConfiguredRowValues {
+        values,
+        line: at.line(),
+    }
+}
+
+fn column_value(written: &Value) -> Result<ConfiguredValue, String> {
     match written {
-        DeValue::String(text) => ConfiguredValue::parse_template(text),
-        DeValue::Integer(number) => {
-            let number = i64::from_str_radix(&number.as_str().replace('_', ""), number.radix());
-            number
-                .map(|number| ConfiguredValue::Scalar(number.to_string()))
-                .map_err(|_| not_a_number())
+        Value::String(text) => ConfiguredValue::parse_template(text),
+        Value::Integer(number) => Ok(ConfiguredValue::Scalar(number.to_string())),
+        Value::Float(number) if number.is_finite() => {
+            Ok(ConfiguredValue::Scalar(number.to_string()))
         }
-        DeValue::Float(number) => {
-            let number = number
-                .as_str()
-                .parse::<f64>()
-                .ok()
-                .filter(|number| number.is_finite());
-            number
-                .map(|number| ConfiguredValue::Scalar(number.to_string()))
-                .ok_or_else(not_a_number)
-        }
-        DeValue::Boolean(flag) => Ok(ConfiguredValue::Scalar(flag.to_string())),
-        DeValue::Datetime(_) => Err("write a time as a quoted string, or as \"{now}\"".to_owned()),
-        DeValue::Array(items) => items
+        Value::Float(_) => Err("this number cannot be stored".to_owned()),
+        Value::Boolean(flag) => Ok(ConfiguredValue::Scalar(flag.to_string())),
+        Value::Datetime(_) => Err("write a time as a quoted string, or as \"{now}\"".to_owned()),
+        Value::Array(items) => items
             .iter()
-            .map(|item| parse_column_value(item.get_ref()))
+            .map(column_value)
             .collect::<Result<_, _>>()
             .map(ConfiguredValue::List),
-        DeValue::Table(fields) => {
-            if fields.len() == 1
-                && let Some(sql) = fields.get("sql").and_then(|sql| sql.get_ref().as_str())
-            {
+        Value::Table(fields) => {
+            if let (1, Some(Value::String(sql))) = (fields.len(), fields.get("sql")) {
                 return Expression::parse(sql).map(ConfiguredValue::Sql);
             }
-            let fields = fields.iter().map(|(name, field)| {
-                Ok((
-                    name.get_ref().to_string(),
-                    parse_column_value(field.get_ref())?,
-                ))
-            });
+            let fields = fields
+                .iter()
+                .map(|(name, field)| Ok((name.clone(), column_value(field)?)));
             fields
                 .collect::<Result<_, String>>()
                 .map(ConfiguredValue::Object)

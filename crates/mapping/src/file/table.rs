@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use declared::TomlSection;
-use toml::de::DeValue;
+use serde::Deserialize;
+use tomlfile::Place;
 
 use crate::finish::{TemplatePiece, split_template};
 use crate::link::{NON_KEY_RECORD_LINK_FIELDS, column_role_for_record_link_sql};
@@ -12,9 +12,6 @@ use crate::{
     ColumnRoleKind, ColumnRoleSource, ColumnSourceWithConfigLine, KEYS_IN_PAYMENTS_TABLE_MARKER,
     Mapping, Relation, RelationMapping,
 };
-
-/// The help text that lists the ways in which a role may be written in the configuration.
-const COLUMN_ROLE_SYNTAX_HELP: &str = "a column, a list, { value = \"the same for every row\" }, { sql = \"an expression\" } or { where = \"a condition\" }";
 
 const RECORD_LINK_SYNTAX_HELP: &str = "{ scope = \"column\", key = \"column\" }, or one of { id = … }, { payment_id = … } and { \
  provider_ref = … }. Each pairs a field of the idempotency record with the payment's column \
@@ -26,137 +23,82 @@ const RECOVERY_POINTS_SYNTAX_HELP: &str =
 /// The placeholders that a provider key template may use.
 const KEY_TEMPLATE_PLACEHOLDERS: &[&str] = &["scope", "key", "payment", "order"];
 
-pub(super) fn parse_table_mapping(
+#[derive(Deserialize)]
+#[serde(
+    untagged,
+    expecting = "must be a column, a list, { value = \"the same for every row\" }, { sql = \"an expression\" } or { where = \"a condition\" }"
+)]
+pub(super) enum WrittenRole {
+    Source(ColumnRoleSource),
+    Parts(BTreeMap<String, ColumnRoleSource>),
+}
+
+pub(super) fn relation_mapping(
     relation: Relation,
-    mut section: TomlSection<'_>,
+    mut written: BTreeMap<String, WrittenRole>,
+    at: &Place<'_>,
 ) -> RelationMapping {
-    let line = section.line_number(&section.source_span());
-    let from = section
-        .read_required_string("from")
-        .map(toml::Spanned::into_inner)
-        .unwrap_or_default();
-    let mut roles = BTreeMap::new();
-    for (role, kind, required) in relation.column_roles() {
-        // The payment row says when it was made.
-        if *required && from != KEYS_IN_PAYMENTS_TABLE_MARKER {
-            section.require_key(role);
-        }
-        let source = if *kind == ColumnRoleKind::Link {
-            section
-                .read_typed_value(role, RECORD_LINK_SYNTAX_HELP, parse_record_link)
-                .map(|link| {
-                    let place = link.span();
-                    let (source, expressions) = link.into_inner();
-                    let line = section.line_number(&place);
-                    for (part, source) in expressions {
-                        roles.insert(
-                            column_role_for_record_link_sql(&part),
-                            ColumnSourceWithConfigLine { source, line },
-                        );
-                    }
-                    toml::Spanned::new(place, source)
-                })
-        } else if *kind == ColumnRoleKind::Points {
-            section.read_typed_value(
-                role,
-                RECOVERY_POINTS_SYNTAX_HELP,
-                parse_table_of_string_lists,
-            )
-        } else {
-            section.read_typed_value(role, COLUMN_ROLE_SYNTAX_HELP, parse_column_role_source)
+    let mut table = RelationMapping {
+        line: at.line(),
+        ..RelationMapping::default()
+    };
+    match written.remove("from") {
+        Some(WrittenRole::Source(ColumnRoleSource::One(from))) => table.from = from,
+        Some(_) => at.key("from").report("must be a string in quotes"),
+        None => at.report_missing("from"),
+    }
+    let mut valid = vec!["from"];
+    for &(role, kind, is_required, _) in relation.column_roles() {
+        valid.push(role);
+        let Some(value) = written.remove(role) else {
+            // The payment row says when it was made.
+            if is_required && table.from != KEYS_IN_PAYMENTS_TABLE_MARKER {
+                at.report_missing(role);
+            }
+            continue;
         };
-        let Some(source) = source else { continue };
-        let place = source.span();
-        if let Err(why) = validate_column_role_source(role, *kind, source.get_ref()) {
-            section.report_error(&place, why);
-        }
-        let line = section.line_number(&place);
-        let source = match source.into_inner() {
+        let at = at.key(role);
+        let placed = |source| ColumnSourceWithConfigLine {
+            source,
+            line: at.line(),
+        };
+        let source = match value {
             // A list of one column is that column, so that its index can be used.
-            ColumnRoleSource::Many(mut columns)
-                if *kind == ColumnRoleKind::Scope && columns.len() == 1 =>
+            WrittenRole::Source(ColumnRoleSource::Many(mut columns))
+                if kind == ColumnRoleKind::Scope && columns.len() == 1 =>
             {
                 ColumnRoleSource::One(columns.remove(0))
             }
-            other @ (ColumnRoleSource::One(_)
-            | ColumnRoleSource::Many(_)
-            | ColumnRoleSource::Value(_)
-            | ColumnRoleSource::Where(_)
-            | ColumnRoleSource::Sql(_)
-            | ColumnRoleSource::Template(_)
-            | ColumnRoleSource::Parts(_)) => other,
+            WrittenRole::Source(source) => source,
+            WrittenRole::Parts(parts) => {
+                let mut names = BTreeMap::new();
+                for (part, source) in parts {
+                    let listed = source.column_names_or_status_values().to_vec();
+                    match (kind, source) {
+                        // An expression becomes a role of its own, and has no columns in the link.
+                        (ColumnRoleKind::Link, source @ ColumnRoleSource::Sql(_)) => {
+                            table
+                                .roles
+                                .insert(column_role_for_record_link_sql(&part), placed(source));
+                        }
+                        (ColumnRoleKind::Points, ColumnRoleSource::Many(_)) => {}
+                        _ if listed.is_empty() => at
+                            .key(&part)
+                            .report("must be a name in quotes, or a list of them"),
+                        _ => {}
+                    }
+                    names.insert(part, listed);
+                }
+                ColumnRoleSource::Parts(names)
+            }
         };
-        roles.insert(
-            (*role).to_owned(),
-            ColumnSourceWithConfigLine { source, line },
-        );
+        at.check(validate_column_role_source(role, kind, &source));
+        table.roles.insert(role.to_owned(), placed(source));
     }
-    section.report_unknown_keys();
-    RelationMapping { from, roles, line }
-}
-
-fn parse_string_array(value: &DeValue<'_>) -> Option<Vec<String>> {
-    value
-        .as_array()?
-        .iter()
-        .map(|item| item.get_ref().as_str().map(str::to_owned))
-        .collect()
-}
-
-fn parse_column_role_source(value: &DeValue<'_>) -> Option<ColumnRoleSource> {
-    if let Some(text) = value.as_str() {
-        return Some(ColumnRoleSource::One(text.to_owned()));
+    for key in written.keys() {
+        at.report_unknown(key, &valid);
     }
-    if value.is_array() {
-        return parse_string_array(value).map(ColumnRoleSource::Many);
-    }
-    let mut entries = value.as_table()?.iter();
-    let (Some((key, value)), None) = (entries.next(), entries.next()) else {
-        return None;
-    };
-    let text = value.get_ref().as_str()?.to_owned();
-    match key.get_ref().as_ref() {
-        "value" => Some(ColumnRoleSource::Value(text)),
-        "where" => Some(ColumnRoleSource::Where(text)),
-        "sql" => Some(ColumnRoleSource::Sql(text)),
-        "template" => Some(ColumnRoleSource::Template(text)),
-        _ => None,
-    }
-}
-
-/// Parses the link from a payment to its idempotency record. The parts that are SQL expressions are returned
-/// separately, and have no columns in the link.
-fn parse_record_link(
-    value: &DeValue<'_>,
-) -> Option<(ColumnRoleSource, Vec<(String, ColumnRoleSource)>)> {
-    let mut parts = BTreeMap::new();
-    let mut expressions = Vec::new();
-    for (name, written) in value.as_table()? {
-        let name = name.get_ref().to_string();
-        let source = parse_column_role_source(written.get_ref())?;
-        parts.insert(
-            name.clone(),
-            source.column_names_or_status_values().to_vec(),
-        );
-        if matches!(source, ColumnRoleSource::Sql(_)) {
-            expressions.push((name, source));
-        } else if source.column_names_or_status_values().is_empty() {
-            return None;
-        }
-    }
-    Some((ColumnRoleSource::Parts(parts), expressions))
-}
-
-fn parse_table_of_string_lists(value: &DeValue<'_>) -> Option<ColumnRoleSource> {
-    let parts = value.as_table()?.iter().map(|(name, words)| {
-        let words = words.get_ref();
-        let words = words
-            .as_str()
-            .map(|word| vec![word.to_owned()])
-            .or_else(|| parse_string_array(words))?;
-        Some((name.get_ref().to_string(), words))
-    });
-    parts.collect::<Option<_>>().map(ColumnRoleSource::Parts)
+    table
 }
 
 fn validate_column_role_source(
@@ -170,17 +112,11 @@ fn validate_column_role_source(
         {
             Ok(())
         }
-        (ColumnRoleKind::Setting(words), _) => {
-            Err(format!("`{role}` must be one of {}", words.join(", ")))
-        }
+        (ColumnRoleKind::Setting(words), _) => Err(format!("must be one of {}", words.join(", "))),
         (ColumnRoleKind::Duration, ColumnRoleSource::One(text)) => {
-            crate::parse_duration_setting(role, text)
-                .map(drop)
-                .map_err(|why| format!("`{role}` {why}"))
+            crate::parse_duration_setting(role, text).map(drop)
         }
-        (ColumnRoleKind::Duration, _) => {
-            Err(format!("`{role}` must be a duration such as \"60s\""))
-        }
+        (ColumnRoleKind::Duration, _) => Err("must be a duration such as \"60s\"".to_owned()),
         (ColumnRoleKind::Link, ColumnRoleSource::Parts(parts)) => {
             let names: Vec<&str> = parts.keys().map(String::as_str).collect();
             let is_known = matches!(names.as_slice(), ["key"] | ["key", "scope"])
@@ -191,9 +127,10 @@ fn validate_column_role_source(
             if is_known && is_sized {
                 Ok(())
             } else {
-                Err(format!("`{role}` must be {RECORD_LINK_SYNTAX_HELP}"))
+                Err(format!("must be {RECORD_LINK_SYNTAX_HELP}"))
             }
         }
+        (ColumnRoleKind::Link, _) => Err(format!("must be {RECORD_LINK_SYNTAX_HELP}")),
         (ColumnRoleKind::Points, ColumnRoleSource::Parts(parts))
             if parts
                 .keys()
@@ -201,11 +138,9 @@ fn validate_column_role_source(
         {
             Ok(())
         }
-        (ColumnRoleKind::Points, _) => {
-            Err(format!("`{role}` must be {RECOVERY_POINTS_SYNTAX_HELP}"))
-        }
+        (ColumnRoleKind::Points, _) => Err(format!("must be {RECOVERY_POINTS_SYNTAX_HELP}")),
         (ColumnRoleKind::ProviderKey, ColumnRoleSource::Template(template)) => {
-            check_provider_key_template(template).map_err(|why| format!("`{role}`: {why}"))
+            check_provider_key_template(template)
         }
         (ColumnRoleKind::State | ColumnRoleKind::Filter, ColumnRoleSource::Where(_))
         | (
@@ -219,13 +154,11 @@ fn validate_column_role_source(
             | ColumnRoleKind::Scope,
             ColumnRoleSource::Value(_),
         ) => Ok(()),
-        (ColumnRoleKind::Filter, _) => {
-            Err(format!("`{role}` must be {{ where = \"a condition\" }}"))
+        (ColumnRoleKind::Filter, _) => Err("must be { where = \"a condition\" }".to_owned()),
+        (ColumnRoleKind::State, _) => {
+            Err("must be a list of status values, or { where = \"a condition\" }".to_owned())
         }
-        (ColumnRoleKind::State, _) => Err(format!(
-            "`{role}` must be a list of status values, or {{ where = \"a condition\" }}"
-        )),
-        (_, ColumnRoleSource::Many(_)) => Err(format!("`{role}` must be one column")),
+        (_, ColumnRoleSource::Many(_)) => Err("must be one column".to_owned()),
         (ColumnRoleKind::Zone | ColumnRoleKind::Words, ColumnRoleSource::Sql(_))
         | (
             _,
@@ -233,7 +166,7 @@ fn validate_column_role_source(
             | ColumnRoleSource::Value(_)
             | ColumnRoleSource::Template(_)
             | ColumnRoleSource::Parts(_),
-        ) => Err(format!("`{role}` must be a name in quotes")),
+        ) => Err("must be a name in quotes".to_owned()),
         (_, ColumnRoleSource::One(_) | ColumnRoleSource::Sql(_)) => Ok(()),
     }
 }

@@ -19,7 +19,7 @@ fn roles_of_kind(
 ) -> Vec<&ColumnSourceWithConfigLine> {
     let roles = relation.column_roles().iter();
     roles
-        .filter(|(_, kind, _)| *kind == wanted)
+        .filter(|(_, kind, ..)| *kind == wanted)
         .filter_map(|(role, ..)| table.roles.get(*role))
         .collect()
 }

@@ -135,7 +135,9 @@ pub enum RepeatedPurchase {
 }
 
 /// Whether a lookup would show that a charge was refunded.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum RefundVisibility {
     #[default]

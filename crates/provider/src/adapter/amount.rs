@@ -7,7 +7,8 @@ use payments::money::{Currency, Money};
 use crate::json::Json;
 
 /// A provider's notation for amounts.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum AmountNotation {
     /// Whole minor units: `1934` for EUR 19.34.
     #[default]

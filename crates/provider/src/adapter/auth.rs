@@ -6,29 +6,48 @@ use super::secret_source::SecretSource;
 
 /// How requests to a provider are authenticated. It holds the names of the environment variables with the credentials,
 /// and never their values.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct Auth {
-    pub scheme: ProviderAuthScheme,
+    /// The environment variable that holds the secret.
+    #[serde(rename = "env")]
     pub variable: String,
+    /// `header` sends the secret in a header, and `basic` as HTTP Basic. The others select that provider's fixed login
+    /// or signed status query.
+    #[serde(default)]
+    #[schemars(extend("default" = "header"))]
+    pub scheme: ProviderAuthScheme,
     /// Where the secret is read if the variable is not set.
+    #[serde(skip)]
     pub source: Option<SecretSource>,
-    /// The name of the environment variable that holds a second credential besides the secret, such as a client id or a
-    /// merchant code.
+    /// The environment variable that holds a second credential, such as a user name or a client id. If `scheme` is
+    /// `basic` and `user_env` is not set, the secret is sent as the user name.
+    #[serde(rename = "user_env")]
     pub user_variable: Option<String>,
-    pub header: String,
-    /// The name of the HTTP header that carries the second credential, such as a client id or a merchant code.
+    /// The header that carries the second credential.
     pub user_header: Option<String>,
-    /// The text before the secret in the header, such as `Bearer `.
+    /// The header that carries the secret.
+    #[serde(default = "default_header")]
+    pub header: String,
+    /// The text before the secret in that header, such as `"Bearer "`.
+    #[serde(default)]
     pub prefix: String,
-    /// Prefixes of keys that are refused because they can do more than read.
+    /// The prefixes of keys that are refused because they can do more than read.
+    #[serde(default, rename = "refuse")]
     pub refused: Vec<String>,
-    /// The prefixes by which an API key is recognised as a live-mode or a test-mode key.
-    pub modes: Vec<(LiveOrTestMode, String)>,
-    /// A warning about what the API key can do besides reading, if the provider offers no read-only keys.
+    /// The prefixes of keys for live mode.
+    #[serde(default)]
+    pub live: Vec<String>,
+    /// The prefixes of keys for test mode.
+    #[serde(default)]
+    pub test: Vec<String>,
+    /// A sentence for `unstuck doctor` on what else the key can do, if it is not read-only.
     pub warning: Option<String>,
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(from = "SchemeName")]
+#[schemars(with = "SchemeName")]
 pub enum ProviderAuthScheme {
     /// The secret is sent in an HTTP header, after the configured prefix.
     #[default]
@@ -56,6 +75,36 @@ pub enum SignedStatusQuery {
     ZaloPay,
 }
 
+#[derive(serde::Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum SchemeName {
+    Header,
+    Basic,
+    PayPal,
+    Airwallex,
+    VnPay,
+    MoMo,
+    ZaloPay,
+}
+
+impl From<SchemeName> for ProviderAuthScheme {
+    fn from(name: SchemeName) -> Self {
+        match name {
+            SchemeName::Header => Self::Header,
+            SchemeName::Basic => Self::Basic,
+            SchemeName::PayPal => Self::Login(TokenLoginKind::PayPal),
+            SchemeName::Airwallex => Self::Login(TokenLoginKind::Airwallex),
+            SchemeName::VnPay => Self::Signed(SignedStatusQuery::VnPay),
+            SchemeName::MoMo => Self::Signed(SignedStatusQuery::MoMo),
+            SchemeName::ZaloPay => Self::Signed(SignedStatusQuery::ZaloPay),
+        }
+    }
+}
+
+fn default_header() -> String {
+    "Authorization".to_owned()
+}
+
 impl Auth {
     /// Whether the authentication scheme can send a second credential, such as a client id.
     pub(crate) fn accepts_second_credential(&self) -> bool {
@@ -64,9 +113,18 @@ impl Auth {
 
     /// The mode that a key's prefix shows. The longest prefix decides, as with `sk_` and `sk_sbox_`.
     pub(crate) fn mode_from_key_prefix(&self, key: &str) -> Option<LiveOrTestMode> {
-        let modes = self.modes.iter();
-        let fitting = modes.filter(|(_, prefix)| key.starts_with(prefix));
+        let live = self
+            .live
+            .iter()
+            .map(|prefix| (LiveOrTestMode::Live, prefix));
+        let test = self
+            .test
+            .iter()
+            .map(|prefix| (LiveOrTestMode::Test, prefix));
+        let fitting = live
+            .chain(test)
+            .filter(|(_, prefix)| key.starts_with(*prefix));
         let longest = fitting.max_by_key(|(_, prefix)| prefix.len());
-        longest.map(|(mode, _)| *mode)
+        longest.map(|(mode, _)| mode)
     }
 }

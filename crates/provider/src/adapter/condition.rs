@@ -5,7 +5,9 @@ use crate::json::{Json, JsonPointer};
 use crate::time::parse_json_time;
 
 /// A condition on a JSON response. It holds if the field at every pointer has one of the values listed for it.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(try_from = "crate::adapter::file::WrittenCondition")]
+#[schemars(with = "crate::adapter::file::WrittenCondition", extend("propertyNames" = { "title": "POINTER" }))]
 pub struct JsonFieldCondition(pub Vec<(JsonPointer, Vec<ExpectedValue>)>);
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,21 +1,14 @@
 //! The address of a charge in the provider's dashboard. It is shown, and never requested.
 
-use payments::environment::LiveOrTestMode;
 use payments::ids::ProviderRef;
 
 use super::template::percent_encoded;
 use crate::json::{Json, JsonPointer};
 
-/// The URL templates for one kind of object in the provider's dashboard.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DashboardUrls {
-    pub live: DashboardUrlTemplate,
-    /// The dashboard URL template for a test-mode charge, if it differs from the one for a live charge.
-    pub test: Option<DashboardUrlTemplate>,
-}
-
 /// A dashboard URL with one placeholder for an id, which comes after the host.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(try_from = "String")]
+#[schemars(with = "String")]
 pub struct DashboardUrlTemplate {
     before: String,
     /// The JSON field that holds the id to put into the URL, or `None` to use the charge's main id.
@@ -23,34 +16,29 @@ pub struct DashboardUrlTemplate {
     after: String,
 }
 
-impl DashboardUrls {
-    /// Returns the URL of a charge in the provider's dashboard, or `None` if the charge lacks the id that the URL
-    /// needs.
-    pub(crate) fn charge_url(
-        &self,
-        id: &ProviderRef,
-        json: &Json,
-        mode: Option<LiveOrTestMode>,
-    ) -> Option<String> {
-        let test = self
-            .test
-            .as_ref()
-            .filter(|_| mode == Some(LiveOrTestMode::Test));
-        let address = test.unwrap_or(&self.live);
-        let id = match &address.field {
+impl TryFrom<String> for DashboardUrlTemplate {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        Self::parse(&text)
+    }
+}
+
+impl DashboardUrlTemplate {
+    /// Returns `None` if the charge lacks the id that the URL needs.
+    pub(crate) fn charge_url(&self, id: &ProviderRef, json: &Json) -> Option<String> {
+        let id = match &self.field {
             Some(field) => json.value_at(field)?.scalar_text()?,
             None => id.as_str(),
         };
         Some(format!(
             "{}{}{}",
-            address.before,
+            self.before,
             percent_encoded(id),
-            address.after
+            self.after
         ))
     }
-}
 
-impl DashboardUrlTemplate {
     pub fn parse(text: &str) -> Result<Self, String> {
         const INVALID_TEMPLATE_MESSAGE: &str = "expected an HTTPS address with {provider_ref} or a {/pointer} \
             after its host, such as \"https://dashboard.example/payments/{provider_ref}\"";

@@ -1,363 +1,413 @@
-//! Parses an adapter's TOML file, and reports every mistake with its line.
-//!
-//! A missing or invalid value is recorded and replaced by a default, so that one run finds all
-//! mistakes. An adapter with mistakes is never returned.
+//! The keys of an adapter's TOML file, and the checks that involve several of them. Most sections are read directly
+//! into the types that use them. The comment of each key is its description in the manual.
 
-mod auth;
-pub mod capacity;
-mod events;
-pub mod headers;
+mod condition;
+mod headers;
 mod lookup;
 mod object;
-mod state;
+mod overrides;
+mod paging;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use payments::environment::LiveOrTestMode;
-use payments::evidence::RefundVisibility;
 use payments::ids::ProviderName;
 use payments::links::{ChargeFieldLinks, FurtherLinks};
 use payments::policy::ProviderGuarantees;
+use payments::setting::{self, Duration, OneOrMore};
 use payments::time::Seconds;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use tomlfile::{Mistake, Place};
 
+use super::address::validate_base_url;
 use super::amount::{AmountNotation, ProviderAmountFormat};
-use super::auth::ProviderAuthScheme;
+use super::auth::{Auth, ProviderAuthScheme};
 use super::condition::JsonFieldCondition;
-use super::object::ProviderObjectKind;
+use super::dashboard::DashboardUrlTemplate;
+use super::object::{
+    ObjectFieldPointers, ParentObjectLookup, ProviderObjectKind, RefundOrDisputeLookup,
+    RelatedObjectsRequest, StatusWords,
+};
 use super::template::LookupIdKind;
-use super::{Adapter, CustomerFeeHandling, KeyEncoding, UncapturedAmountPolicy, address};
+use super::{
+    Adapter, CustomerFeeHandling, KeyEncoding, MultiFieldStatusRule, NotFoundPattern,
+    UncapturedAmountPolicy,
+};
+use crate::adapter::events::EventListSettings;
 use crate::adapter::limits::ProviderLimitationWarnings;
-use crate::declared;
-use crate::declared::{TomlFileError, TomlReader, TomlSection};
+use crate::adapter::limits::ProviderRequestCapacity;
+use crate::adapter::refund_list::RefundListSettings;
 use crate::json::JsonPointer;
-use lookup::LookupPurpose;
+use lookup::{LookupPurpose, LookupSection};
 
-pub fn parse_adapter_file(text: &str) -> Result<Adapter, Vec<TomlFileError>> {
-    let reading = TomlReader::new(text);
-    let adapter = parse_adapter_sections(reading.root_table());
-    let mistakes = reading.into_errors();
-    if mistakes.is_empty() {
-        Ok(adapter)
-    } else {
-        Err(mistakes)
-    }
+pub use condition::WrittenCondition;
+pub use object::{FollowUpSection, PaymentsSection};
+pub use overrides::ProviderSection;
+pub use paging::{NotFoundSection, PagingSection};
+
+pub fn read_adapter(text: &str) -> Result<Adapter, Vec<Mistake>> {
+    tomlfile::read(text, |file: AdapterFile, top| {
+        let adapter = file.into_adapter(top);
+        check_values(&adapter, top);
+        check_across_sections(&adapter, top);
+        adapter
+    })
 }
 
-fn parse_adapter_sections(mut top: TomlSection<'_>) -> Adapter {
-    let definition = vec![top.canonical_text()];
-    let auth = top.read_subtable("auth").map(auth::parse_auth_section);
-    let own_header = auth.as_ref().map(|auth| auth.header.as_str());
-    let headers = top
-        .read_subtable("headers")
-        .map(|section| headers::parse_headers(section, own_header))
-        .unwrap_or_default();
-    let absent = lookup::parse_not_found_patterns(&mut top);
-    let look_ups = top.read_table_list("lookup");
-    if look_ups.is_empty() {
-        top.report_error(&top.source_span(), "at least one [[lookup]] is needed");
-    }
-    let main = object::main(&mut top);
-    let mut objects: Vec<ProviderObjectKind> = top
-        .read_subtable("objects")
-        .map(TomlSection::into_named_subtables)
-        .unwrap_or_default()
-        .into_iter()
-        .map(|(name, section)| object::parse_object_kind_section(name.into_inner(), section))
-        .collect();
-    for object in &mut objects {
-        object.map_id_fields_to_main_object(&main.fields);
-    }
-    let read_lookup = |section| {
-        lookup::parse_lookup(
-            section,
-            &absent,
-            &objects,
-            auth.as_ref(),
-            LookupPurpose::Charges,
-        )
-    };
-    let read_list =
-        |section, purpose| lookup::parse_lookup(section, &absent, &objects, auth.as_ref(), purpose);
-    let read_changes = |section| read_list(section, LookupPurpose::Changes);
-    let look_ups = look_ups.into_iter().map(read_lookup).collect();
-    let reconciliation_list = top.read_subtable("sweep").map(read_lookup);
-    let changes = top.read_table_list("changes").into_iter().map(read_changes);
-    let changes = changes.collect();
-    let failure_list = top
-        .read_subtable("failures")
-        .map(|section| read_list(section, LookupPurpose::Failures));
-    let kind = parse_required_value(&mut top, "name", parse_plain_text);
-    let adapter = Adapter {
-        name: ProviderName::new(&kind),
-        kind,
-        definition,
-        address: parse_optional_value(&mut top, "base_url", |text| {
-            address::validate_base_url(text).map(|_| Some(text.to_owned()))
-        }),
-        mode_addresses: parse_live_and_test_urls(&mut top),
-        mode: None,
-        timeout: parse_timeout(&mut top),
-        counting: parse_amount_format(&mut top),
-        currency: parse_optional_value(&mut top, "currency", |code| {
-            let is_code = code.len() == 3 && code.bytes().all(|b| b.is_ascii_uppercase());
-            let code = is_code.then(|| Some(code.to_owned()));
-            code.ok_or_else(|| "expected an ISO 4217 code such as \"VND\"".to_owned())
-        }),
-        utc_offset: parse_optional_value(&mut top, "utc_offset", |offset| {
-            let offset = offset.parse().map(Some);
-            offset.map_err(|_| "expected an offset such as \"+07:00\"".to_owned())
-        }),
-        fees: parse_optional_value(&mut top, "fees", |word| {
-            parse_keyword(
-                word,
-                &[
-                    ("separate", CustomerFeeHandling::Separate),
-                    ("in_captured", CustomerFeeHandling::InCaptured),
-                ],
-            )
-        }),
-        hold_life: optional_duration(&mut top, "hold_life"),
-        other_ids: top
-            .read_subtable("other_ids")
-            .map(parse_unsupported_id_prefixes)
-            .unwrap_or_default(),
-        locations: BTreeSet::new(),
-        decline_final_after: optional_duration(&mut top, "decline_final_after"),
-        caveats: top
-            .read_subtable("limits")
-            .map(parse_provider_limits_section)
-            .unwrap_or_default(),
-        confirms: super::WhoRetriesDeclinedIntent::default(),
-        account_source: reconcile::AccountSource::Provider,
-        key_encoding: parse_optional_value(&mut top, "key_encoding", |word| {
-            parse_keyword(
-                word,
-                &[("raw", KeyEncoding::Raw), ("quoted", KeyEncoding::Quoted)],
-            )
-        }),
-        terms: ProviderGuarantees {
-            key_retention: optional_duration(&mut top, "key_retention"),
-            settle: optional_duration(&mut top, "settle").unwrap_or_default(),
-            escalate_after: optional_duration(&mut top, "escalate_after"),
-        },
-        uncaptured: parse_optional_value(&mut top, "uncaptured", |word| {
-            parse_keyword(
-                word,
-                &[
-                    ("falls_off", UncapturedAmountPolicy::Released),
-                    (
-                        "counts_as_refunded",
-                        UncapturedAmountPolicy::CountsAsRefunded,
-                    ),
-                ],
-            )
-        }),
-        error: optional_json_pointer(&mut top, "error"),
-        error_code: optional_json_pointer(&mut top, "error_code"),
-        success: top
-            .read_table_list("success")
-            .into_iter()
-            .filter_map(parse_success_condition)
-            .collect(),
-        account_header: parse_optional_value(&mut top, "account_header", |name| {
-            headers::validate_header_name(name, own_header).map(Some)
-        }),
-        reference_field: main.fields.reference.clone(),
-        main,
-        objects,
-        link_fields: top.parse_string_list("link_fields", JsonPointer::parse),
-        wrapper_fields: top.parse_string_list("wrapper_fields", JsonPointer::parse),
-        links: ChargeFieldLinks::default(),
-        further_links: FurtherLinks::new(),
-        used_objects: BTreeSet::new(),
-        capacity: top
-            .read_subtable("capacity")
-            .map(capacity::parse_capacity_section)
-            .unwrap_or_default(),
-        look_ups,
-        reconciliation_list,
-        changes,
-        failure_list,
-        events: top
-            .read_subtable("events")
-            .map(events::parse_events_section),
-        auth,
-        headers,
-    };
-    report_cross_section_mistakes(&adapter, &top);
-    top.report_unknown_keys();
-    adapter
+pub fn adapter_json_schema() -> String {
+    tomlfile::schema::generate::<AdapterFile>("An adapter file of unstuck")
 }
 
-fn required_section<'r>(top: &mut TomlSection<'r>, key: &'static str) -> Option<TomlSection<'r>> {
-    let found = top.read_subtable(key);
-    if found.is_none() {
-        top.report_error(
-            &top.source_span(),
-            format!("the section [{key}] is missing"),
-        );
-    }
-    found
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct AdapterFile {
+    /// The adapter's name. The name of the `[providers.NAME]` section replaces it.
+    name: String,
+    /// The address of the provider's API. It must be HTTPS, except on loopback. Default: `base_url` of
+    /// `[providers.NAME]`.
+    base_url: Option<String>,
+    /// The addresses at which the provider has live payments. If neither the charge nor the API key shows whether a
+    /// payment is live or a test, the address decides.
+    #[serde(default)]
+    live_urls: Vec<String>,
+    /// The addresses at which the provider has test payments.
+    #[serde(default)]
+    test_urls: Vec<String>,
+    /// The timeout of one request.
+    #[serde(default, with = "Duration")]
+    #[schemars(extend("default" = "10s"))]
+    timeout: Option<Seconds>,
+    /// How the provider writes EUR 19.34: `minor` is 1934, and `decimal` is "19.34".
+    amounts: AmountNotation,
+    /// The number of decimals, from 0 to 6, for currencies where the provider differs from ISO 4217. Default: ISO 4217.
+    #[serde(default)]
+    #[schemars(extend("propertyNames" = { "title": "CURRENCY" }))]
+    exponents: BTreeMap<String, u32>,
+    /// The currency of a charge whose response names none.
+    currency: Option<String>,
+    /// The zone of times that name none, such as `"+07:00"`.
+    utc_offset: Option<String>,
+    /// With `in_captured`, the part of the captured amount that exceeds `fields.amount` counts as a fee that the
+    /// customer paid, up to the amount of `fields.fee`.
+    #[serde(default)]
+    fees: CustomerFeeHandling,
+    /// Whether your service sends the idempotency key as it is or in quotation marks.
+    #[serde(default)]
+    key_encoding: KeyEncoding,
+    /// How long the provider remembers an idempotency key. Set it only if the provider publishes this figure.
+    #[serde(default, deserialize_with = "setting::long_duration")]
+    #[schemars(with = "Duration")]
+    key_retention: Option<Seconds>,
+    /// How long after a call a charge may take to appear in lookups.
+    #[serde(default, with = "Duration")]
+    settle: Seconds,
+    /// How long a declined charge may still succeed. Once this time and `settle` have passed, the payment counts as
+    /// failed, even if no lookup is known to have returned all of its charges. Default: a decline needs a complete
+    /// lookup.
+    #[serde(default, with = "Duration")]
+    decline_final_after: Option<Seconds>,
+    /// How long after its creation an authorisation hold lapses, for a provider whose responses have no
+    /// `fields.hold_expires`.
+    #[serde(default, deserialize_with = "setting::long_duration")]
+    #[schemars(with = "Duration")]
+    hold_life: Option<Seconds>,
+    /// The kinds of id that a shop may store and that cannot be looked up, such as `sub_ = "a subscription"`. If a row
+    /// stores such an id, `unstuck` then says what kind of id it is.
+    #[serde(default)]
+    #[schemars(extend("propertyNames" = { "title": "PREFIX" }))]
+    other_ids: BTreeMap<String, String>,
+    /// How long after the last possible attempt a charge that is not final is escalated. If it is set, a payment is
+    /// also escalated if its charge has an unknown status, or if no charge is found and waiting cannot prove that there
+    /// is none. Default: waiting has no end.
+    #[serde(default, deserialize_with = "setting::long_duration")]
+    #[schemars(with = "Duration")]
+    escalate_after: Option<Seconds>,
+    /// How the provider reports the part of an authorisation that was never captured. With `falls_off`, no field
+    /// reports that part. With `counts_as_refunded`, it may be included in the refunded amount.
+    #[serde(default)]
+    uncaptured: UncapturedAmountPolicy,
+    /// The provider's own message in an error response, which is shown to the operator.
+    error: Option<JsonPointer>,
+    /// The provider's own error code, which is shown with its message.
+    error_code: Option<JsonPointer>,
+    /// How fast the provider may be asked, and how it searches for several payments at once.
+    #[serde(default)]
+    capacity: ProviderRequestCapacity,
+    /// The forms of a usable response. Any other response with status 200 is an error. Default: every response with
+    /// status 200.
+    #[serde(default)]
+    success: Vec<SuccessSection>,
+    /// What the provider cannot show.
+    #[serde(default)]
+    limits: ProviderLimitationWarnings,
+    /// The header that selects an account. Its value is taken from the column that is mapped as `provider_account`.
+    account_header: Option<String>,
+    /// The fields in which a merchant may put its own ids. If a pointer leads to a JSON object, such as metadata, each
+    /// entry of that object is such a field.
+    #[serde(default)]
+    link_fields: Vec<JsonPointer>,
+    /// Fields like those of `link_fields` that only a wrapper object has.
+    #[serde(default)]
+    wrapper_fields: Vec<JsonPointer>,
+    /// The prefixes of the main object's ids. If the provider does not know a stored id that has none of these
+    /// prefixes, `unstuck` reports that it cannot look up this kind of id, instead of suspecting the API key.
+    #[serde(default)]
+    prefixes: Vec<String>,
+    /// How requests are authenticated. Default: no authentication.
+    auth: Option<Auth>,
+    /// HTTP headers for every request, such as the API version. They cannot carry the secret or change the method.
+    #[serde(default)]
+    headers: headers::Headers,
+    /// The position of each value in the object.
+    fields: ObjectFieldPointers,
+    /// The provider's status values for each state. A value that is not listed is never treated as final.
+    status: StatusWords,
+    /// States that depend on several fields. The first that matches takes precedence over `[status]`.
+    #[serde(default)]
+    state: Vec<MultiFieldStatusRule>,
+    /// The request that lists the disputes of this object.
+    disputes: Option<RelatedObjectsRequest>,
+    /// A second GET for each successful charge. Pointers in `[fields]` and `[[state]]` can read the list that it
+    /// returns at `/follow_up`.
+    follow_up: Option<RefundOrDisputeLookup>,
+    /// The refunds to add up, for a provider that reports no total.
+    refund_list: Option<RefundListSettings>,
+    /// An object that the charge names, such as its order. Pointers in `[fields]` can read it at `/parent`. It is
+    /// requested only if it is needed for the price, for one of your own ids or for the time of a capture.
+    parent: Option<ParentObjectLookup>,
+    /// The address of the object in the provider's dashboard, with `{provider_ref}` for the charge's id or a
+    /// `{/pointer}` for another field.
+    dashboard: Option<DashboardUrlTemplate>,
+    /// That address in test mode. Default: `dashboard`.
+    test_dashboard: Option<DashboardUrlTemplate>,
+    /// The responses that mean that an object does not exist. Any other 404 may be a missing route, and proves nothing.
+    #[serde(default)]
+    not_found: OneOrMore<NotFoundPattern>,
+    /// The requests by which a payment's charges are looked up. At least one is needed.
+    lookup: Vec<LookupSection>,
+    /// The list by time that live reconciliation reads. Default: a lookup with `match = "any"`.
+    sweep: Option<LookupSection>,
+    /// Lists that select refunds and disputes by when they happened, and not by the time of their charge. Live
+    /// reconciliation reads them.
+    #[serde(default)]
+    changes: Vec<LookupSection>,
+    /// A list like `[[changes]]`, of payments that failed after they were pending, such as debits.
+    failures: Option<LookupSection>,
+    /// Other kinds of object that the provider returns for a payment, such as a checkout session. `unstuck` never
+    /// advises a refund of an object whose kind is named `payout`.
+    #[serde(default)]
+    objects: BTreeMap<String, ProviderObjectKind>,
+    /// The provider's list of events. `unstuck` searches it for the webhook event that has to be sent again.
+    events: Option<EventListSettings>,
 }
 
-/// Reads an optional value with `parse`, whose error says what is expected.
-fn parse_optional_value<T: Default>(
-    section: &mut TomlSection<'_>,
-    key: &'static str,
-    parse: impl FnOnce(&str) -> Result<T, String>,
-) -> T {
-    section
-        .parse_string(key, parse)
-        .map(toml::Spanned::into_inner)
-        .unwrap_or_default()
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct SuccessSection {
+    /// The value that each field must have, as in `[[state]]`.
+    when: JsonFieldCondition,
 }
 
-/// Reads a required value with `parse`.
-fn parse_required_value<T: Default>(
-    section: &mut TomlSection<'_>,
-    key: &'static str,
-    parse: impl FnOnce(&str) -> Result<T, String>,
-) -> T {
-    section.require_key(key);
-    parse_optional_value(section, key, parse)
-}
-
-#[expect(clippy::unnecessary_wraps, reason = "a parser, as the others are")]
-fn parse_plain_text(text: &str) -> Result<String, String> {
-    Ok(text.to_owned())
-}
-
-fn optional_text(section: &mut TomlSection<'_>, key: &'static str) -> Option<String> {
-    section.read_string(key).map(toml::Spanned::into_inner)
-}
-
-pub fn optional_duration(section: &mut TomlSection<'_>, key: &'static str) -> Option<Seconds> {
-    section.read_duration(key).map(toml::Spanned::into_inner)
-}
-
-/// Reads a boolean TOML key, and returns `value` if the boolean equals `when`. Returns the default of `T` if the
-/// boolean differs or the key is missing.
-fn value_if_boolean_key_matches<T: Default>(
-    section: &mut TomlSection<'_>,
-    key: &'static str,
-    when: bool,
-    value: T,
-) -> T {
-    let found = section.read_typed_value(key, "true or false", toml::de::DeValue::as_bool);
-    if found.is_some_and(|found| found.into_inner() == when) {
-        value
-    } else {
-        T::default()
-    }
-}
-
-fn optional_json_pointer(section: &mut TomlSection<'_>, key: &'static str) -> Option<JsonPointer> {
-    parse_optional_value(section, key, |text| JsonPointer::parse(text).map(Some))
-}
-
-/// Returns the value for a keyword, or an error that lists the valid keywords.
-pub(super) fn parse_keyword<T: Copy>(word: &str, known: &[(&str, T)]) -> Result<T, String> {
-    known
-        .iter()
-        .find(|(known, _)| *known == word)
-        .map(|(_, value)| *value)
-        .ok_or_else(|| {
-            let words: Vec<&str> = known.iter().map(|(word, _)| *word).collect();
-            format!("must be one of: {}", words.join(", "))
-        })
-}
-
-fn parse_amount_format(top: &mut TomlSection<'_>) -> ProviderAmountFormat {
-    let notation = parse_required_value(top, "amounts", |word| {
-        parse_keyword(
-            word,
-            &[
-                ("minor", AmountNotation::Minor),
-                ("decimal", AmountNotation::Decimal),
-            ],
-        )
-    });
-    let mut exponents = BTreeMap::new();
-    if let Some(mut section) = top.read_subtable("exponents") {
-        for (code, exponent) in section.read_remaining_numbers() {
-            match u32::try_from(exponent) {
-                Ok(exponent @ 0..=6) => {
-                    exponents.insert(code.into_inner().to_uppercase(), exponent);
-                }
-                Ok(_) | Err(_) => {
-                    section.report_error(&code.span(), "an exponent must be between 0 and 6");
-                }
+impl AdapterFile {
+    fn into_adapter(self, top: &Place<'_>) -> Adapter {
+        let main = ProviderObjectKind {
+            prefixes: self.prefixes,
+            fields: self.fields,
+            words: self.status,
+            states: self.state,
+            disputes: self.disputes,
+            follow_up: self.follow_up,
+            refund_list: self.refund_list,
+            parent: self.parent,
+            dashboard: self.dashboard,
+            test_dashboard: self.test_dashboard,
+            ..ProviderObjectKind::default()
+        };
+        object::check(&main, top);
+        let mut objects = Vec::new();
+        for (name, object) in self.objects {
+            let mut object = ProviderObjectKind { name, ..object };
+            object::check(&object, &top.key("objects").key(&object.name));
+            object.map_id_fields_to_main_object(&main.fields);
+            objects.push(object);
+        }
+        let auth = self.auth.as_ref();
+        let lookups = |key, sections: Vec<LookupSection>, purpose| -> Vec<_> {
+            let define = |(index, section): (usize, LookupSection)| {
+                section.into_lookup(
+                    purpose,
+                    &self.not_found.0,
+                    auth,
+                    top,
+                    &top.key(key).item(index),
+                )
+            };
+            sections.into_iter().enumerate().map(define).collect()
+        };
+        let mut mode_addresses = Vec::new();
+        for (key, mode, urls) in [
+            ("live_urls", LiveOrTestMode::Live, self.live_urls),
+            ("test_urls", LiveOrTestMode::Test, self.test_urls),
+        ] {
+            for url in urls {
+                top.key(key).check(validate_base_url(&url));
+                mode_addresses.push((mode, url));
             }
         }
-    }
-    ProviderAmountFormat {
-        notation,
-        exponents,
-    }
-}
-
-fn parse_provider_limits_section(mut section: TomlSection<'_>) -> ProviderLimitationWarnings {
-    const REFUND_VISIBILITY_KEYWORDS: [(&str, RefundVisibility); 2] = [
-        ("shown", RefundVisibility::Shown),
-        ("hidden", RefundVisibility::Hidden),
-    ];
-    let caveats = ProviderLimitationWarnings {
-        paid: optional_text(&mut section, "paid"),
-        returned: optional_text(&mut section, "returned"),
-        not_found: optional_text(&mut section, "not_found"),
-        unknown_id: optional_text(&mut section, "unknown_id"),
-        refunds: parse_optional_value(&mut section, "refunds", |word| {
-            parse_keyword(word, &REFUND_VISIBILITY_KEYWORDS)
-        }),
-    };
-    section.report_unknown_keys();
-    caveats
-}
-
-fn parse_unsupported_id_prefixes(mut section: TomlSection<'_>) -> BTreeMap<String, String> {
-    let kinds = section
-        .read_remaining_values("a text in quotes, such as \"a subscription\"", |value| {
-            value.as_str().map(str::to_owned)
-        });
-    let mut by_prefix = BTreeMap::new();
-    for (prefix, kind) in kinds {
-        if prefix.get_ref().is_empty() {
-            section.report_error(&prefix.span(), "a prefix cannot be empty");
+        let exponents = self
+            .exponents
+            .into_iter()
+            .map(|(code, exponent)| (code.to_uppercase(), exponent));
+        Adapter {
+            name: ProviderName::new(&self.name),
+            kind: self.name,
+            definition: vec![top.canonical_text()],
+            address: self.base_url,
+            mode_addresses,
+            mode: None,
+            timeout: self.timeout,
+            counting: ProviderAmountFormat {
+                notation: self.amounts,
+                exponents: exponents.collect(),
+            },
+            currency: self.currency,
+            utc_offset: self.utc_offset.and_then(|offset| {
+                top.key("utc_offset").check(
+                    offset
+                        .parse()
+                        .map_err(|_| "must be an offset such as \"+07:00\""),
+                )
+            }),
+            fees: self.fees,
+            hold_life: self.hold_life,
+            other_ids: self.other_ids,
+            locations: BTreeSet::new(),
+            decline_final_after: self.decline_final_after,
+            caveats: self.limits,
+            confirms: super::WhoRetriesDeclinedIntent::default(),
+            account_source: reconcile::AccountSource::Provider,
+            key_encoding: self.key_encoding,
+            terms: ProviderGuarantees {
+                key_retention: self.key_retention,
+                settle: self.settle,
+                escalate_after: self.escalate_after,
+            },
+            uncaptured: self.uncaptured,
+            error: self.error,
+            error_code: self.error_code,
+            success: self.success.into_iter().map(|form| form.when).collect(),
+            account_header: self.account_header.and_then(|name| {
+                top.key("account_header")
+                    .check(headers::parse_name(&name, auth))
+            }),
+            reference_field: main.fields.reference.clone(),
+            main,
+            objects,
+            link_fields: self.link_fields,
+            wrapper_fields: self.wrapper_fields,
+            links: ChargeFieldLinks::default(),
+            further_links: FurtherLinks::new(),
+            used_objects: BTreeSet::new(),
+            capacity: self.capacity,
+            look_ups: lookups("lookup", self.lookup, LookupPurpose::Charges),
+            reconciliation_list: lookups(
+                "sweep",
+                Vec::from_iter(self.sweep),
+                LookupPurpose::Charges,
+            )
+            .pop(),
+            changes: lookups("changes", self.changes, LookupPurpose::Changes),
+            failure_list: lookups(
+                "failures",
+                Vec::from_iter(self.failures),
+                LookupPurpose::Failures,
+            )
+            .pop(),
+            events: self.events,
+            headers: self.headers.parse(auth, &top.key("headers")),
+            auth: self.auth,
         }
-        by_prefix.insert(prefix.into_inner(), kind);
     }
-    by_prefix
 }
 
-fn parse_success_condition(mut section: TomlSection<'_>) -> Option<JsonFieldCondition> {
-    section.require_key("when");
-    let when = section.read_subtable("when").map(state::parse_condition);
-    section.report_unknown_keys();
-    when
+fn check_values(adapter: &Adapter, top: &Place<'_>) {
+    if let Some(address) = &adapter.address {
+        top.key("base_url").check(validate_base_url(address));
+    }
+    check_timeout(adapter.timeout, top);
+    if adapter
+        .counting
+        .exponents
+        .values()
+        .any(|exponent| *exponent > 6)
+    {
+        top.key("exponents")
+            .report("an exponent must be between 0 and 6");
+    }
+    let is_code = |code: &String| code.len() == 3 && code.bytes().all(|b| b.is_ascii_uppercase());
+    if !adapter.currency.iter().all(is_code) {
+        top.key("currency")
+            .report("must be an ISO 4217 code such as \"VND\"");
+    }
+    if adapter.other_ids.contains_key("") {
+        top.key("other_ids").report("a prefix cannot be empty");
+    }
+    let (capacity, at) = (&adapter.capacity, top.key("capacity"));
+    check_count(capacity.requests_per_second, &at.key("requests_per_second"));
+    check_count(
+        capacity.requests_per_endpoint,
+        &at.key("requests_per_endpoint"),
+    );
+    check_count(capacity.searches_per_second, &at.key("searches_per_second"));
+    check_count(
+        capacity.any_of.as_ref().map(|any_of| any_of.most),
+        &at.key("any_of").key("most"),
+    );
+    if let Some(auth) = &adapter.auth {
+        check_auth(auth, &top.key("auth"));
+    }
+    if adapter
+        .events
+        .as_ref()
+        .is_some_and(|events| events.path.id_placeholders().next().is_some())
+    {
+        top.key("events")
+            .key("path")
+            .report("events are listed by time: use {from} and {to}, and no id");
+    }
 }
 
-fn parse_live_and_test_urls(top: &mut TomlSection<'_>) -> Vec<(LiveOrTestMode, String)> {
-    let read = |(key, mode)| {
-        top.parse_string_list(key, |url| {
-            address::validate_base_url(url).map(|_| (mode, url.to_owned()))
-        })
-    };
-    let keys = [
-        ("live_urls", LiveOrTestMode::Live),
-        ("test_urls", LiveOrTestMode::Test),
-    ];
-    keys.into_iter().flat_map(read).collect()
+fn check_timeout(timeout: Option<Seconds>, table: &Place<'_>) {
+    if timeout.is_some_and(|timeout| !(1..=3_600).contains(&timeout.0)) {
+        table
+            .key("timeout")
+            .report("must be between 1 second and 1 hour");
+    }
 }
 
-/// Parses the key `timeout`, which may appear both in an adapter file and in a provider's configuration section.
-pub fn parse_timeout(section: &mut TomlSection<'_>) -> Option<Seconds> {
-    const MAX_TIMEOUT_SECONDS: u64 = 3_600;
-    parse_optional_value(section, "timeout", |text| {
-        match declared::parse_duration(text)? {
-            timeout @ Seconds(1..=MAX_TIMEOUT_SECONDS) => Ok(Some(timeout)),
-            Seconds(_) => Err("must be between 1 second and 1 hour".to_owned()),
+fn check_count(count: Option<usize>, at: &Place<'_>) {
+    if count.is_some_and(|count| !(1..=1_000).contains(&count)) {
+        at.report("must be from 1 to 1000");
+    }
+}
+
+fn check_auth(auth: &Auth, at: &Place<'_>) {
+    if let Some(name) = &auth.user_header {
+        at.key("user_header")
+            .check(headers::parse_name(name, Some(auth)));
+    }
+    let needs_user = auth.accepts_second_credential() && auth.scheme != ProviderAuthScheme::Basic;
+    match auth.user_variable {
+        None if needs_user => {
+            at.report("this scheme needs a second credential; name it in `user_env`");
         }
-    })
+        Some(_) if !auth.accepts_second_credential() => {
+            at.key("user_env")
+                .report("would not be sent; set `user_header`, or scheme = \"basic\"");
+        }
+        None | Some(_) => {}
+    }
 }
 
 /// Whether every charge that the provider shows is that of the payment that was asked about.
@@ -376,9 +426,10 @@ fn is_asked_only_about_one_payment(adapter: &Adapter) -> bool {
         })
 }
 
-/// Reports the mistakes that involve several sections of an adapter file.
-fn report_cross_section_mistakes(adapter: &Adapter, top: &TomlSection<'_>) {
-    let wrong = |what| top.report_error(&top.source_span(), what);
+fn check_across_sections(adapter: &Adapter, top: &Place<'_>) {
+    if adapter.look_ups.is_empty() {
+        top.report("at least one [[lookup]] is needed");
+    }
     let mut lists = adapter
         .look_ups
         .iter()
@@ -393,7 +444,7 @@ fn report_cross_section_mistakes(adapter: &Adapter, top: &TomlSection<'_>) {
                 .created
                 .is_none()
     }) {
-        wrong(
+        top.report(
             "a list by time needs `fields.created`, because each listed charge is checked \
              against the requested period",
         );
@@ -403,10 +454,10 @@ fn report_cross_section_mistakes(adapter: &Adapter, top: &TomlSection<'_>) {
         object.fields.amount.is_some() && object.fields.currency.is_none()
     };
     if adapter.currency.is_none() && objects.any(lacks_currency) {
-        wrong("set `fields.currency`, or a top-level `currency` if the responses name none");
+        top.report("set `fields.currency`, or a top-level `currency` if the responses name none");
     }
     if adapter.main.fields.amount.is_none() && !is_asked_only_about_one_payment(adapter) {
-        wrong(
+        top.report(
             "`fields.amount` is missing. It can be left out only if every lookup matches one payment's reference, key \
              or stored id, and nothing is listed",
         );
@@ -419,6 +470,6 @@ fn report_cross_section_mistakes(adapter: &Adapter, top: &TomlSection<'_>) {
     if matches!(adapter.auth_scheme(), ProviderAuthScheme::Signed(_))
         && (has_requests || !adapter.objects.is_empty())
     {
-        wrong("a scheme with a signed status query sends no other request");
+        top.report("a scheme with a signed status query sends no other request");
     }
 }

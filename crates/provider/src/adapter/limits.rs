@@ -3,36 +3,49 @@
 use payments::evidence::RefundVisibility;
 
 /// The request rate limits that an adapter declares, and its syntax for searching for several ids in one request.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct ProviderRequestCapacity {
+    /// The most requests in one second. With an API key for test mode, half of this rate is used. Leave room for your
+    /// service, which shares the provider's limit.
+    #[schemars(extend("default" = 10))]
     pub requests_per_second: Option<usize>,
-    /// A lower rate for the requests to one endpoint.
+    /// A lower rate for each endpoint. It does not apply if the configuration sets `requests_per_second`.
     pub requests_per_endpoint: Option<usize>,
     /// A lower rate for lookups with `consistency = "search"`.
     pub searches_per_second: Option<usize>,
+    /// Lets one search cover several payments. A payment for which it finds nothing is searched for again alone, unless
+    /// the search found payments both before and after it in the filter.
     pub any_of: Option<MultiIdSearchSyntax>,
 }
 
 /// The way to search for several ids in one request.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct MultiIdSearchSyntax {
-    /// The query parameter in which the search values of several ids are joined.
+    /// The query parameter of a search whose values are joined.
     pub parameter: String,
+    /// The text between two values, such as ` OR `.
     pub separator: String,
-    /// The maximum number of ids that one search request may contain.
+    /// The number of values that one search may have.
     pub most: usize,
 }
 
 /// The `[limits]` section of an adapter: what the provider does not show, and the warnings about that.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
 pub struct ProviderLimitationWarnings {
-    /// The warning that is shown with every successful charge of this provider.
+    /// A sentence that is added to every answer of `unstuck` that reports a successful charge.
     pub paid: Option<String>,
-    /// The warning that is shown with a refund or chargeback whose amount was not read from the provider's response.
+    /// A sentence that is added to an answer that reports a chargeback, or a refund without an amount. Set it if these
+    /// may have returned only a part of the payment. The answer then has at most MEDIUM confidence.
     pub returned: Option<String>,
-    /// The warning that is shown when a lookup at this provider finds no charge.
+    /// A sentence that is added when nothing is found.
     pub not_found: Option<String>,
-    /// A sentence that says which unpaid checkouts the provider does not show.
+    /// A sentence that is added when the provider does not know a stored id. Set it if the provider does not show a
+    /// checkout that nobody has paid.
     pub unknown_id: Option<String>,
+    /// With `hidden`, a refunded charge looks paid. An unrecorded or double charge then has at most MEDIUM confidence,
+    /// and no refund is recommended.
     pub refunds: RefundVisibility,
 }

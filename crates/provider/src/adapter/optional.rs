@@ -12,8 +12,8 @@ pub enum OptionalChargeSearchFilter {
 }
 
 /// How reliably the provider filters its charges by one kind of id, as the team declares it in the configuration.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
-#[strum(serialize_all = "snake_case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum LookUpFilterConsistency {
     /// A lookup with this filter is strongly consistent, so its response has every matching charge that exists.
     Strong,

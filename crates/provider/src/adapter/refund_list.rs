@@ -8,14 +8,21 @@ use crate::adapter::amount::ProviderAmountFormat;
 use crate::json::{Json, JsonPointer};
 
 /// The `[refund_list]` section of an object, which says where a charge's refunds are and how to read them.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct RefundListSettings {
+    /// The list of refunds in the object, or `/follow_up`.
     pub items: JsonPointer,
+    /// The id of a refund.
     pub id: Option<JsonPointer>,
+    /// The amount of a refund.
     pub amount: JsonPointer,
+    /// The status of a refund.
     pub status: JsonPointer,
+    /// The statuses of refunds that are added up.
     pub succeeded: Vec<String>,
-    /// The statuses of failed refunds. A refund whose status is neither here nor in `succeeded` counts as pending.
+    /// The statuses of refunds that are ignored. Any other status means that a refund is in progress.
+    #[serde(default)]
     pub failed: Vec<String>,
 }
 

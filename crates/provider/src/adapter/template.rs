@@ -63,7 +63,18 @@ impl LookupIdKind {
 }
 
 /// The characters that an id may contain to be sent in a provider lookup.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    serde::Serialize,
+    serde::Deserialize,
+    schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
 pub enum AllowedIdCharacters {
     /// An id may contain any character, because percent-encoding is enough to make it safe.
     #[default]
@@ -76,6 +87,7 @@ pub enum AllowedIdCharacters {
     /// Only hexadecimal digits and hyphens, as in a UUID.
     Hex,
     /// The id may contain only the characters that are safe in a signed status query.
+    #[serde(skip)]
     Signed,
 }
 
@@ -147,7 +159,9 @@ const TIME_PLACEHOLDERS: [(&str, PeriodBoundary, ProviderTimeFormat); 6] = [
 ];
 
 /// A parsed template, such as `/v1/charges/{provider_ref}`.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
+#[serde(try_from = "String")]
+#[schemars(with = "String")]
 pub struct RequestPathTemplate(Vec<TemplatePiece>);
 
 /// The reason why a lookup is not sent.
@@ -162,6 +176,14 @@ pub enum LookupSkipReason {
     NoTime,
     /// The id that the lookup would search by is not stored in any searchable field at the provider.
     NoLink,
+}
+
+impl TryFrom<String> for RequestPathTemplate {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        Self::parse(&text)
+    }
 }
 
 impl RequestPathTemplate {

@@ -167,7 +167,7 @@ fn stripe_origin(json: &Json) -> ChargeOrigin {
 }
 
 fn parse_own_id(fields: &ObjectFieldPointers, json: &Json) -> Result<Option<ProviderRef>, String> {
-    let id = try_text_at(json, fields.provider_ref.last(), "id")?;
+    let id = try_text_at(json, Some(&fields.own_id), "id")?;
     Ok(match fields.placeholder_id {
         Some(_) => parse_ids(fields, json).into_iter().next(),
         None => id.map(ProviderRef::new),
@@ -187,7 +187,7 @@ fn classify_status(object: &ProviderObjectKind, json: &Json) -> ChargeStatusClas
     }
     // A status that the adapter does not list must never be taken as final.
     text_at(json, object.fields.status.as_ref())
-        .and_then(|word| object.words.get(&word).copied())
+        .and_then(|word| object.words.class_of(&word))
         .unwrap_or(ChargeStatusClass::Unrecognised)
 }
 
@@ -240,9 +240,8 @@ fn parse_whole(
         refunds,
         caveats: Vec::from_iter(release.warning()),
         dashboard: object
-            .dashboard
-            .as_ref()
-            .and_then(|dashboard| dashboard.charge_url(&provider_ref, json, mode)),
+            .dashboard_in(mode)
+            .and_then(|dashboard| dashboard.charge_url(&provider_ref, json)),
         ..parse_details(adapter, object, json, class)
     };
     let raw = match &details.declined_because {
@@ -370,8 +369,7 @@ fn reclassify_if_fully_refunded(
 /// Returns all ids of a charge without duplicates, with the primary id first.
 fn parse_ids(fields: &ObjectFieldPointers, json: &Json) -> Vec<ProviderRef> {
     let main = fields
-        .provider_ref
-        .iter()
+        .provider_refs()
         .filter_map(|at| match try_text_at(json, Some(at), "") {
             Ok(id) => id,
             // A provider may return the object that is referred to in place of its id.
@@ -463,7 +461,7 @@ fn parse_refunds(
             .and_then(|at| item.value_at(at));
         let class = classify_status(object, item);
         Refund {
-            provider_ref: text_at(item, object.fields.provider_ref.last()).map(ProviderRef::new),
+            provider_ref: text_at(item, Some(&object.fields.own_id)).map(ProviderRef::new),
             amount: amount
                 .and_then(|amount| adapter.counting.parse_minor_units(amount, &currency).ok()),
             state: if class == ChargeStatusClass::Succeeded {

@@ -18,119 +18,137 @@ fn only_an_adapter_that_asks_about_one_payment_may_lack_the_amount() {
     assert!(mistakes.any(|mistake| mistake.contains("`fields.amount` is missing")));
 }
 
-#[test]
-fn all_mistakes_of_a_file_are_reported() {
-    let text = r#"
-name = "x"
-base_url = "http://example.com"
-amounts = "float"
+const VALID: &str = r#"name = "x"
+amounts = "minor"
+currency = "EUR"
 [auth]
 env = "X"
+header = "X-Api-Key"
 [fields]
-ref = "id"
+ref = "/id"
 status = "/status"
+amount = "/amount"
 [status]
 succeeded = ["ok"]
-failed = ["ok"]
 [[lookup]]
-name = "by customer"
-path = "/c/{customer}"
+name = "by order"
+path = "/c?order={order}"
 answer = "list"
-match = "name"
-[lookup.paging]
-cursor = "last_ref"
-parameter = "after"
+items = "/data"
+match = "order"
+consistency = "strong"
 "#;
+
+fn reported(text: &str) -> String {
     let mistakes = read_adapter(text).unwrap_err();
-    let reported = mistakes
-        .iter()
-        .map(ToString::to_string)
-        .collect::<Vec<_>>()
-        .join("\n");
-    for part in [
-        "line 3: `base_url`",
-        "https",
-        "line 4: `amounts`",
-        "line 8: `fields.ref`",
-        "listed twice",
-        "{customer} is not a known placeholder",
-        "`lookup.match`",
-        "`lookup.consistency` is missing",
-        "needs `items`",
-        "needs `more`",
+    let lines: Vec<String> = mistakes.iter().map(ToString::to_string).collect();
+    lines.join("\n")
+}
+
+#[test]
+fn a_mistake_of_form_names_its_line_and_its_key() {
+    read_adapter(VALID).unwrap();
+    let changed = |old, new| VALID.replace(old, new);
+    let added = |lines| format!("{VALID}{lines}");
+    for (text, mistake) in [
+        (
+            changed("minor", "float"),
+            "line 2: `amounts`: must be one of: minor, decimal",
+        ),
+        (
+            changed("\"/id\"", "\"id\""),
+            "line 8: `fields.ref`: a JSON pointer starts with /",
+        ),
+        (
+            changed("succeeded", "suceeded"),
+            "line 12: unknown key `suceeded` in [status]; did you mean `succeeded`?",
+        ),
+        (
+            changed("consistency = \"strong\"", ""),
+            "line 13: `lookup.consistency` is missing",
+        ),
+        (
+            changed("match = \"order\"", "match = \"name\""),
+            "line 18: `lookup.match`: must be one of: ref, key",
+        ),
+        (
+            added("paging = { cursor = 'last_ref', parameter = 'after' }"),
+            "line 20: `lookup.paging`: \"last_ref\" needs `more`",
+        ),
+        (
+            added("[[state]]\nclass = 'lost'"),
+            "line 21: `state.class`: must be one of:",
+        ),
+        (
+            added("only = { '/disputed' = 1.5 }"),
+            "line 20: `lookup.only./disputed`: must be a text",
+        ),
+        (
+            added("only = { disputed = true }"),
+            "line 20: `lookup.only`: a JSON pointer starts with /",
+        ),
+        (
+            added("only = {}"),
+            "line 20: `lookup.only`: a condition needs a field",
+        ),
+        (
+            added("[not_found]\nstatus = 404\nemty = true"),
+            "line 22: unknown key `emty` in [not_found]",
+        ),
+        (
+            added(
+                "[[not_found]]\nstatus = 404\nempty = true\n[[not_found]]\nstatus = 500\nempty = true",
+            ),
+            "line 23: `not_found`: `status` must be an HTTP status",
+        ),
     ] {
-        assert!(reported.contains(part), "{part} in\n{reported}");
+        let reported = reported(&text);
+        assert!(reported.starts_with(mistake), "{mistake} in\n{reported}");
     }
 }
 
 #[test]
-fn what_goes_with_every_request_and_tells_a_state_is_checked() {
-    let text = r#"
-name = "x"
-amounts = "minor"
-uncaptured = "lost"
-[auth]
-env = "X"
-header = "X-Api-Key"
+fn the_mistakes_in_values_are_reported_together() {
+    let text = VALID
+        .replace("[\"ok\"]", "[\"ok\"]\nfailed = [\"ok\"]")
+        .replace("currency = \"EUR\"", "base_url = \"http://example.com\"")
+        + r#"[[lookup]]
+name = "by time"
+path = "/c?from={from}&to={to}"
+answer = "list"
+match = "order"
+consistency = "strong"
+[[lookup]]
+name = "by customer"
+path = "/c/{customer}"
+answer = "one"
+match = "any"
+consistency = "strong"
 [headers]
 Api-Version = "1"
 x-api-key = "s3cr3t"
 Authorization = "Bearer s3cr3t"
 X-HTTP-Method-Override = "PATCH"
 Line = "a\r\nb"
-[fields]
-ref = "/id"
-aliases = ["/charge", "charge"]
-status = "/status"
-amount = "/amount"
-currency = "/currency"
-[[state]]
-class = "lost"
-when = { "/disputed" = 1.5 }
-[[state]]
-class = "disputed"
-when = { disputed = true }
-[status]
-succeeded = ["ok"]
-[[lookup]]
-name = "by time"
-path = "/c?from={from}&to={to}"
-answer = "list"
-items = "/data"
-match = "order"
-consistency = "strong"
-[[lookup]]
-name = "by order"
-path = "/c?order={order}"
-answer = "list"
-items = "/data"
-match = "any"
-consistency = "strong"
 "#;
-    let reported = read_adapter(text)
-        .unwrap_err()
-        .iter()
-        .map(ToString::to_string)
-        .collect::<Vec<_>>()
-        .join("\n");
+    let reported = reported(&text);
     for part in [
-        "line 4: `uncaptured`: must be one of: falls_off, counts_as_refunded",
-        "line 10: this header cannot be set here",
-        "line 11: this header cannot be set here",
-        "line 12: this header cannot be set here",
-        "line 13: the header's value contains characters that cannot be sent",
-        "line 16: `fields.aliases`: a JSON pointer starts with /",
-        "line 21: `state.class`: must be one of:",
-        "line 22: `state.when./disputed` must be a text",
-        "line 25: a JSON pointer starts with /",
-        "line 33: \"any\" is for a list by time",
-        "line 40: \"any\" is for a list by time",
+        "line 3: `base_url`",
+        "line 11: `status`: the status \"ok\" is listed twice",
+        "line 21: `lookup`: a list needs `items`",
+        "line 25: `lookup.match`: \"any\" is for a list by time",
+        "line 29: `lookup.path`: {customer} is not a known placeholder",
+        "line 35: `headers.x-api-key`: this header cannot be set here",
+        "line 36: `headers.Authorization`: this header cannot be set here",
+        "line 37: `headers.X-HTTP-Method-Override`: this header cannot be set here",
+        "line 38: `headers.Line`: the header's value contains characters that cannot be sent",
         "a list by time needs `fields.created`",
+        "set `fields.currency`",
     ] {
         assert!(reported.contains(part), "{part} in\n{reported}");
     }
     assert!(
-        !reported.contains("s3cr3t") && !reported.contains("line 9:"),
+        !reported.contains("s3cr3t") && !reported.contains("line 34:"),
         "{reported}"
     );
 }

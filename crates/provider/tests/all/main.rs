@@ -5,6 +5,4 @@ mod adapter;
 #[cfg(test)]
 mod address;
 #[cfg(test)]
-mod declared;
-#[cfg(test)]
 mod file;

@@ -8,15 +8,24 @@ use payments::time::Instant;
 use super::{AccessLogParser, LogLineError, LoggedHttpResponse, ParsedLogLine};
 use super::{parse_http_status, request_path, split_request_line, time, truncate_field_value};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
-#[strum(serialize_all = "snake_case")]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Deserialize, schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
 pub enum AccessLogField {
+    /// The field with the time of the response.
     Time,
+    /// The field with the HTTP status.
     Status,
+    /// The field with the HTTP method.
     Method,
+    /// The field with the request's path.
     Path,
+    /// The field with the idempotency key.
     Key,
+    /// The field with the key's scope, such as the tenant.
     Scope,
+    /// The field that marks a replay of a stored response.
     Replayed,
 }
 
@@ -24,21 +33,6 @@ pub enum AccessLogField {
 pub type ConfiguredLogFieldNames = BTreeMap<AccessLogField, String>;
 
 impl AccessLogField {
-    pub const ALL: [Self; 7] = [
-        Self::Time,
-        Self::Status,
-        Self::Method,
-        Self::Path,
-        Self::Key,
-        Self::Scope,
-        Self::Replayed,
-    ];
-
-    /// Returns the name of this field's key in the configuration section `[responses.fields]`.
-    pub fn as_str(self) -> &'static str {
-        self.into()
-    }
-
     /// Returns the names under which logs commonly write this field. They are tried in this order, and case does not
     /// matter.
     fn common_names(self) -> &'static [&'static str] {

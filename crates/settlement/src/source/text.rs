@@ -1,28 +1,29 @@
-//! Splits delimited text into records, in any common encoding and with any line ending.
+//! Splits delimited text into records with `csv`.
 //!
-//! General CSV readers accept a quote that is never closed, and buffer a record of any length. The
-//! first hides lines of a report and the second exhausts memory, so this reader refuses both.
+//! That crate accepts a quote that is never closed, and buffers a record of any length. The first hides lines of a
+//! report and the second exhausts memory, so it is fed one line at a time, and both are refused.
 
-use std::io::{BufRead, BufReader, Bytes, Read};
+use std::io::{self, BufRead, BufReader, Read};
 
-use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::UTF_8;
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use super::{
-    EncodingCertainty, MAX_FILE_BYTES, MAX_RECORD_BYTES, RawReportRecord, RecordCallback,
-    RecordTerminator, clean_field_text, reject_unsupported_file_type,
+    MAX_FILE_BYTES, MAX_RECORD_BYTES, RawReportRecord, RecordCallback, RecordTerminator,
+    clean_field_text, reject_unsupported_file_type,
 };
 use crate::error::BadReport;
 use crate::format::RequiredColumns;
 use crate::options::Options;
 use crate::table::MAX_RECORDS_BEFORE_HEADER;
 
-/// The bytes from which the encoding and the delimiter are detected.
+/// The bytes from which the type of the file and the delimiter are detected.
 const DETECTION_SAMPLE_BYTES: u64 = 64 * 1024;
 
 /// The field delimiters that are tried. If several fit equally well, the last one in this list is chosen.
 const DELIMITERS: [u8; 4] = [b'|', b'\t', b';', b','];
 
+/// A byte that is invalid in the encoding becomes U+FFFD, which matters only in a column that is used.
 pub(super) fn read_delimited_records(
     mut from: impl Read,
     columns: RequiredColumns,
@@ -31,20 +32,27 @@ pub(super) fn read_delimited_records(
 ) -> Result<(), BadReport> {
     let raw = read_detection_sample(&mut from)?;
     reject_unsupported_file_type(&raw)?;
-    let given = options.encoding.map(|encoding| encoding.0);
     let mut decoded = DecodeReaderBytesBuilder::new()
-        .encoding(given.or_else(|| detect_utf_16_without_bom(&raw)))
+        .encoding(Some(options.encoding.map_or(UTF_8, |encoding| encoding.0)))
         .bom_override(true)
-        .utf8_passthru(true)
-        .strip_bom(true)
         .build(raw.as_slice().chain(from));
     let start = read_detection_sample(&mut decoded)?;
-    let whole = BufReader::new(start.as_slice().chain(decoded));
-    let mut records = DelimitedRecordReader::new(whole, detect_delimiter(&start, columns));
-    while let Some(record) = records.next_record()? {
-        each(record)?;
+    if start.iter().take(2).any(|byte| *byte == 0) {
+        return Err(BadReport::OtherFile {
+            what: "not UTF-8 text",
+            advice: "Save it as UTF-8, or name its encoding, such as --encoding utf-16le",
+        });
     }
-    Ok(())
+    let mut whole = BufReader::new(start.as_slice().chain(decoded).take(MAX_FILE_BYTES + 1));
+    let result =
+        records(&mut whole, detect_delimiter(&start, columns)).try_for_each(|record| each(record?));
+    if whole.get_ref().limit() == 0 {
+        return Err(BadReport::size_limit_exceeded(
+            "unpacked file",
+            MAX_FILE_BYTES,
+        ));
+    }
+    result
 }
 
 fn read_detection_sample(from: &mut impl Read) -> Result<Vec<u8>, BadReport> {
@@ -53,21 +61,12 @@ fn read_detection_sample(from: &mut impl Read) -> Result<Vec<u8>, BadReport> {
     Ok(start)
 }
 
-/// Detects UTF-16 without a byte order mark. Column names are ASCII, so in UTF-16 every second byte is 0.
-fn detect_utf_16_without_bom(start: &[u8]) -> Option<&'static Encoding> {
-    match start {
-        [1..=127, 0, 1..=127, 0, ..] => Some(UTF_16LE),
-        [0, 1..=127, 0, 1..=127, ..] => Some(UTF_16BE),
-        _ => None,
-    }
-}
-
 /// Detects the field delimiter of a report, by choosing the one that yields a row with the most required columns, and
 /// then with the most fields. A first line such as `sep=;` gets no special treatment.
 fn detect_delimiter(start: &[u8], columns: RequiredColumns) -> u8 {
     let score = |delimiter: &u8| {
-        let mut records = DelimitedRecordReader::new(start, *delimiter);
-        std::iter::from_fn(|| records.next_record().ok().flatten())
+        records(start, *delimiter)
+            .map_while(Result::ok)
             .take(MAX_RECORDS_BEFORE_HEADER + 1)
             .map(|record| (columns.count_present(&record.fields), record.fields.len()))
             .max()
@@ -75,141 +74,117 @@ fn detect_delimiter(start: &[u8], columns: RequiredColumns) -> u8 {
     DELIMITERS.into_iter().max_by_key(score).unwrap_or(b',')
 }
 
-/// The parser's position within a CSV field, such as inside or after quotes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum CsvFieldParseState {
-    Start,
-    Plain,
-    Quoted,
-    /// The parser is after a quote that closes the field, unless a second quote follows.
-    Closed,
-}
-
-struct DelimitedRecordReader<R> {
-    bytes: Bytes<R>,
+fn records(
+    from: impl BufRead,
     delimiter: u8,
-    line: u64,
-    /// The last byte that was read. It is kept so that CR LF counts as one line ending.
-    previous: u8,
-    bytes_read: u64,
+) -> impl Iterator<Item = Result<RawReportRecord, BadReport>> {
+    let lines = Lines {
+        bytes: from.bytes().peekable(),
+        delimiter,
+        record: Vec::new(),
+        line: 1,
+        end: RecordTerminator::OfLine,
+    };
+    let mut builder = csv::ReaderBuilder::new();
+    let mut reader = builder
+        .delimiter(delimiter)
+        .has_headers(false)
+        .flexible(true)
+        .from_reader(lines);
+    std::iter::from_fn(move || next_record(&mut reader).transpose())
 }
 
-impl<R: BufRead> DelimitedRecordReader<R> {
-    fn new(from: R, delimiter: u8) -> Self {
-        Self {
-            bytes: from.bytes(),
-            delimiter,
-            line: 1,
-            previous: 0,
-            bytes_read: 0,
-        }
+fn next_record(
+    reader: &mut csv::Reader<Lines<impl BufRead>>,
+) -> Result<Option<RawReportRecord>, BadReport> {
+    let mut fields = csv::ByteRecord::new();
+    if !reader.read_byte_record(&mut fields).map_err(unreadable)? {
+        return Ok(None);
     }
-
-    /// Returns the next byte, with every line end as one LF.
-    fn next_byte(&mut self) -> Result<Option<u8>, BadReport> {
-        for byte in &mut self.bytes {
-            let byte = byte?;
-            self.bytes_read += 1;
-            if self.bytes_read > MAX_FILE_BYTES {
-                return Err(BadReport::size_limit_exceeded(
-                    "unpacked file",
-                    MAX_FILE_BYTES,
-                ));
-            }
-            match (std::mem::replace(&mut self.previous, byte), byte) {
-                (b'\r', b'\n') => {}
-                (_, b'\r' | b'\n') => {
-                    self.line += 1;
-                    return Ok(Some(b'\n'));
-                }
-                _ => return Ok(Some(byte)),
-            }
-        }
-        Ok(None)
+    let lines = reader.get_mut();
+    let written = String::from_utf8_lossy(&std::mem::take(&mut lines.record)).into_owned();
+    let line = lines.line;
+    lines.line += written.matches('\n').map(|_| 1).sum::<u64>();
+    let fields: Vec<_> = fields.iter().map(String::from_utf8_lossy).collect();
+    if fields
+        .iter()
+        .any(|field| field.contains('\n') && !is_closed(field, &written))
+    {
+        return Err(BadReport::at_line(
+            line,
+            "a quote is opened and not closed, so it would hide the lines after it. Remove the quote, \
+             or load the provider's original file",
+        ));
     }
-
-    fn next_record(&mut self) -> Result<Option<RawReportRecord>, BadReport> {
-        let mut record = RawReportRecord {
-            line: self.line,
-            fields: Vec::new(),
-            delimiter: Some(char::from(self.delimiter)),
-            end: RecordTerminator::OfLine,
-            decoding: EncodingCertainty::Certain,
-        };
-        let mut field = Vec::new();
-        let mut state = CsvFieldParseState::Start;
-        let mut opened_at = self.line;
-        for length in 0..=MAX_RECORD_BYTES {
-            let Some(byte) = self.next_byte()? else {
-                if state == CsvFieldParseState::Quoted {
-                    return Err(unclosed_quote_error(opened_at));
-                }
-                record.end = RecordTerminator::OfFile;
-                record.push_field(&field);
-                return Ok((length > 0).then_some(record));
-            };
-            state = match (state, byte) {
-                (CsvFieldParseState::Quoted, b'"') => CsvFieldParseState::Closed,
-                (CsvFieldParseState::Quoted, _) | (CsvFieldParseState::Closed, b'"') => {
-                    field.push(byte);
-                    CsvFieldParseState::Quoted
-                }
-                (_, b'\n') => {
-                    record.push_field(&field);
-                    return Ok(Some(record));
-                }
-                _ if byte == self.delimiter => {
-                    record.push_field(&field);
-                    field.clear();
-                    CsvFieldParseState::Start
-                }
-                (CsvFieldParseState::Start, b'"') => {
-                    opened_at = self.line;
-                    CsvFieldParseState::Quoted
-                }
-                (CsvFieldParseState::Start | CsvFieldParseState::Closed, b' ') => state,
-                // The quote that seemed to close the field opens a field of a later line.
-                (CsvFieldParseState::Closed, _) if opened_at != self.line => {
-                    return Err(unclosed_quote_error(opened_at));
-                }
-                (
-                    CsvFieldParseState::Start
-                    | CsvFieldParseState::Plain
-                    | CsvFieldParseState::Closed,
-                    _,
-                ) => {
-                    field.push(byte);
-                    CsvFieldParseState::Plain
-                }
-            };
-        }
-        Err(if state == CsvFieldParseState::Quoted {
-            unclosed_quote_error(opened_at)
-        } else {
-            let why = format!(
-                "the line is longer than {MAX_RECORD_BYTES} bytes. Check that this is the report"
-            );
-            BadReport::at_line(record.line, why)
-        })
+    if written.len() > MAX_RECORD_BYTES {
+        let why = format!(
+            "the line is longer than {MAX_RECORD_BYTES} bytes. Check that this is the report, and that every quote is closed"
+        );
+        return Err(BadReport::at_line(line, why));
     }
-}
-
-fn unclosed_quote_error(line: u64) -> BadReport {
-    BadReport::at_line(
+    Ok(Some(RawReportRecord {
         line,
-        "a quote is opened and not closed, so it would hide the lines after it. Remove the quote, \
-         or load the provider's original file",
-    )
+        fields: fields.iter().map(|field| clean_field_text(field)).collect(),
+        delimiter: Some(char::from(lines.delimiter)),
+        end: lines.end,
+    }))
 }
 
-impl RawReportRecord {
-    fn push_field(&mut self, field: &[u8]) {
-        if let Ok(text) = str::from_utf8(field) {
-            self.fields.push(clean_field_text(text));
-        } else {
-            self.decoding = EncodingCertainty::Guessed;
-            let (text, _) = WINDOWS_1252.decode_without_bom_handling(field);
-            self.fields.push(clean_field_text(&text));
+/// Whether a field that has a line ending stands in the file as it was read, followed by its closing quote.
+fn is_closed(field: &str, written: &str) -> bool {
+    let opened = format!("\"{}", field.trim_end_matches(' ').replace('"', "\"\""));
+    let mut rests = written
+        .match_indices(&opened)
+        .filter_map(|(start, _)| written.get(start + opened.len()..));
+    rests.any(|rest| rest.trim_start_matches(' ').starts_with('"'))
+}
+
+fn unreadable(error: csv::Error) -> io::Error {
+    if let csv::ErrorKind::Io(error) = error.into_kind() {
+        return error;
+    }
+    io::ErrorKind::InvalidData.into()
+}
+
+/// Never gives more than the rest of a line, so that the parser does not read beyond its record. Every line ends in
+/// LF, even the last.
+struct Lines<R: Read> {
+    bytes: std::iter::Peekable<io::Bytes<R>>,
+    delimiter: u8,
+    /// What the parser has got of the current record. The input ends when that is too long.
+    record: Vec<u8>,
+    /// The line on which that record begins.
+    line: u64,
+    end: RecordTerminator,
+}
+
+impl<R: BufRead> Read for Lines<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let start = self.record.len();
+        while self.record.len() - start < buffer.len() && self.record.len() <= MAX_RECORD_BYTES {
+            match self.bytes.next().transpose()? {
+                Some(b'\r') if matches!(self.bytes.peek(), Some(Ok(b'\n'))) => {}
+                Some(b'\r' | b'\n') if self.record.is_empty() => self.line += 1,
+                Some(b'\r' | b'\n') => {
+                    self.record.push(b'\n');
+                    break;
+                }
+                // The parser takes a quote after a space for part of the value.
+                Some(b' ')
+                    if self
+                        .record
+                        .last()
+                        .is_none_or(|last| *last == self.delimiter)
+                        && matches!(self.bytes.peek(), Some(Ok(b'"' | b' '))) => {}
+                Some(byte) => self.record.push(byte),
+                None if self.record.last().is_none_or(|last| *last == b'\n') => break,
+                None => {
+                    self.end = RecordTerminator::OfFile;
+                    self.record.push(b'\n');
+                    break;
+                }
+            }
         }
+        self.record.get(start..).unwrap_or_default().read(buffer)
     }
 }

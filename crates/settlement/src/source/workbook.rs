@@ -7,9 +7,7 @@ use std::ops::ControlFlow;
 use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Xlsx, XlsxError};
 use zip::ZipArchive;
 
-use super::{
-    EncodingCertainty, RawReportRecord, RecordCallback, RecordTerminator, clean_field_text,
-};
+use super::{RawReportRecord, RecordCallback, RecordTerminator, clean_field_text};
 use crate::error::BadReport;
 use crate::format::RequiredColumns;
 use crate::table::MAX_RECORDS_BEFORE_HEADER;
@@ -122,7 +120,6 @@ fn read_sheet(
             fields: Vec::new(),
             delimiter: None,
             end: RecordTerminator::OfLine,
-            decoding: EncodingCertainty::Certain,
         });
         record.fields.resize(column, String::new());
         record.fields.push(text);

@@ -190,7 +190,7 @@ fn an_ordinary_file_gives_the_lines_of_the_clean_one() {
         (
             "Windows-1252",
             encoding_rs::WINDOWS_1252
-                .encode(&german.replace("Desk", "Café"))
+                .encode(&german.replace(" €", "").replace("Desk", "Café"))
                 .0
                 .into(),
         ),
@@ -201,7 +201,6 @@ fn an_ordinary_file_gives_the_lines_of_the_clean_one() {
                 u16::to_le_bytes,
             ),
         ),
-        ("UTF-16 without a mark", utf_16(CLEAN, u16::to_be_bytes)),
         ("gzip", gzip(CLEAN.as_bytes())),
         ("zip", zip(&[("__MACOSX/._a.csv", "x"), ("a.csv", CLEAN)])),
         ("workbook", workbook(&["Notes", &sheet])),
@@ -304,6 +303,18 @@ fn a_damaged_file_is_refused_with_its_line_and_cause() {
         (workbook(&[CLEAN, CLEAN]), "the sheets S1, S2"),
         (b"\xd0\xcf\x11\xe0\xa1\xb1".into(), "(.xls)"),
         ("<!DOCTYPE html>".into(), "login page"),
+        (
+            "ref,type,currency,amount\ntr_1,charge,EUR,\"12".into(),
+            "line 2: a quote",
+        ),
+        (utf_16(CLEAN, u16::to_be_bytes), "--encoding utf-16"),
+        (
+            CLEAN
+                .replace('\n', "\r\n\r\n")
+                .replace("1234.56", "n/a")
+                .into(),
+            "line 5: \"n/a\"",
+        ),
     ];
     for (file, cause) in files {
         let why = refusal("generic", file);
@@ -345,6 +356,19 @@ fn an_option_answers_what_a_refusal_asks() {
                 ..none()
             },
             &russian,
+        ),
+        (
+            "generic",
+            encoding_rs::WINDOWS_1252
+                .encode(&CLEAN.replace("12.05", "12.05 €"))
+                .0
+                .into(),
+            "--encoding",
+            Options {
+                encoding: TextEncoding::from_label("windows-1252"),
+                ..none()
+            },
+            CLEAN,
         ),
         (
             "adyen",
@@ -476,7 +500,7 @@ proptest! {
             amounts.push(money);
         }
         let file = match pack {
-            "UTF-16" => utf_16(&text, u16::to_le_bytes),
+            "UTF-16" => utf_16(&format!("\u{feff}{text}"), u16::to_le_bytes),
             "gzip" => gzip(text.as_bytes()),
             _ => text.into_bytes(),
         };

@@ -483,7 +483,7 @@ fn mapped_role_of_column(
         .column_roles()
         .iter()
         .rev()
-        .filter(|(_, kind, _)| kind.refers_to_column());
+        .filter(|(_, kind, ..)| kind.refers_to_column());
     let (role, ..) = roles.find(|(role, ..)| match table.column_role_source(role) {
         Some(ColumnRoleSource::Parts(parts)) => {
             parts.values().flatten().any(|name| *name == column.name)

@@ -144,7 +144,8 @@ pub fn ask_for_last_send_after(
         queues, retries and payment pages. Your tables have no lease that shows it, and a payment without a successful charge \
         can end only after that time.";
     answers.ask_optional(question, USER_INPUT_FOR_NONE, out, |reply| {
-        if declared::parse_duration(reply).is_ok_and(|period| period > MAX_LAST_SEND_AFTER) {
+        if payments::setting::parse_duration(reply).is_ok_and(|period| period > MAX_LAST_SEND_AFTER)
+        {
             return Err("It can be at most 90 days.".to_owned());
         }
         parse_duration(reply)

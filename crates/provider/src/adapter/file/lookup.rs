@@ -1,54 +1,116 @@
-//! Parses one lookup of an adapter: the request, the shape of the response, and whether an empty
-//! result proves anything.
+//! One lookup of an adapter: the request, the shape of the response, and whether an empty result proves anything.
 
-use super::{
-    headers, optional_duration, optional_json_pointer, optional_text, parse_keyword,
-    parse_optional_value, parse_plain_text, parse_required_value, state,
-    value_if_boolean_key_matches,
-};
+use payments::setting::{Duration, OneOrMore};
+use payments::time::Seconds;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use tomlfile::Place;
+
+use super::headers::Headers;
 use crate::adapter::auth::{Auth, ProviderAuthScheme};
-use crate::adapter::object::ProviderObjectKind;
+use crate::adapter::condition::JsonFieldCondition;
 use crate::adapter::template::{AllowedIdCharacters, LookupIdKind, RequestPathTemplate};
 use crate::adapter::{
     ChargeListTimeFilter, ListedChargeDetail, LookupConsistency, LookupDefinition,
-    LookupResponseShape, LookupSendCondition, NotFoundPattern, NotFoundProof,
-    PaginationCursorSource, Paging, ProviderFilterSupport,
+    LookupResponseShape, LookupSendCondition, NotFoundPattern, Paging, ProviderFilterSupport,
 };
-use crate::declared::{TomlSection, WithSourceSpan};
 use crate::json::JsonPointer;
 
-/// Parses the adapter's `not_found` patterns, which may be written as one TOML table or as several.
-pub fn parse_not_found_patterns(parent: &mut TomlSection<'_>) -> Vec<NotFoundPattern> {
-    let sections = parent.read_one_or_more_tables("not_found");
-    sections.into_iter().map(parse_not_found_pattern).collect()
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "these are the keys of the file"
+)]
+pub struct LookupSection {
+    /// The name of the lookup in messages, such as `by key`.
+    name: String,
+    /// The path and query. It may use `{provider_ref}`, `{provider_key}`, `{payment}` and `{order}`, and the times
+    /// `{from}` and `{to}` or `{from_rfc3339}` and `{to_rfc3339}`. `{from_rfc3339_ms}` and `{to_rfc3339_ms}` include
+    /// milliseconds. Every lookup needs a path, except a signed status query.
+    path: Option<String>,
+    /// The id that each result is checked against. `any` is for a list by time.
+    #[serde(rename = "match")]
+    matched: Match,
+    /// Whether the response is one object or a list.
+    answer: Answer,
+    /// The list in the response. It is required with `answer = "list"`. A pointer with `*`, such as
+    /// `/items/*/payments/items`, reads an inner list from each item of an outer list. Pointers in `[fields]` can then
+    /// read the outer item at `/parent`.
+    items: Option<JsonPointer>,
+    /// The object in a response with `answer = "one"`. Default: the whole response.
+    #[serde(default)]
+    item: JsonPointer,
+    /// A condition as in `[[state]]`. Items that do not meet it are left out.
+    only: Option<JsonFieldCondition>,
+    /// A condition as in `[[state]]`. Items that meet it are left out.
+    except: Option<JsonFieldCondition>,
+    /// The items lack some fields, so each one with an id of yours is read again by its own id.
+    #[serde(default)]
+    abridged: bool,
+    /// The list by time has no filter. It is read from the newest charge back to the start of the period.
+    #[serde(default)]
+    newest_first: bool,
+    /// The list by time has neither a filter nor an order, so all of it is read.
+    #[serde(default)]
+    unfiltered: bool,
+    /// How long a charge may take to appear in the list by time. Live reconciliation leaves out the charges that are
+    /// newer than this.
+    #[serde(default, with = "Duration")]
+    lag: Seconds,
+    /// The longest period that one request may name. A longer one is read in parts.
+    #[serde(default, with = "Duration")]
+    longest_period: Option<Seconds>,
+    /// The query parameter of a list by time that covers one location. The list is read for each `fields.location` of
+    /// your paid payments.
+    location_parameter: Option<String>,
+    /// The query parameter that limits a list by time to one `fields.customer`. It is used to list the payer's other
+    /// charges when a support ticket is answered.
+    customer_parameter: Option<String>,
+    /// HTTP headers for this request only.
+    #[serde(default)]
+    headers: Headers,
+    /// A `strong` lookup never misses a charge that exists. A `search` may lag, so its empty result proves nothing.
+    consistency: LookupConsistency,
+    /// The `[objects.NAME]` that the lookup returns. Default: the main object.
+    object: Option<String>,
+    /// With `if_used`, the lookup is sent only if you use the kind of object that it returns, which means that you
+    /// store the ids of such objects or put your own ids on them. `reconciliation_too` always sends the lookup, and
+    /// makes it the list for live reconciliation. `lookups_only` keeps a list out of live reconciliation.
+    #[serde(default, rename = "use")]
+    usage: LookupSendCondition,
+    /// With `plain`, ids with special characters are not sent. Use it where an id becomes part of a search expression.
+    /// With `digits`, only numbers are sent, and with `hex` only hexadecimal digits and hyphens.
+    #[serde(default)]
+    values: AllowedIdCharacters,
+    /// Marks a `search` list by key or order whose filter the provider may not have. A response that rejects or ignores
+    /// the filter is discarded. In `[[changes]]`, such a list is reported as not covered. A lookup of another `object`
+    /// by an id may be optional too, in case the API key lacks the permission to read that object.
+    #[serde(default)]
+    optional: bool,
+    /// The responses of this lookup that mean that the object does not exist. Default: the top-level `[not_found]`, for
+    /// one object.
+    #[serde(default)]
+    not_found: OneOrMore<NotFoundPattern>,
+    /// How the next page of a list is requested. Without it, a list is not known to be complete.
+    paging: Option<Paging>,
 }
 
-fn parse_not_found_pattern(mut section: TomlSection<'_>) -> NotFoundPattern {
-    let status = section
-        .read_number("status")
-        .and_then(|found| u16::try_from(found.into_inner()).ok())
-        .unwrap_or_default();
-    if !(400..500).contains(&status) && status != 200 {
-        section.report_error(
-            &section.source_span(),
-            "`status` must be an HTTP status such as 404",
-        );
-    }
-    let code =
-        optional_json_pointer(&mut section, "pointer").zip(optional_text(&mut section, "value"));
-    if value_if_boolean_key_matches(&mut section, "empty", true, true) == code.is_some() {
-        section.report_error(
-            &section.source_span(),
-            "give `pointer` and `value` of the provider's error code, or else empty = true",
-        );
-    }
-    let proof = value_if_boolean_key_matches(&mut section, "proof", false, NotFoundProof::None);
-    section.report_unknown_keys();
-    NotFoundPattern {
-        status,
-        code,
-        proof,
-    }
+#[derive(PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Match {
+    Ref,
+    Key,
+    Reference,
+    Order,
+    Any,
+}
+
+#[derive(PartialEq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Answer {
+    One,
+    List,
 }
 
 /// Whether a lookup section of an adapter file finds charges, lists their refunds and disputes, or lists late failures.
@@ -59,137 +121,143 @@ pub enum LookupPurpose {
     Failures,
 }
 
-/// Parses one `[[lookup]]` table of an adapter file. `absent` holds the patterns from the file's top-level `not_found`
-/// key.
-pub fn parse_lookup(
-    mut section: TomlSection<'_>,
-    absent: &[NotFoundPattern],
-    objects: &[ProviderObjectKind],
-    auth: Option<&Auth>,
-    purpose: LookupPurpose,
-) -> LookupDefinition {
-    const MATCHED_ID_KEYWORDS: [(&str, Option<LookupIdKind>); 5] = [
-        ("ref", Some(LookupIdKind::ProviderRef)),
-        ("key", Some(LookupIdKind::ProviderKey)),
-        ("reference", Some(LookupIdKind::Payment)),
-        ("order", Some(LookupIdKind::Order)),
-        ("any", None),
-    ];
-    const LOOKUP_USAGE_KEYWORDS: [(&str, LookupSendCondition); 4] = [
-        ("always", LookupSendCondition::Always),
-        ("if_used", LookupSendCondition::IfUsed),
-        ("reconciliation_too", LookupSendCondition::ReconciliationToo),
-        ("lookups_only", LookupSendCondition::LookupsOnly),
-    ];
-    const ALLOWED_ID_CHARACTER_KEYWORDS: [(&str, AllowedIdCharacters); 4] = [
-        ("any", AllowedIdCharacters::Any),
-        ("plain", AllowedIdCharacters::Plain),
-        ("digits", AllowedIdCharacters::Digits),
-        ("hex", AllowedIdCharacters::Hex),
-    ];
-    let scheme = auth.map_or(ProviderAuthScheme::Header, |auth| auth.scheme);
-    let secret_header = auth.map(|auth| auth.header.as_str());
-    let name = parse_required_value(&mut section, "name", parse_plain_text);
-    let sorting = value_if_boolean_key_matches(
-        &mut section,
-        "newest_first",
-        true,
-        ChargeListTimeFilter::NewestFirst,
-    );
-    let sorting = if value_if_boolean_key_matches(&mut section, "unfiltered", true, true) {
-        ChargeListTimeFilter::Unsorted
-    } else {
-        sorting
-    };
-    let path = parse_path_template(&mut section, scheme, sorting);
-    section.require_key("match");
-    let matched = section.parse_string("match", |word| parse_keyword(word, &MATCHED_ID_KEYWORDS));
-    if let (Some(path), Some(matched)) = (&path, &matched)
-        && matched.get_ref().is_none() != path.get_ref().id_placeholders().next().is_none()
-    {
-        section.report_error(
-            &matched.span(),
-            "\"any\" is for a list by time, whose path has {from} and {to} and no id",
-        );
-    }
-    let own_absent = parse_not_found_patterns(&mut section);
-    let shape = parse_response_shape(&mut section);
-    // The top-level `not_found` applies to lookups of one object. A list reports absence by being
-    // empty.
-    let absent = if own_absent.is_empty() && shape == LookupResponseShape::One {
-        absent.to_vec()
-    } else {
-        own_absent
-    };
-    let optional = section
-        .read_typed_value("optional", "true or false", toml::de::DeValue::as_bool)
-        .filter(|optional| *optional.get_ref());
-    let mut lookup = LookupDefinition {
-        name,
-        object: parse_optional_value(&mut section, "object", |name| {
-            let known = objects.iter().any(|object| object.name == name);
-            known
-                .then(|| name.to_owned())
-                .ok_or_else(|| format!("there is no section [objects.{name:?}]"))
-        }),
-        usage: parse_optional_value(&mut section, "use", |word| {
-            parse_keyword(word, &LOOKUP_USAGE_KEYWORDS)
-        }),
-        path: path.map(toml::Spanned::into_inner).unwrap_or_default(),
-        values: parse_optional_value(&mut section, "values", |word| {
-            parse_keyword(word, &ALLOWED_ID_CHARACTER_KEYWORDS)
-        }),
-        shape,
-        item: optional_json_pointer(&mut section, "item").unwrap_or_default(),
-        only: section.read_subtable("only").map(state::parse_condition),
-        except: section.read_subtable("except").map(state::parse_condition),
-        sorting,
-        lag: optional_duration(&mut section, "lag").unwrap_or_default(),
-        longest_period: optional_duration(&mut section, "longest_period"),
-        detail: value_if_boolean_key_matches(
-            &mut section,
-            "abridged",
-            true,
-            ListedChargeDetail::Abridged,
-        ),
-        matched: matched.map_or(Some(LookupIdKind::ProviderRef), toml::Spanned::into_inner),
-        consistency: parse_required_value(&mut section, "consistency", |word| {
-            parse_keyword(
-                word,
-                &[
-                    ("strong", LookupConsistency::Strong),
-                    ("search", LookupConsistency::Search),
-                ],
-            )
-        }),
-        support: optional
-            .as_ref()
-            .map_or(ProviderFilterSupport::Declared, |_| {
+impl LookupSection {
+    /// `absent` is the `not_found` at the top of the file.
+    pub fn into_lookup(
+        self,
+        purpose: LookupPurpose,
+        absent: &[NotFoundPattern],
+        auth: Option<&Auth>,
+        top: &Place<'_>,
+        at: &Place<'_>,
+    ) -> LookupDefinition {
+        self.check(top, at);
+        let matched = match self.matched {
+            Match::Ref => Some(LookupIdKind::ProviderRef),
+            Match::Key => Some(LookupIdKind::ProviderKey),
+            Match::Reference => Some(LookupIdKind::Payment),
+            Match::Order => Some(LookupIdKind::Order),
+            Match::Any => None,
+        };
+        let (path, values) = match auth.map(|auth| auth.scheme) {
+            Some(ProviderAuthScheme::Signed(_)) => {
+                (self.signed_path(matched, at), AllowedIdCharacters::Signed)
+            }
+            Some(_) | None => (self.own_path(at), self.values),
+        };
+        let lookup = LookupDefinition {
+            name: self.name,
+            object: self.object.unwrap_or_default(),
+            usage: self.usage,
+            path: path.unwrap_or_default(),
+            values,
+            shape: match self.answer {
+                Answer::One => LookupResponseShape::One,
+                Answer::List => LookupResponseShape::List {
+                    items: self.items.unwrap_or_default(),
+                    paging: self.paging,
+                },
+            },
+            item: self.item,
+            only: self.only,
+            except: self.except,
+            sorting: match (self.unfiltered, self.newest_first) {
+                (true, _) => ChargeListTimeFilter::Unsorted,
+                (false, true) => ChargeListTimeFilter::NewestFirst,
+                (false, false) => ChargeListTimeFilter::Filtered,
+            },
+            lag: self.lag,
+            longest_period: self.longest_period,
+            detail: if self.abridged {
+                ListedChargeDetail::Abridged
+            } else {
+                ListedChargeDetail::Whole
+            },
+            matched,
+            consistency: self.consistency,
+            support: if self.optional {
                 ProviderFilterSupport::Optional
-            }),
-        absent,
-        location_parameter: optional_text(&mut section, "location_parameter"),
-        customer_parameter: optional_text(&mut section, "customer_parameter"),
-        headers: section
-            .read_subtable("headers")
-            .map(|section| headers::parse_headers(section, secret_header))
-            .unwrap_or_default(),
-    };
-    if let Some(optional) = optional
-        && !is_allowed_to_be_optional(&lookup, purpose)
-    {
-        section.report_error(
-            &optional.span(),
-            "only a lookup of another `object`, or a list by \"key\" or \"order\" with \
-             consistency = \"search\" can be optional",
-        );
+            } else {
+                ProviderFilterSupport::Declared
+            },
+            // A list reports absence by being empty.
+            absent: if self.not_found.0.is_empty() && self.answer == Answer::One {
+                absent.to_vec()
+            } else {
+                self.not_found.0
+            },
+            location_parameter: self.location_parameter,
+            customer_parameter: self.customer_parameter,
+            headers: self.headers.parse(auth, &at.key("headers")),
+        };
+        if self.optional && !is_allowed_to_be_optional(&lookup, purpose) {
+            at.key("optional").report(
+                "only a lookup of another `object`, or a list by \"key\" or \"order\" with \
+                 consistency = \"search\" can be optional",
+            );
+        }
+        lookup
     }
-    validate_period_list_settings(&lookup, &section);
-    if matches!(scheme, ProviderAuthScheme::Signed(_)) {
-        configure_as_signed_status_query(&mut lookup, &section);
+
+    fn check(&self, top: &Place<'_>, at: &Place<'_>) {
+        if self.answer == Answer::List && self.items.is_none() {
+            at.report("a list needs `items`, such as \"/data\"");
+        }
+        if let Some(name) = &self.object
+            && !top.key("objects").has(name)
+        {
+            at.key("object")
+                .report(format!("there is no section [objects.{name:?}]"));
+        }
+        for (key, is_set) in [
+            ("location_parameter", self.location_parameter.is_some()),
+            ("customer_parameter", self.customer_parameter.is_some()),
+            ("unfiltered", self.unfiltered),
+            ("newest_first", self.newest_first),
+        ] {
+            if is_set && self.matched != Match::Any {
+                at.key(key).report("is for a list with match = \"any\"");
+            }
+        }
+        if self.longest_period.is_some_and(|period| period.0 < 3_600) {
+            at.key("longest_period").report("must be at least 1 hour");
+        }
     }
-    section.report_unknown_keys();
-    lookup
+
+    fn own_path(&self, at: &Place<'_>) -> Option<RequestPathTemplate> {
+        let text = at.check(
+            self.path
+                .as_ref()
+                .ok_or("a lookup needs `path`, such as \"/payments/{provider_ref}\""),
+        )?;
+        let path = at
+            .key("path")
+            .check(if self.unfiltered || self.newest_first {
+                RequestPathTemplate::parse_with_optional_placeholders(text)
+            } else {
+                RequestPathTemplate::parse(text)
+            })?;
+        if (self.matched == Match::Any) != path.id_placeholders().next().is_none() {
+            at.key("match")
+                .report("\"any\" is for a list by time, whose path has {from} and {to} and no id");
+        }
+        Some(path)
+    }
+
+    fn signed_path(
+        &self,
+        matched: Option<LookupIdKind>,
+        at: &Place<'_>,
+    ) -> Option<RequestPathTemplate> {
+        if self.path.is_some() {
+            at.key("path")
+                .report("the status query of this scheme has a fixed path. Remove the line");
+        }
+        if matches!(self.matched, Match::Ref | Match::Any) || self.answer == Answer::List {
+            at.report("a status query has answer = \"one\" and matches \"reference\", \"order\" or \"key\"");
+        }
+        matched.map(RequestPathTemplate::from_single_id)
+    }
 }
 
 fn is_allowed_to_be_optional(lookup: &LookupDefinition, purpose: LookupPurpose) -> bool {
@@ -206,136 +274,5 @@ fn is_allowed_to_be_optional(lookup: &LookupDefinition, purpose: LookupPurpose) 
             is_search && !lookup.object.is_empty()
         }
         (LookupPurpose::Charges, None) => false,
-    }
-}
-
-/// Reports mistakes in the adapter settings that apply only to a lookup that lists charges by time.
-fn validate_period_list_settings(lookup: &LookupDefinition, section: &TomlSection<'_>) {
-    if lookup.location_parameter.is_some() && lookup.matched.is_some() {
-        section.report_error(
-            &section.source_span(),
-            "`location_parameter` is for a list with match = \"any\"",
-        );
-    }
-    if lookup.customer_parameter.is_some() && lookup.matched.is_some() {
-        section.report_error(
-            &section.source_span(),
-            "`customer_parameter` is for a list with match = \"any\"",
-        );
-    }
-    if lookup.sorting != ChargeListTimeFilter::Filtered && lookup.matched.is_some() {
-        section.report_error(
-            &section.source_span(),
-            "`unfiltered` or `newest_first` is for a list with match = \"any\"",
-        );
-    }
-    if lookup.longest_period.is_some_and(|period| period.0 < 3_600) {
-        section.report_error(
-            &section.source_span(),
-            "`longest_period` must be at least 1 hour",
-        );
-    }
-}
-
-fn parse_path_template(
-    section: &mut TomlSection<'_>,
-    scheme: ProviderAuthScheme,
-    sorting: ChargeListTimeFilter,
-) -> Option<WithSourceSpan<RequestPathTemplate>> {
-    if matches!(scheme, ProviderAuthScheme::Signed(_)) {
-        section.reject_key(
-            "path",
-            "the status query of this scheme has a fixed path. Remove the line",
-        );
-        return None;
-    }
-    if !section.has_unread_key("path") {
-        section.report_error(
-            &section.source_span(),
-            "a lookup needs `path`, such as \"/payments/{provider_ref}\"",
-        );
-    }
-    section.parse_string(
-        "path",
-        match sorting {
-            ChargeListTimeFilter::Filtered => RequestPathTemplate::parse,
-            ChargeListTimeFilter::NewestFirst | ChargeListTimeFilter::Unsorted => {
-                RequestPathTemplate::parse_with_optional_placeholders
-            }
-        },
-    )
-}
-
-fn configure_as_signed_status_query(lookup: &mut LookupDefinition, section: &TomlSection<'_>) {
-    match lookup.matched {
-        Some(id) if id != LookupIdKind::ProviderRef && lookup.shape == LookupResponseShape::One => {
-            lookup.path = RequestPathTemplate::from_single_id(id);
-            lookup.values = AllowedIdCharacters::Signed;
-        }
-        Some(_) | None => section.report_error(
-            &section.source_span(),
-            "a status query has answer = \"one\" and matches \"reference\", \"order\" or \"key\"",
-        ),
-    }
-}
-
-fn parse_response_shape(section: &mut TomlSection<'_>) -> LookupResponseShape {
-    let is_list = parse_required_value(section, "answer", |word| {
-        parse_keyword(word, &[("one", false), ("list", true)])
-    });
-    let items = optional_json_pointer(section, "items");
-    let paging = section.read_subtable("paging").map(parse_paging);
-    if !is_list {
-        return LookupResponseShape::One;
-    }
-    if items.is_none() {
-        section.report_error(
-            &section.source_span(),
-            "a list needs `items`, such as \"/data\"",
-        );
-    }
-    LookupResponseShape::List {
-        items: items.unwrap_or_default(),
-        paging,
-    }
-}
-
-pub fn parse_paging(mut section: TomlSection<'_>) -> Paging {
-    let more = optional_json_pointer(&mut section, "more");
-    let parameter = parse_required_value(&mut section, "parameter", parse_plain_text);
-    let total = optional_json_pointer(&mut section, "total");
-    let size = section.read_number("size").map(toml::Spanned::into_inner);
-    let first = section
-        .read_number("first")
-        .map_or(1, toml::Spanned::into_inner);
-    let is_link = value_if_boolean_key_matches(&mut section, "link", true, true);
-    section.require_key("cursor");
-    let cursor = section.parse_string("cursor", |word| match word {
-        "last_ref" => Ok(PaginationCursorSource::LastRef),
-        "offset" => Ok(PaginationCursorSource::Offset),
-        "page" => Ok(PaginationCursorSource::Page { first }),
-        pointer => JsonPointer::parse(pointer)
-            .map(if is_link {
-                PaginationCursorSource::InLink
-            } else {
-                PaginationCursorSource::At
-            })
-            .map_err(|_| "must be \"last_ref\", \"offset\", \"page\" or a JSON pointer".to_owned()),
-    });
-    if let Some(found) = cursor.as_ref().filter(|found| {
-        more.is_none() && size.is_none() && found.get_ref() == &PaginationCursorSource::LastRef
-    }) {
-        section.report_error(
-            &found.span(),
-            "\"last_ref\" needs `more` or `size`, because nothing else shows where the list ends",
-        );
-    }
-    section.report_unknown_keys();
-    Paging {
-        more,
-        cursor: cursor.map_or(PaginationCursorSource::LastRef, toml::Spanned::into_inner),
-        parameter,
-        total,
-        size,
     }
 }

@@ -14,8 +14,7 @@ use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::money::Money;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Instant;
-use provider::declared::TomlReader;
-use provider::{HttpProvider, built_in_adapter};
+use provider::{HttpProvider, ProviderSection, built_in_adapter};
 
 use super::server::{Server, json};
 use super::{limits, without_ref};
@@ -47,9 +46,10 @@ fn open(name: &str, settings: &str, server: &Server) -> HttpProvider {
     let mut adapter = built_in_adapter(name)
         .unwrap()
         .with_base_address(server.address());
-    let reading = TomlReader::new(settings);
-    adapter.apply_provider_settings(&mut reading.root_table());
-    assert_eq!(reading.into_errors(), []);
+    tomlfile::read(settings, |section: ProviderSection, at| {
+        section.apply(&mut adapter, at);
+    })
+    .unwrap();
     let secret_variable = adapter.auth.as_ref().unwrap().variable.clone();
     let user = if name == "momo" {
         "P:ACCESSKEY01"
