@@ -9,7 +9,6 @@ use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::resume::MARK_AS_PAID_EXPLANATION;
 use crate::cli::connect;
 use config::settings::Settings;
 use document::Document;
@@ -108,7 +107,9 @@ pub async fn run(
             .any(|row| row.next == NextStep::Resume(ResumeKind::Adopt))
         {
             out.print_line("");
-            out.print_line(MARK_AS_PAID_EXPLANATION);
+            out.print_line(
+                "adopt: mark the payment as paid, using the charge that the provider already has.",
+            );
         }
     }
     fail_if_truncated(list)?;

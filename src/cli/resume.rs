@@ -33,8 +33,6 @@ use pgconnect::EnvVarReader;
 
 pub use plan_files::PLAN_FILE_RETENTION;
 
-pub(super) use page::MARK_AS_PAID_EXPLANATION;
-
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
     override_usage = "unstuck resume ORDER | SCOPE KEY [--order ORDER] | payment ID | --all [--watch TIME] [--json]\n       \

@@ -56,7 +56,7 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
         step(&mut pty, "at least 15 needed");
         pty.type_text("the recoverer does not run today");
         pty.press(Key::Enter);
-        step(&mut pty, r"ok DONE +Withdraw the retry request: log");
+        step(&mut pty, "(?s)Withdraw the retry request.*ok DONE");
         pty.wait_for(r"ok yes +decision 1 withdrawn at");
         pty.press(Key::Enter);
         pty.wait_for("withdrawn by operator:pat at .*: the recoverer does not run today");

@@ -138,7 +138,10 @@ async fn a_delivered_event_is_resent_only_by_name_and_with_an_approver() {
     shop.apply(plan);
     let review = shop.place.run(&["resume", "--approve", plan]).output;
     assert!(
-        review.matches("Warning: Stripe shows no failed").count() == 1,
+        review
+            .matches("applies to 1 of the payments. Stripe shows no failed")
+            .count()
+            == 1,
         "{review}"
     );
     assert!(shop.sent().is_empty());

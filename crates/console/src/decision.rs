@@ -7,7 +7,6 @@ use crate::notice::Notice;
 use crate::ui::{Line, StyleRole};
 use guard::action::RequestedAction;
 use guard::approval::{ResumeRequest, ResumeRequestState};
-use guard::plan_line::PlanLine;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now, format_duration, format_time_dated_unless_today, time_until};
 
@@ -26,13 +25,6 @@ pub(crate) fn pending_resume_decision<'w>(
     id: &RecordId,
 ) -> Option<&'w ResumeRequest> {
     newest_resume_decision(data, id).filter(|decision| decision.waits_for_service())
-}
-
-/// Whether a plan only stores a resume decision, which the payment service then carries out.
-pub(crate) fn plan_leaves_resume_to_service(promises: &[PlanLine]) -> bool {
-    promises
-        .iter()
-        .any(|promise| matches!(promise, PlanLine::Decided { .. }))
 }
 
 /// Returns the title of an operator action, for the menu and for the action's dialog.

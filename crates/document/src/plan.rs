@@ -1,230 +1,157 @@
-//! The parts of a plan, as its operator and its approver read them in the console and from `unstuck resume`.
+//! A plan, as its operator reads it in the console and from `unstuck resume`.
 
-use crate::{Count, Document, Text, Tone};
-use guard::payment_state::PaymentState;
-use guard::plan::PlanAssumptions;
-use guard::saved_plan::{
-    ApprovalReview, ChargedLeftOut, PlanEffects, PlanStepStatus, PlanSummary, Subtotal,
-    WebhookNotes,
-};
-use payments::next_step::StepInPlan;
-use payments::resume::ResumeKind;
+pub mod approval;
+mod left_out;
+pub mod result;
+pub mod steps;
+
+use std::fmt::Display;
+
+use crate::{Document, INDENT, Text, Tone};
+use guard::approval::ApprovalState;
+use guard::plan_line::PlanLine;
+use guard::saved_plan::{DraftPlan, PlanEffects, ProposedRecoveryStep, WebhookNotes};
+use payments::ids::RecordId;
+
+/// The details describe each payment of a plan, or of its result, if there are at most this many.
+pub const MAX_PAYMENTS_DESCRIBED: usize = 25;
 
 /// A summary names this many items of a list that grows with the plan.
 const MAX_ITEMS_IN_SUMMARY: usize = 3;
 
-pub fn add_steps(page: &mut Document, steps: &[Subtotal], hint: &Text) {
-    for subtotal in steps {
-        page.add_count(Count {
-            count: subtotal.count,
-            label: step_label(&subtotal.step),
-            money: subtotal.money_text(),
-            hint: hint.clone(),
-        });
+/// Further problems are only counted.
+const MAX_PROBLEMS_LISTED: usize = 50;
+
+pub fn add_plan(page: &mut Document, title: Text, draft: &DraftPlan) {
+    let summary = draft.plan.summary();
+    add_standing(page, draft);
+    add_retry_preface(page, &summary.effects);
+    page.add_title(title);
+    if summary.planned.is_empty() {
+        let verdict = "None of these payments has a step that can be carried out now.";
+        page.add_paragraph(Text::signed(Tone::Caution, verdict));
     }
+    steps::add_totals(page, &summary.planned);
+    steps::add_need_for_approval(page, summary, draft.standing.unapproved());
+    page.details(|page| add_recovery_points(page, draft));
+    let left_out: usize = summary.exceptions.iter().map(|group| group.count).sum();
+    if left_out > 0 && !summary.planned.is_empty() {
+        page.details(|page| page.add_note("Left out", [format!("{left_out} more. See below.")]));
+    }
+    if !draft.gaps.is_empty() {
+        let count = draft.gaps.len();
+        let doubt = format!("{count} could not be read or looked up. See below.");
+        page.add_note("NOT KNOWN", [Text::toned(Tone::Unknown, doubt)]);
+    }
+    if let Some((step, wording)) = draft.plan.only_step().zip(draft.assumptions.as_ref()) {
+        steps::add_step(page, Some(step.step), &step.promises, wording);
+    } else if !summary.planned.is_empty() {
+        let promises = draft.plan.steps().iter().flat_map(|step| &step.promises);
+        steps::add_group(page, summary, promises);
+    }
+    steps::add_consequences(page, summary);
+    // A step that finishes the record says in that line what the client's retry gets.
+    let last_effect = draft.plan.only_step().and_then(|step| step.promises.last());
+    if !matches!(last_effect, Some(PlanLine::RecordDone { .. })) {
+        for retry in &summary.retries {
+            page.add_remark(format!("Afterwards, the client's retry {retry}."));
+        }
+    }
+    left_out::add(page, summary);
+    add_events(page, &draft.webhooks);
+    let gaps = draft.gaps.iter().map(|gap| Text::toned(Tone::Unknown, gap));
+    add_problems(page, gaps.collect());
 }
 
-pub fn step_label(step: &StepInPlan) -> Text {
-    let tone = match step {
-        StepInPlan::Resume(ResumeKind::Adopt) => Tone::Good,
-        StepInPlan::Resume(_) | StepInPlan::Nothing => Tone::Plain,
-        StepInPlan::Refuse | StepInPlan::Wait => Tone::Caution,
-        StepInPlan::Unrecognised(_) => Tone::Unknown,
+/// Says what has become of the operator's earlier requests for these steps.
+fn add_standing(page: &mut Document, draft: &DraftPlan) {
+    let (standing, all) = (&draft.standing, draft.plan.steps().len());
+    let Some(request) = &standing.request else {
+        return;
     };
-    Text::strong(tone, step.label())
+    let (sign, count) = match request.state {
+        ApprovalState::Approved => (Text::signed(Tone::Good, "APPROVED. "), standing.approved),
+        ApprovalState::Waiting => (Text::signed(Tone::Info, "WAITING. "), standing.waiting),
+        ApprovalState::Used
+        | ApprovalState::Refused
+        | ApprovalState::Withdrawn
+        | ApprovalState::Expired
+        | ApprovalState::Lapsed => (Text::signed(Tone::Caution, ""), 0),
+    };
+    let subject = match count {
+        0 => format!("Previous request {}:", request.number),
+        _ if count == all => "This plan is".to_owned(),
+        _ => format!("{count} of {all} payments:"),
+    };
+    page.add_paragraph(sign + format!("{subject} {}.", request.outcome_text()));
+    page.add_blank_line();
 }
 
 /// Adds what has to be read before the steps of a plan that charges customers.
-pub fn add_retry_preface(page: &mut Document, effects: &PlanEffects) {
+fn add_retry_preface(page: &mut Document, effects: &PlanEffects) {
     if let Some(warning) = &effects.unknown_payers {
         page.add_paragraph(Text::toned(Tone::Critical, warning));
     }
     if let Some(ages) = &effects.ages {
         page.add_paragraph(ages);
+        page.add_blank_line();
     }
 }
 
-/// Adds what the run still has to check, and what follows from the steps outside the database.
-pub fn add_consequences(page: &mut Document, plan: &PlanSummary) {
-    if plan.checked_by_run > 0 {
-        page.add_remark(format!(
-            "For {} of the payments, a second charge or a recent refund is not ruled out yet, because only the \
-             provider's search was asked. The run checks each of them, and leaves out any that has one.",
-            plan.checked_by_run
-        ));
-    }
-    if let Some(resends) = &plan.resends {
-        page.add_remark(resends);
-    }
-    for retry in &plan.retries {
-        page.add_remark(format!("Afterwards, the client's retry {retry}."));
-    }
-}
-
-/// Adds what the steps write and run, and their warnings.
-pub fn add_effects(page: &mut Document, plan: &PlanSummary) {
-    page.add_note("Writes", &plan.effects.writes);
-    let warnings = plan.effects.warning.iter();
-    page.add_note(
-        "Warning",
-        warnings.map(|warning| Text::toned(Tone::Caution, warning)),
-    );
-    page.add_note("Corrections", &plan.corrections);
-    page.add_note("Stated, not proven", &plan.effects.statements);
-    if let Some(step) = &plan.application_step {
-        page.add_remark(format!(
-            "Each payment needs your application's step, as for {step}"
-        ));
-    }
-    if let Some(command) = &plan.command {
-        let sentence = Text::from("Your command runs for each payment, starting with: ");
-        page.add_remark(sentence + Text::command(command));
-    }
-    if let Some(sentence) = unusual_values_sentence(&plan.effects.unusual_values) {
-        page.add_remark(Text::toned(Tone::Caution, sentence));
-    }
-}
-
-/// Lists every value, because a single one is enough to do harm.
-pub fn unusual_values_sentence(values: &[String]) -> Option<String> {
-    if values.is_empty() {
-        return None;
-    }
-    let quoted: Vec<String> = values.iter().map(|value| format!("{value:?}")).collect();
-    Some(format!(
-        "Check that your command passes none of these values to a shell: {}.",
-        quoted.join(", ")
-    ))
-}
-
-/// Adds the effects of the requests that wait for an approver, as the database has stored them.
-pub fn add_requested_effects(page: &mut Document, review: &ApprovalReview) {
-    let requested = PlanSummary {
-        effects: review.effects(),
-        corrections: review.corrections(),
-        command: review.first_planned_command(),
-        ..PlanSummary::default()
+fn add_recovery_points(page: &mut Document, draft: &DraftPlan) {
+    let name = |(point, count): (&String, &usize)| match draft.plan.only_step() {
+        Some(_) => point.clone(),
+        None => format!("{point} ({count})"),
     };
-    add_effects(page, &requested);
-}
-
-/// Returns the sentences with one step's statement, its writes and its warning.
-pub fn effect_sentences(step: &PlanAssumptions) -> impl Iterator<Item = String> {
-    let writes = step
-        .writes_text()
-        .map(|writes| format!("Writes: {writes}."));
-    let warning = step.warning.as_ref().map(|text| format!("Warning: {text}"));
-    let values = unusual_values_sentence(&step.unusual_values);
-    let statement = step
-        .statement
-        .as_ref()
-        .map(|text| format!("Stated: {text}"));
-    [statement, writes, warning, values].into_iter().flatten()
-}
-
-/// Returns everything that a page would warn of for this step, in one text.
-pub fn all_warnings(step: &PlanAssumptions) -> Option<String> {
-    let payer = PlanEffects::of(std::iter::once(step)).unknown_payers;
-    let values = unusual_values_sentence(&step.unusual_values);
-    let warnings = [payer, step.warning.clone(), values].into_iter().flatten();
-    warnings.reduce(|all, next| format!("{all} {next}"))
-}
-
-/// Counts what is left out, by its state. A plan of an earlier release, or of one named payment, has only its
-/// exceptions.
-pub fn add_left_out(page: &mut Document, plan: &PlanSummary) {
-    let purchases = &plan.left_out.purchases;
-    if purchases.is_empty() && plan.exceptions.is_empty() {
-        return;
-    }
-    page.add_heading("Not part of the plan");
-    let mut add = |count, state: &str, money, unpaid| {
-        let exception = plan.exceptions.iter().find(|group| group.label() == state);
-        let step = if state == PaymentState::ChargedTwice.label() {
-            Some("refund one charge")
-        } else if unpaid == count {
-            Some("unpaid, not at risk")
-        } else {
-            exception.map(Subtotal::step_label)
-        };
-        let is_charged = [PaymentState::Charged, PaymentState::ChargedTwice]
-            .map(PaymentState::label)
-            .contains(&state);
-        let tone = if is_charged {
-            Tone::Critical
-        } else {
-            Tone::Plain
-        };
-        page.add_count(Count {
-            count,
-            label: Text::toned(tone, state),
-            money,
-            hint: step.filter(|step| *step != state).unwrap_or("").into(),
-        });
-    };
-    for line in purchases {
-        add(
-            line.count,
-            &line.state,
-            line.money.to_string(),
-            line.unpaid_checkouts,
-        );
-    }
-    if purchases.is_empty() {
-        for group in &plan.exceptions {
-            add(group.count, group.label(), group.money_text(), 0);
-        }
-    }
-    let (planned, _) = plan.planned_count_and_amount();
-    if let Some(all) = plan.left_out.needing_attention
-        && all > planned
-        && planned > 0
-    {
-        let unpaid = match purchases.iter().map(|line| line.unpaid_checkouts).sum() {
-            0_usize => String::new(),
-            1 => "; 1 unpaid checkout does not".to_owned(),
-            count => format!("; {count} unpaid checkouts do not"),
-        };
-        page.add_remark(format!("In all, {all} purchases need attention{unpaid}."));
+    let points: Vec<String> = draft.recovery_points.iter().map(name).collect();
+    if !points.is_empty() {
+        page.add_note("From", [format!("recovery point {}", points.join(", "))]);
     }
 }
 
-/// Says why charged payments are left out. The examples are details, unless nothing else explains an empty plan.
-pub fn add_reasons_left_out(page: &mut Document, plan: &PlanSummary) {
-    let reasons = || plan.left_out.charged.iter().map(ChargedLeftOut::sentence);
-    let examples = plan
-        .exceptions
-        .iter()
-        .map(|group| group.examples.iter().cloned());
-    page.details(|page| {
-        let all = reasons().chain(examples.clone().flatten());
-        page.add_note("Why some are left out", all);
-    });
-    let per_group = usize::from(plan.planned.is_empty());
-    let first = examples.flat_map(|group| group.take(per_group));
-    let brief = reasons().map(|reason| first_sentence(&reason));
-    page.summary(|page| page.add_note("Why", brief.chain(first)));
-}
-
-fn first_sentence(text: &str) -> String {
-    text.split_inclusive(". ").take(1).collect()
-}
-
-pub fn add_events_to_send(page: &mut Document, webhooks: &WebhookNotes) {
+fn add_events(page: &mut Document, webhooks: &WebhookNotes) {
     if !webhooks.by_hand.is_empty() {
         page.add_heading("Events to send again");
         add_long_list(page, &webhooks.by_hand);
     }
-}
-
-pub fn add_unwanted_events(page: &mut Document, webhooks: &WebhookNotes) {
     if !webhooks.unwanted.is_empty() {
         page.add_paragraph(Text::toned(Tone::Caution, WebhookNotes::UNWANTED_HEADING));
         add_long_list(page, &webhooks.unwanted);
     }
 }
 
-/// Adds indented items, of which a summary names the first and counts the rest.
+/// Says what the step of one payment does, or why it has none.
+pub fn add_payment(page: &mut Document, proposal: &ProposedRecoveryStep) {
+    page.add_section(Text::strong(Tone::Plain, name_of(proposal)));
+    let money = proposal.record.money.as_ref();
+    steps::add_one_total(page, &proposal.step.in_plan(), money);
+    page.add_remark(&proposal.why);
+    if let Some(wording) = &proposal.assumptions {
+        steps::add_effects(page, wording);
+    }
+    if let Some(step) = &proposal.instruction
+        && !step.sentences.is_empty()
+    {
+        page.add_note(step.heading(), [step.sentences.join(" ")]);
+    }
+}
+
+pub fn name_of(proposal: &ProposedRecoveryStep) -> String {
+    let order_id = proposal.record.order.as_ref().map(ToString::to_string);
+    payment_name(
+        &proposal.record.id,
+        proposal.order_code.clone().or(order_id),
+    )
+}
+
+fn payment_name(id: &RecordId, order: Option<impl Display>) -> String {
+    match order {
+        Some(order) => format!("{id}, order {order}"),
+        None => id.to_string(),
+    }
+}
+
+/// Adds indented items, of which a summary names only the first.
 pub fn add_long_list(page: &mut Document, items: &[String]) {
     let (first, rest) = items.split_at(items.len().min(MAX_ITEMS_IN_SUMMARY));
     let add_all = |page: &mut Document, items: &[String]| {
@@ -235,23 +162,16 @@ pub fn add_long_list(page: &mut Document, items: &[String]) {
     add_all(page, first);
     page.details(|page| add_all(page, rest));
     if !rest.is_empty() {
-        let more = Text::faint(format!("and {} more, with --verbose", rest.len()));
-        page.summary(|page| page.add_item("    ", more));
+        page.add_verbose_hint(&format!("for {} more", rest.len()));
     }
 }
 
-pub fn status_label(status: PlanStepStatus) -> Text {
-    let tone = match status {
-        PlanStepStatus::Done | PlanStepStatus::Approved => Tone::Good,
-        PlanStepStatus::WaitingForService
-        | PlanStepStatus::AwaitingApproval
-        | PlanStepStatus::Refused
-        | PlanStepStatus::Withdrawn => Tone::Plain,
-        PlanStepStatus::Skipped | PlanStepStatus::StillOpen | PlanStepStatus::NotAttempted => {
-            Tone::Caution
-        }
-        PlanStepStatus::CommandFailed | PlanStepStatus::Contradicted => Tone::Critical,
-        PlanStepStatus::NotKnown => Tone::Unknown,
-    };
-    Text::toned(tone, status.label())
+fn add_problems(page: &mut Document, problems: Vec<Text>) {
+    let rest = problems.len().saturating_sub(MAX_PROBLEMS_LISTED);
+    for problem in problems.into_iter().take(MAX_PROBLEMS_LISTED) {
+        page.add_item(INDENT, problem);
+    }
+    if rest > 0 {
+        page.add_item(INDENT, Text::faint(format!("and {rest} more")));
+    }
 }

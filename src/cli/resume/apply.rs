@@ -1,9 +1,12 @@
 //! Carries out a saved plan, and prints the result of its steps.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use serde_json::Value;
+
 use super::plan_files::PlanFiles;
-use super::results::ResumeResultPrinter;
+use super::results::{Run, print_waiting_notice};
 use super::{ResumeArgs, progress, watch};
 use crate::cli::out::{CommandResult, Failure, Out};
 use crate::shell::signals::TerminationSignals;
@@ -92,28 +95,22 @@ async fn apply_confirmed_plan(
         .map_err(Failure::for_undetermined_result)?
         .waiting_for_handler(Duration::from_secs(args.watch.unwrap_or_default().0));
     let elapsed = clock::stopwatch();
-    let mut results = ResumeResultPrinter::new(args.json, plan.steps().len());
+    let mut results = Run::default();
     let mut advance = progress::start_progress_bar("Applying", plan.steps().len(), out);
-    let mut statuses = Vec::new();
     while let Some(batch) = engine::act::worker::as_action(Box::pin(run.next_batch())).await {
-        let count = batch.len();
-        for report in batch {
-            statuses.push(report.result.status);
-            results.push(report, out);
-        }
-        advance(count, out);
+        advance(batch.len(), out);
+        results.reports.extend(batch);
     }
+    let reports = results.reports.iter();
+    let statuses: Vec<_> = reports.map(|report| report.result.status).collect();
     let steps = plan.steps().iter().zip(&statuses);
     let waiting: Vec<_> = steps
         .filter(|(_, status)| **status == PlanStepStatus::WaitingForService)
         .map(|(step, _)| step)
         .collect();
-    if waiting
+    results.has_waited = waiting
         .iter()
-        .any(|step| step.resends_webhook() || step.retries_by_command())
-    {
-        results.count_waiting_as_failure();
-    }
+        .any(|step| step.resends_webhook() || step.retries_by_command());
     if let Some(mut limit) = args.watch
         && !waiting.is_empty()
     {
@@ -121,24 +118,46 @@ async fn apply_confirmed_plan(
             // The run has waited for these itself.
             limit.0 = limit.0.saturating_sub(elapsed().as_secs()).max(1);
         }
-        results.begin_waiting_for_service(limit, out);
+        results.has_waited = true;
+        if !args.json {
+            out.print(&results.page());
+            print_waiting_notice(limit, out);
+        }
         let ids: Vec<_> = waiting.iter().map(|step| &step.id).collect();
         watch::poll_records_until_done(session, &ids, limit, watch::has_no_pending_resume_decision)
             .await;
-        for report in run.reread_step_results(&waiting).await {
-            results.replace_waiting_result(report, out);
+        let reread = run.reread_step_results(&waiting).await.into_iter();
+        let mut reread: BTreeMap<_, _> = reread.map(|report| (report.id, report.result)).collect();
+        for report in &mut results.reports {
+            if let Some(result) = reread.remove(&report.id) {
+                report.result = result;
+            }
         }
     }
-    if let Some(objection) = run.blocking_reason() {
-        results.set_advice(objection.to_owned());
-    } else if statuses.contains(&PlanStepStatus::Contradicted) {
-        results.set_advice("A result contradicted the plan, so the plan cannot be continued. Correct the cause, and make a new plan.".to_owned());
-    } else if statuses.contains(&PlanStepStatus::AwaitingApproval) {
-        results.set_advice(format!("Ask an approver to run: unstuck resume --approve {id} --act\nThen run this command again."));
-    } else if statuses.contains(&PlanStepStatus::NotAttempted) {
-        results.set_advice("The run stopped early. When the cause is resolved, run this command again to continue.".to_owned());
+    results.advice = match run.blocking_reason() {
+        Some(objection) => Some(objection.to_owned()),
+        None => advice_after(&statuses, id),
+    };
+    if args.json {
+        out.print_json(&results.to_json(&id.to_string(), &Value::Null));
+    } else {
+        out.print(&results.page());
     }
-    Ok(results.print_summary_and_get_exit_code(&id.to_string(), out))
+    Ok(results.exit_code())
+}
+
+fn advice_after(statuses: &[PlanStepStatus], id: &PlanId) -> Option<String> {
+    if statuses.contains(&PlanStepStatus::Contradicted) {
+        Some("A result contradicted the plan, so the plan cannot be continued. Correct the cause, and make a new plan.".to_owned())
+    } else if statuses.contains(&PlanStepStatus::AwaitingApproval) {
+        Some(format!(
+            "Ask an approver to run: unstuck resume --approve {id} --act\nThen run this command again."
+        ))
+    } else if statuses.contains(&PlanStepStatus::NotAttempted) {
+        Some("When the cause is resolved, run this command again to continue.".to_owned())
+    } else {
+        None
+    }
 }
 
 /// Rejects a `--reason` or `--ticket` that the resume's safety checks would refuse, before anything is stored.

@@ -4,18 +4,20 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::ResumeArgs;
-use super::progress::{self, MAX_PAYMENTS_PRINTED_SINGLY};
-use super::results::ResumeResultPrinter;
+use serde_json::{Value, json};
+
+use super::json::{left_out_json, plan_subtotals_json};
+use super::results::Run;
+use super::{ResumeArgs, progress};
 use crate::cli::out::{CommandResult, Failure, Out};
 use config::settings::Settings;
 use console::data::WriteMode;
-use document::{Document, Text, Tone, plan};
+use document::Document;
+use document::plan::approval;
 use engine::act::session::OperatorSession;
 use engine::group::BulkApprovalJob;
-use guard::approval::{ApprovalRequest, ApprovalRequirement};
+use guard::approval::ApprovalRequest;
 use guard::plan::OperatorInput;
-use guard::plan_line::PlanLine;
 use guard::saved_plan::{ApprovalReview, ApprovalVerdict, PlanId, PlanStepReport};
 use payments::ids::ApprovalId;
 use pgconnect::EnvVarReader;
@@ -90,140 +92,81 @@ pub async fn run(
         )));
     }
     let review = named.load_requests_to_review(&session).await?;
-    let requests = review.requests.clone();
-    let mut results = ResumeResultPrinter::new(args.json, requests.len());
-    results.add_approval_review(&review);
     if !args.json {
-        out.print(&review_page(&review));
+        let mut page = Document::default();
+        approval::add_review(&mut page, &review, |_| {});
+        out.print(&page);
+        out.print_line("");
     }
-    let mut requests_left = requests.iter();
-    let mut push =
-        |mut report: PlanStepReport, results: &mut ResumeResultPrinter, out: &mut Out<'_>| {
-            if let Some(request) = requests_left.next() {
-                report.result.detail = format!(
-                    "{}\n{}",
-                    describe_approval_request(request),
-                    report.result.detail
-                );
-            }
-            results.push(report, out);
-        };
-    if settings.acting == WriteMode::Off {
-        if review.waiting_requests().next().is_some() {
-            results.set_advice("Nothing was approved. To approve, add --act.".to_owned());
+    let mut run = match settings.acting {
+        WriteMode::Off => unchanged(&review),
+        WriteMode::On => Box::pin(approve(&session, review.clone(), args, out)).await?,
+    };
+    if args.json {
+        for (report, request) in run.reports.iter_mut().zip(&review.requests) {
+            report.result.detail.insert_str(0, &describe(request));
         }
-        for request in &requests {
-            let report = PlanStepReport {
-                id: request.id.clone(),
-                step: request.action.clone(),
-                result: BulkApprovalJob::step_result_for_approval_state(request),
-            };
-            push(report, &mut results, out);
-        }
-        return Ok(results.print_summary_and_get_exit_code(&named.to_string(), out));
+        out.print_json(&run.to_json(&named.to_string(), &review_json(&review)));
+    } else {
+        out.print(&run.page());
     }
+    Ok(run.exit_code())
+}
+
+/// Reports the state that each request already has.
+fn unchanged(review: &ApprovalReview) -> Run {
+    let report = |request: &ApprovalRequest| PlanStepReport {
+        id: request.id.clone(),
+        step: request.action.clone(),
+        result: BulkApprovalJob::step_result_for_approval_state(request),
+    };
+    let is_waiting = review.waiting_requests().next().is_some();
+    Run {
+        reports: review.requests.iter().map(report).collect(),
+        advice: is_waiting.then(|| "Nothing was approved. To approve, add --act.".to_owned()),
+        has_waited: false,
+    }
+}
+
+async fn approve(
+    session: &OperatorSession,
+    review: ApprovalReview,
+    args: &ResumeArgs,
+    out: &mut Out<'_>,
+) -> Result<Run, Failure> {
     // The id that the approver typed takes the place of the phrase.
+    let phrase = review.confirmation_phrase(&session.context);
     let input = OperatorInput {
         reason: args.reason.clone().unwrap_or_default(),
-        phrase: review
-            .confirmation_phrase(&session.context)
-            .display_text()
-            .to_owned(),
+        phrase: phrase.display_text().to_owned(),
         ..OperatorInput::default()
     };
     let ruling = review
         .approve_refuse_or_withdraw(ApprovalVerdict::Approve, &input, &session.context)
         .map_err(|refused| Failure::problem_or_refusal(refused.to_string()))?;
-    let mut run = BulkApprovalJob::new(&session, &ruling);
-    let mut advance = progress::start_progress_bar("Approving", requests.len(), out);
-    while let Some(batch) = Box::pin(run.next_batch()).await {
-        let count = batch.len();
-        for report in batch {
-            push(report, &mut results, out);
-        }
-        advance(count, out);
+    let mut job = BulkApprovalJob::new(session, &ruling);
+    let mut advance = progress::start_progress_bar("Approving", ruling.requests().len(), out);
+    let mut run = Run::default();
+    while let Some(batch) = Box::pin(job.next_batch()).await {
+        advance(batch.len(), out);
+        run.reports.extend(batch);
     }
-    Ok(results.print_summary_and_get_exit_code(&named.to_string(), out))
+    Ok(run)
 }
 
-/// Returns what an approver has to decide on. A few requests are also described one by one, with their results.
-fn review_page(review: &ApprovalReview) -> Document {
+fn describe(request: &ApprovalRequest) -> String {
     let mut page = Document::default();
-    let (count, is_stated) = (review.requests.len(), review.requester_summary().is_some());
-    let Some(requester) = review.requests.first().map(describe_requester) else {
-        return page;
-    };
-    plan::add_retry_preface(&mut page, &review.effects());
-    if is_stated {
-        page.details(|page| {
-            if count > MAX_PAYMENTS_PRINTED_SINGLY {
-                page.add_title(&requester);
-            }
-            add_review(page, review);
-        });
-    }
-    if count > 1 {
-        page.summary(|page| {
-            page.add_title(&requester);
-            add_review(page, review);
-        });
-    }
-    page
+    approval::add_request(&mut page, request);
+    approval::add_requester(&mut page, request);
+    page.to_plain_text().trim_start().to_owned()
 }
 
-fn add_review(page: &mut Document, review: &ApprovalReview) {
-    let waiting = review.subtotals();
-    if let Some(stated) = review.requester_summary() {
-        let add_whole_plan = |page: &mut Document| {
-            page.add_heading("The whole plan, as its author saw it");
-            plan::add_steps(page, &stated.planned, &Text::default());
-        };
-        if stated.planned == waiting {
-            page.details(add_whole_plan);
-        } else {
-            add_whole_plan(page);
-        }
-        plan::add_left_out(page, stated);
-        plan::add_reasons_left_out(page, stated);
-    }
-    if !waiting.is_empty() {
-        page.add_heading("Waiting for approval");
-        plan::add_steps(page, &waiting, &Text::default());
-    }
-    plan::add_requested_effects(page, review);
-    for reason in review.reasons_for_approval() {
-        page.add_remark(Text::toned(Tone::Caution, reason));
-    }
-    page.details(Document::add_blank_line);
-}
-
-fn describe_requester(request: &ApprovalRequest) -> String {
-    format!(
-        "{} by {}, ticket {}: {}",
-        request.number,
-        request.operator,
-        request.ticket.as_deref().unwrap_or("none"),
-        request.reason.replace('\n', " ")
-    )
-}
-
-/// Describes who requested which change, and why.
-fn describe_approval_request(request: &ApprovalRequest) -> String {
-    let mut lines = vec![describe_requester(request)];
-    let order = request.order.as_ref().map(|order| format!("order {order}"));
-    let money = request.money.as_ref().map(ToString::to_string);
-    let promises = request.plan.iter().flat_map(|plan| &plan.promises);
-    let facts: Vec<String> = money
-        .into_iter()
-        .chain(order)
-        .chain(promises.map(PlanLine::description))
-        .collect();
-    lines.push(facts.join("; "));
-    if let Some(plan) = &request.plan {
-        lines.extend(plan::effect_sentences(&plan.wording));
-        if let ApprovalRequirement::Yes(why) = &plan.need {
-            lines.push(why.clone());
-        }
-    }
-    lines.join("\n")
+fn review_json(review: &ApprovalReview) -> Value {
+    let stated = review.requester_summary().cloned().unwrap_or_default();
+    json!({
+        "waiting": plan_subtotals_json(&review.subtotals()),
+        "totals": plan_subtotals_json(&stated.planned),
+        "exceptions": plan_subtotals_json(&stated.exceptions),
+        "charged_left_out": left_out_json(&stated.left_out.charged),
+    })
 }

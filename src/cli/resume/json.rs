@@ -41,7 +41,7 @@ pub fn plan_json(
             "currency": money.map(|money| money.currency.code()),
             "detail": proposal.why,
             "writes": proposal.assumptions.as_ref().map_or(&[][..], |step| &step.writes),
-            "warning": proposal.assumptions.as_ref().and_then(document::plan::all_warnings),
+            "warning": proposal.assumptions.as_ref().and_then(document::plan::steps::all_warnings),
             "unwanted_events": proposal.unwanted_retry.as_ref().map_or(&[][..], |retry| &retry.events),
             "retry": proposal.retry,
             "application_step": proposal.instruction.as_ref().map(application_instruction_json),

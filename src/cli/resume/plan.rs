@@ -18,14 +18,16 @@ use engine::clock;
 use engine::group::{BacklogJob, BacklogNotes, Need, PlanningJob};
 use engine::lookup::rowless::RowlessCharge;
 use guard::record_history::RecordWithHistory;
-use guard::saved_plan::{ChargedLeftOut, LeftOut, PlanId, ProposedRecoveryStep, SavedPlan};
+use guard::saved_plan::{
+    ChargedLeftOut, DraftPlan, LeftOut, PlanId, ProposedRecoveryStep, SavedPlan, Subtotal,
+};
 use guard::server::unmapped_key_table_warning;
 use guard::uncharged::Chosen;
 use monitor::readiness::comparison::Occasion;
 use payments::application::RecordedPaidState;
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::next_step::NextStep;
-use payments::resume::{NamedStep, ResumeKind};
+use payments::resume::NamedStep;
 use payments::terms::Corrections;
 use payments::time::{Instant, Seconds, format_duration};
 use pgconnect::EnvVarReader;
@@ -91,7 +93,11 @@ pub async fn run(
     if let Err(warning) = session.store.ensure_all_rows_visible().await {
         planner.gaps.push(warning.to_string());
     }
-    let saved = save_plan(&proposals, &planner.left_out, &session, variable)?;
+    let (origin, context) = (session.plan_origin(), &session.context);
+    // The gaps are this command's error message.
+    let mut draft = DraftPlan::new(origin, &proposals, Vec::new(), context, clock::now());
+    draft.plan = draft.plan.leaving_out(planner.left_out.clone());
+    let saved = save_plan(&proposals, &draft.plan, &session, variable)?;
     let readiness = crate::cli::connect::readiness_check(settings, &session.store, variable)
         .advise(Occasion::Plan)
         .await;
@@ -103,16 +109,12 @@ pub async fn run(
     } else if !args.json {
         let plan = PlanPage {
             proposals: &proposals,
-            left_out: &planner.left_out,
-            unpaid: planner.notes.unpaid,
+            draft: &draft,
             saved: &saved,
             environment: &session.context.environment,
             now: clock::now().0,
         };
-        let mut page = plan.build(|page| {
-            planner.add_caveats(page);
-            page.details(|page| planner.add_unpaid(page));
-        });
+        let mut page = plan.build(|page| planner.add_caveats(page));
         if settings.acting == WriteMode::Off
             && proposals
                 .iter()
@@ -121,11 +123,8 @@ pub async fn run(
             page.add_paragraph("A lookup is stored only with --act.");
         }
         // No rehearsal tries a retry, so its result says nothing about one.
-        let is_retry = |proposal: &ProposedRecoveryStep| {
-            proposal.planned.is_some() && proposal.step == NextStep::Resume(ResumeKind::LetRetry)
-        };
         if let Some(last) = &last_rehearsal
-            && !proposals.iter().any(is_retry)
+            && !draft.plan.summary().planned.iter().any(Subtotal::is_retry)
         {
             last.add_to(&mut page);
         }
@@ -234,7 +233,7 @@ fn ids_with_unrecorded_charge(proposals: &[ProposedRecoveryStep]) -> Vec<&Record
 
 fn save_plan(
     proposals: &[ProposedRecoveryStep],
-    left_out: &LeftOut,
+    plan: &SavedPlan,
     session: &OperatorSession,
     variable: EnvVarReader<'_>,
 ) -> Result<PlanSaveOutcome, Failure> {
@@ -251,11 +250,8 @@ fn save_plan(
     if let Some(why) = session.resume_unavailable_reason() {
         return Ok(PlanSaveOutcome::Impossible(why.clone()));
     }
-    let now = clock::now();
-    let plan = SavedPlan::new(session.plan_origin(), proposals, &session.context, now)
-        .leaving_out(left_out.clone());
     Ok(PlanSaveOutcome::Plan {
-        id: PlanFiles::locate(variable)?.save(&plan, now)?,
+        id: PlanFiles::locate(variable)?.save(plan, clock::now())?,
         expires_at: plan.expires_at(),
     })
 }
@@ -314,7 +310,6 @@ impl ResumePlanner<'_> {
         let reasons = self.left_out.charged.iter().map(ChargedLeftOut::sentence);
         page.add_note("Left out", reasons);
         self.add_caveats(&mut page);
-        self.add_unpaid(&mut page);
         page
     }
 
@@ -326,12 +321,9 @@ impl ResumePlanner<'_> {
         if let Some(caveat) = &self.notes.caveat {
             page.add_paragraph(caveat);
         }
-    }
-
-    fn add_unpaid(&self, page: &mut Document) {
         if self.notes.unpaid > 0 {
             page.add_paragraph(format!(
-                "{} open payments were left out, because the provider's lists show that they are abandoned, declined or still processing.",
+                "{} open payments were left out as abandoned, declined or still processing.",
                 self.notes.unpaid
             ));
         }

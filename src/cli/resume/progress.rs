@@ -3,12 +3,10 @@
 use std::time::Duration;
 
 use crate::cli::out::Out;
+use document::plan::MAX_PAYMENTS_DESCRIBED;
 use engine::act::session::OperatorSession;
 use engine::clock;
 use guard::saved_plan::BulkTaskProgress;
-
-/// The maximum number of payments that are printed one by one. A larger group gets a progress bar instead.
-pub const MAX_PAYMENTS_PRINTED_SINGLY: usize = 25;
 
 const OUTAGE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -22,7 +20,7 @@ pub fn start_progress_bar(
     let elapsed = clock::stopwatch();
     let mut before = Duration::ZERO;
     let show = move |progress: BulkTaskProgress, out: &mut Out<'_>| {
-        if all > MAX_PAYMENTS_PRINTED_SINGLY {
+        if all > MAX_PAYMENTS_DESCRIBED {
             out.print_progress(&format!("{doing} {progress}"));
         } else {
             out.show_activity(doing);

@@ -170,7 +170,7 @@ async fn the_report_is_closed_only_when_every_payment_agrees_with_the_provider()
     let (plan, _) = plan_all(&operator).await;
     let applied = operator.run(&apply(&plan)).await;
     assert!(
-        applied.code == 0 && applied.output.contains("30 done"),
+        applied.code == 0 && applied.output.contains("30  done"),
         "{applied:?}"
     );
     let ran = operator
@@ -284,7 +284,7 @@ async fn one_approval_covers_the_plan_and_shows_the_same_totals() {
         second.press(Key::Enter);
         read_step(
             &mut second,
-            r"(?s)NEEDS APPROVAL.*is production.*27 +mark as paid +EUR 1,353\.78",
+            r"(?s)27 +mark as paid +EUR 1,353\.78.*NEEDS APPROVAL.*is production",
         );
         second.press(Key::Char('A'));
         type_phrase(&mut second);

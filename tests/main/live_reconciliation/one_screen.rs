@@ -104,7 +104,7 @@ async fn a_plan_comes_first_and_its_command_can_be_copied() {
         .replace("  unstuck ", "")
         .replace("TEXT", "the-webhook-was-down")
         .replace("TICKET", "INC-7");
-    one_screen(&place, &apply, 0, r"\s*[0-9a-f]{16}: 40 done\.");
+    one_screen(&place, &apply, 0, r"(?s)ok DONE.*40  done");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -118,16 +118,12 @@ async fn a_few_payments_are_summed_up_with_their_writes() {
     let pty = one_screen(&place, "resume --all", 0, "Plan ");
     shows(&pty, "Writes +20 × payment open → paid");
     let pty = one_screen(&place, "resume ord-100", 0, "Plan ");
-    shows(&pty, r"1  mark as paid +EUR 5\.00 +order ord-100");
-    shows(&pty, "Writes: payment open → paid");
+    shows(&pty, "^Plan .* order ord-100");
+    shows(&pty, r"1  mark as paid +EUR 5\.00");
+    shows(&pty, "Writes +payment open → paid");
     let piped = run(&place, &["resume", "--all"], 0).output;
-    assert!(piped.starts_with("adopt "), "{piped}");
-    assert_eq!(
-        piped
-            .matches("\n    Writes: payment open → paid.\n")
-            .count(),
-        20
-    );
+    assert!(piped.starts_with("Plan "), "{piped}");
+    assert_eq!(piped.matches("Writes  payment open → paid\n").count(), 20);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -58,7 +58,7 @@ async fn an_invoice_that_was_paid_by_transfer_agrees_with_a_paid_row_and_never_f
     shop.set(7, "state = 'open'").await;
     let plan = run(&place, &["resume", "--all"], 1).output;
     assert!(
-        plan.starts_with("refuse") && plan.contains("settled without a charge"),
+        plan.starts_with("No plan") && plan.contains("settled without a charge"),
         "{plan}"
     );
 }

@@ -108,7 +108,9 @@ async fn a_login_that_only_reads_is_told_the_step_and_can_watch() {
         .place
         .run(&["resume", "acme", "k-1", "--watch", "1s"]);
     assert!(
-        reported.output.contains(&format!("YOUR STEP: {FILLED}")),
+        reported
+            .output
+            .contains(&format!("YOUR STEP    order NO-7: {FILLED}")),
         "{reported:?}"
     );
     assert!(reported.output.contains("No plan."), "{reported:?}");

@@ -22,10 +22,7 @@ async fn planning_writes_only_a_private_file() {
         assert_eq!(path.metadata().unwrap().permissions().mode() & 0o077, 0);
     }
     let text = shop.place.run(&["resume", "--all"]).output;
-    assert!(
-        text.contains("1  mark as paid             EUR 88.00"),
-        "{text}"
-    );
+    assert!(text.contains("1  mark as paid     EUR 88.00"), "{text}");
     assert!(text.contains("unstuck resume --apply "), "{text}");
 }
 

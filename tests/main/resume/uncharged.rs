@@ -330,7 +330,10 @@ async fn two_charges_end_the_plan_and_its_approvals() {
     assert_eq!(service.take_retried(), ["a", "b"]);
 
     let again = service.apply(&service.plan("hand_back"));
-    assert!(again.output.contains("awaiting approval"), "{again:?}");
+    assert!(
+        again.output.contains("An approver has to decide"),
+        "{again:?}"
+    );
     assert_eq!(service.take_retried(), [""; 0]);
     let usable = "SELECT r.key FROM unstuck.approval_request r JOIN unstuck.approval_decision d ON d.request = r.id
         WHERE unstuck.approval_valid_until(r, d) > now()";

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::plan_text::truncated_list_lines;
 use super::steps::{DialogPhase, DialogWizardState, StopRequest};
-use crate::data::ConsoleData;
 use crate::effect::{BulkPaymentTask, Effect};
 use crate::msg::BulkTaskResponse;
 use crate::requests::UiRequests;
-use crate::ui::{Line, StyleRole};
-use document::plan::status_label;
+use crate::ui::{Line, StyleRole, document_lines};
+use document::plan::result::Results;
 use guard::saved_plan::{BulkTaskProgress, PlanStepReport, PlanStepStatus};
 
 #[derive(Debug, Default)]
@@ -17,7 +15,7 @@ pub struct Batches {
     pub(super) progress: BulkTaskProgress,
     pub(super) results: Vec<PlanStepReport>,
     /// The reason why the run ended before every payment had a result.
-    failure: Option<String>,
+    pub(super) failure: Option<String>,
 }
 
 impl Batches {
@@ -62,11 +60,14 @@ impl Batches {
 
     /// Returns how many payments have each result so far.
     pub fn counts(&self) -> BTreeMap<PlanStepStatus, usize> {
-        let mut counts = BTreeMap::new();
-        for report in &self.results {
-            *counts.entry(report.result.status).or_default() += 1;
+        self.so_far().counts()
+    }
+
+    pub(super) fn so_far(&self) -> Results<'_> {
+        Results {
+            reports: &self.results,
+            all: self.progress.all,
         }
-        counts
     }
 
     /// Returns the counts as a sentence.
@@ -134,115 +135,8 @@ impl Batches {
             .iter()
             .any(|one| one.result.status.needs_attention())
         {
-            lines.extend(self.count_lines());
+            lines.extend(document_lines(|page| self.so_far().add_counts(page)));
         }
-        lines
-    }
-
-    fn count_lines(&self) -> impl Iterator<Item = Line> {
-        self.counts().into_iter().map(|(status, count)| {
-            Line::new(StyleRole::Heading, format!("{count:>6}  "))
-                .append_line(status_label(status).into())
-        })
-    }
-
-    pub(super) fn headline(&self) -> Line {
-        let counts = self.counts();
-        let is_complete = self.results.len() == self.progress.all;
-        let common = counts
-            .keys()
-            .next()
-            .filter(|_| is_complete && counts.len() == 1);
-        let say = |role, word: &str, rest: &str| Line::new(role, word).append_plain(rest);
-        match (&self.failure, common, self.progress.all) {
-            (Some(why), ..) => Line::new(
-                StyleRole::Unknown,
-                format!(" ? The run ended early: {why} The audit log (tab 8) shows what was done."),
-            ),
-            (_, Some(PlanStepStatus::Done), 1) => say(
-                StyleRole::Good,
-                "ok DONE. ",
-                "The payment was changed and then verified.",
-            ),
-            (_, Some(PlanStepStatus::Done), _) => say(
-                StyleRole::Good,
-                "ok DONE. ",
-                "Every payment was changed and then verified.",
-            ),
-            (_, Some(PlanStepStatus::Approved), _) => say(
-                StyleRole::Good,
-                "ok APPROVED. ",
-                "You have nothing more to do.",
-            ),
-            (_, Some(PlanStepStatus::Refused), _) => {
-                Line::new(StyleRole::Heading, "The request is refused.")
-            }
-            (_, Some(PlanStepStatus::WaitingForService), _) => say(
-                StyleRole::Good,
-                "ok STORED. ",
-                "The rest is left to your service.",
-            ),
-            (_, Some(PlanStepStatus::Skipped), 1) => {
-                say(StyleRole::Caution, " ! REFUSED. ", "Nothing was changed.")
-            }
-            (_, Some(PlanStepStatus::NotKnown), 1) => say(
-                StyleRole::Unknown,
-                " ? NOT KNOWN. ",
-                "It may or may not have happened. Do NOT repeat it.",
-            ),
-            (
-                _,
-                Some(status @ (PlanStepStatus::Contradicted | PlanStepStatus::CommandFailed)),
-                1,
-            ) => say(
-                StyleRole::Critical,
-                &format!("!! {}. ", status.label()),
-                "Do NOT repeat the step.",
-            ),
-            _ if self.has(PlanStepStatus::Withdrawn) => {
-                Line::new(StyleRole::Heading, "The request is withdrawn.")
-            }
-            _ if is_complete && !self.has(PlanStepStatus::NotAttempted) => {
-                Line::new(StyleRole::Heading, "The run has ended.")
-            }
-            _ => Line::new(StyleRole::Caution, " ! The run stopped before its end."),
-        }
-    }
-
-    /// Returns what stands below the headline: what was read back of one payment, or the counts and problems of many.
-    pub(super) fn result_lines(&self, data: &ConsoleData) -> Vec<Line> {
-        if let Some(report) = self.only_result() {
-            return vec![
-                Line::empty(),
-                Line::plain(format!("   {}", report.result.detail)),
-            ];
-        }
-        let mut lines: Vec<Line> = self.count_lines().collect();
-        let not_attempted = self
-            .results
-            .iter()
-            .find(|report| report.result.status == PlanStepStatus::NotAttempted);
-        lines.extend(
-            not_attempted.map(|report| Line::plain(format!("   {}", report.result.detail))),
-        );
-        let mut problems: Vec<_> = self
-            .results
-            .iter()
-            .filter(|report| report.result.status.needs_attention())
-            .collect();
-        problems.sort_by_key(|report| !report.result.status.stops_plan_execution());
-        let problems = problems.iter().map(|report| {
-            format!(
-                "{}  {}: {}",
-                data.payment_display_label(&report.id),
-                report.result.status.label(),
-                report.result.detail
-            )
-        });
-        lines.extend(truncated_list_lines(
-            &problems.collect::<Vec<_>>(),
-            StyleRole::Normal,
-        ));
         lines
     }
 }

@@ -3,7 +3,8 @@
 //! It decides when a key may confirm a step and when a plan has expired. The `guard` crate decides
 //! which changes are allowed.
 
-use ratatui::layout::Rect;
+mod frame;
+mod pages;
 
 use super::batches::Batches;
 use super::form::FieldName;
@@ -11,8 +12,7 @@ use super::resume::{LeftToService, ResumeDialog};
 use super::review::ReviewDialog;
 use super::simple_action::SingleRecordDialog;
 use super::steps::{
-    DialogPhase, DialogWizardState, FinishedAction, Outline, StopRequest, refusal_needing_new_plan,
-    step_name,
+    DialogPhase, DialogWizardState, FinishedAction, StopRequest, refusal_needing_new_plan,
 };
 use crate::data::ConsoleData;
 use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect};
@@ -23,14 +23,12 @@ use crate::list::position_after_motion;
 use crate::msg::{PlanDialogResponse, RecordReadResult};
 use crate::notice::NoticeTopic;
 use crate::requests::{DialogToOpen, UiRequests};
-use crate::ui::layout::split_top;
-use crate::ui::widgets::panel::draw_dialog_box;
-use crate::ui::{Canvas, Line, StyleRole};
+use crate::ui::Line;
 use guard::log::Outcome;
 use guard::plan::{ConfirmationPhrase, Plan, StepRefusal};
 use guard::record_history::RecordWithHistory;
 use payments::ids::RecordId;
-use payments::time::{Now, format_duration, time_until};
+use payments::time::Now;
 
 /// The maximum width of a page, in columns.
 const MAX_PAGE_WIDTH: u16 = 100;
@@ -382,111 +380,6 @@ impl PlanDialog {
             (None, PlanSubject::Review(review)) => review.on_poll(&mut self.steps, data, now),
             (None, PlanSubject::One(_)) => UiRequests::none(),
         }
-    }
-
-    /// Returns the lines of the dialog's current page. This is also the text that is copied.
-    fn current_page_lines(&self, data: &ConsoleData, width: usize, now: Now) -> Vec<Line> {
-        let mut lines = match &self.subject {
-            PlanSubject::Resume(resume) => resume.page(&self.steps, data, width, now),
-            PlanSubject::Review(review) => review.page(&self.steps, data, now),
-            PlanSubject::One(one) => one.page(&self.steps, data, width, now),
-        };
-        if let DialogPhase::Refused(StepRefusal {
-            why,
-            way_out,
-            states_no_effect,
-            ..
-        }) = &self.steps.phase
-        {
-            lines.extend([
-                Line::new(StyleRole::Caution, " ! REFUSED. ").append_plain(why),
-                Line::empty(),
-                Line::plain(format!("   {way_out}")),
-            ]);
-            if !states_no_effect {
-                lines.push(Line::new(StyleRole::Dim, "   Nothing was changed."));
-            }
-        }
-        lines
-    }
-
-    pub fn draw(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let (
-            Outline {
-                title,
-                frame,
-                step_names,
-            },
-            named,
-        ) = match &self.subject {
-            PlanSubject::Resume(resume) => (resume.outline(data), resume.named()),
-            PlanSubject::Review(review) => (review.outline(data), None),
-            PlanSubject::One(one) => (one.outline(data, self.steps.request), Some(&one.id)),
-        };
-        let loud = if frame == StyleRole::Dialog {
-            StyleRole::Heading
-        } else {
-            frame
-        };
-        let title = Line::new(
-            loud,
-            format!(
-                "{title} on {}",
-                data.setup.context.environment.banner_text()
-            ),
-        );
-        let (head, rest) = split_top(area, 1);
-        canvas.draw_line(head, &self.step_indicator_line(step_names));
-        if self.steps.is_awaiting_confirmation()
-            && let Some(end) = self.resume_dialog().and_then(ResumeDialog::expires_at)
-        {
-            let left = format!("{} left", format_duration(time_until(end, now.0)));
-            canvas.draw_right_aligned(head, &Line::new(StyleRole::Dim, left));
-        }
-        let width = usize::from(rest.width.min(MAX_PAGE_WIDTH).saturating_sub(4));
-        let mut lines = self.current_page_lines(data, width, now);
-        if let Some(id) = named.filter(|_| title.width(canvas.charset()) > width.saturating_sub(4))
-        {
-            // The frame truncates the title, but the record's id must be readable in full.
-            lines.insert(
-                0,
-                Line::new(StyleRole::Heading, "RECORD ").append_plain(id.to_string()),
-            );
-        }
-        draw_dialog_box(canvas, rest, &title, frame, &lines, self.steps.from);
-    }
-
-    fn step_indicator_line(&self, names: &[&str]) -> Line {
-        let is_asking = self
-            .resume_dialog()
-            .is_some_and(ResumeDialog::is_only_asking);
-        let here = match self.steps.phase {
-            DialogPhase::Preparing | DialogPhase::Plan => {
-                names.first().copied().unwrap_or_default()
-            }
-            DialogPhase::Reason => step_name::REASON,
-            DialogPhase::Phrase => step_name::PHRASE,
-            DialogPhase::Acting if is_asking => step_name::APPROVAL,
-            DialogPhase::Awaiting | DialogPhase::Approved => step_name::APPROVAL,
-            _ => step_name::RESULT,
-        };
-        // A step that turns out to need approval only when it runs has no name of its own.
-        let here = names
-            .iter()
-            .position(|name| *name == here)
-            .map_or(names.len(), |place| place + 1);
-        names
-            .iter()
-            .zip(1..)
-            .fold(Line::plain(" "), |line, (name, nth)| {
-                let (role, open, close) = if nth == here {
-                    (StyleRole::Selected, "[", "]")
-                } else {
-                    (StyleRole::Dim, "", "")
-                };
-                line.append_styled(role, format!("{open}{nth} {name}{close}"))
-                    .append_plain("  ")
-            })
     }
 }
 

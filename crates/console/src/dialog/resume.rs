@@ -27,8 +27,8 @@ use payments::ids::{RecordId, ResumeId};
 use payments::time::Now;
 
 mod awaiting;
+mod awaiting_page;
 mod running;
-mod view;
 
 use awaiting::ApprovalTracker;
 
@@ -53,7 +53,7 @@ pub enum Selection {
 
 /// What confirming the plan does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Intent {
+pub(super) enum Intent {
     /// Runs the steps that may run, and requests approval for any others.
     Run,
     /// Only requests approval.
@@ -76,16 +76,16 @@ pub struct LeftToService<'a> {
 
 #[derive(Debug)]
 pub struct ResumeDialog {
-    selection: Selection,
-    draft: Option<Box<DraftPlan>>,
-    intent: Intent,
+    pub(super) selection: Selection,
+    pub(super) draft: Option<Box<DraftPlan>>,
+    pub(super) intent: Intent,
     /// The confirmation phrase, if there is anything to confirm.
     pub(super) phrase: Option<ConfirmationPhrase>,
     pub(super) batches: Batches,
     /// The progress of the plan's approval. It is present once the operator has confirmed the plan.
     awaiting: Option<ApprovalTracker>,
     /// The reason why the plan on screen replaces an earlier one.
-    redrawn: Option<&'static str>,
+    pub(super) redrawn: Option<&'static str>,
     unattended_redraws: u8,
 }
 
@@ -210,10 +210,6 @@ impl ResumeDialog {
     /// Whether confirming the plan, or the run that is under way, can change a payment.
     pub(super) fn may_write(&self) -> bool {
         self.phrase.is_some() && matches!(self.intent, Intent::Run | Intent::BreakGlass)
-    }
-
-    pub(super) fn is_only_asking(&self) -> bool {
-        self.intent == Intent::Ask
     }
 
     pub(super) fn left_to_service(&self) -> Option<LeftToService<'_>> {

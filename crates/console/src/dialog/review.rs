@@ -10,13 +10,12 @@ use crate::effect::{BulkPaymentTask, Effect, ReviewSubject};
 use crate::keys::keymap::{Command, PlanDialogCommand, RowCommand};
 use crate::msg::BulkTaskResponse;
 use crate::requests::{DialogToOpen, UiRequests};
+use document::{Document, Text, Tone};
 use guard::action::RequestedAction;
 use guard::approval::{self, ApprovalRequest, ApprovalState};
 use guard::plan::{ConfirmationPhrase, StepRefusal};
 use guard::saved_plan::{ApprovalReview, ApprovalVerdict};
 use payments::time::{Now, Seconds, format_time_of_day};
-
-mod view;
 
 /// The longest time between two batches of requests of one plan.
 const MAX_BATCH_DURATION: Seconds = Seconds(30);
@@ -25,9 +24,9 @@ const RELOAD_ADVICE: &str = "Press n to reload the request.";
 
 #[derive(Debug)]
 pub struct ReviewDialog {
-    subject: ReviewSubject,
-    review: Option<ApprovalReview>,
-    verdict: ApprovalVerdict,
+    pub(super) subject: ReviewSubject,
+    pub(super) review: Option<ApprovalReview>,
+    pub(super) verdict: ApprovalVerdict,
     /// The confirmation phrase, if any request is waiting.
     pub(super) phrase: Option<ConfirmationPhrase>,
     pub(super) batches: Batches,
@@ -103,6 +102,38 @@ impl ReviewDialog {
                 "Press l.",
             )),
             _ => Ok(()),
+        }
+    }
+
+    /// Says what this operator can do about the requests.
+    pub(super) fn add_position(&self, page: &mut Document, data: &ConsoleData, now: Now) {
+        let Some(first) = self.review.iter().flat_map(|all| &all.requests).next() else {
+            return;
+        };
+        let caution = |text: String| Text::toned(Tone::Caution, text);
+        if let Some(missing) = self.unsent() {
+            let warning = format!("{missing} payments of this plan have no request yet.");
+            page.add_remark(caution(warning));
+        }
+        let is_own = first.is_from_current_operator(&data.setup.context);
+        match (self.waiting().next(), is_own) {
+            (None, true) if first.state != ApprovalState::Approved => {
+                page.add_remark(first.advice_for_requester());
+            }
+            (None, _) => page.add_remark("It can no longer be approved or refused."),
+            (Some(_), true) => {
+                let own = Text::from("You cannot approve or refuse your own plan. ");
+                page.add_remark(own + Text::key("w") + " withdraws it.");
+            }
+            (Some(_), false) => {
+                let lookup = self.only_request().map(|only| own_lookup(only, data));
+                page.add_note("Your lookup", lookup);
+                if data.look_up.is_none()
+                    && let Err(refused) = self.check(ApprovalVerdict::Approve, data, now)
+                {
+                    page.add_remark(caution(format!("It cannot be approved. {refused}")));
+                }
+            }
         }
     }
 
@@ -302,4 +333,19 @@ pub(super) fn decided_request<'w>(
     let mut own = listed.filter(|one| subject.includes(one));
     let first = own.clone().next();
     first.filter(|_| own.all(|one| one.state != ApprovalState::Waiting))
+}
+
+fn own_lookup(request: &ApprovalRequest, data: &ConsoleData) -> String {
+    let record = data.records.get(&request.id);
+    let lookups = record.into_iter().flat_map(|record| &record.evidence);
+    match lookups.max_by_key(|lookup| (lookup.started_at, lookup.id)) {
+        _ if data.look_up.is_some() => "asking the provider".to_owned(),
+        Some(own) if own.operator == data.setup.context.operator => format!(
+            "{} at {}{}",
+            own.outcome.as_str(),
+            format_time_of_day(own.started_at),
+            if own.id.is_some() { "" } else { ", not stored" }
+        ),
+        Some(_) | None => "none yet".to_owned(),
+    }
 }

@@ -18,9 +18,6 @@ use payments::ids::RecordId;
 use payments::policy::OperatorContext;
 use payments::time::Now;
 
-mod result;
-mod view;
-
 type RecordReadOrRefusal = Result<Box<RecordWithHistory>, StepRefusal>;
 
 #[derive(Debug)]
@@ -28,8 +25,10 @@ pub struct SingleRecordDialog {
     pub id: RecordId,
     /// The marked records that are escalated after this one, with the same owner and note.
     rest: Vec<RecordId>,
-    /// The number of records that were escalated before this one.
-    done: usize,
+    /// The number of records that the action is for.
+    pub(super) count: usize,
+    /// The number of records that are escalated.
+    pub(super) done: usize,
     /// The plan. It is kept until the final check turns it into an action.
     pub(super) plan: Option<Plan>,
     /// The planned changes, kept for the result page.
@@ -41,6 +40,7 @@ impl SingleRecordDialog {
     pub fn new(id: RecordId, rest: Vec<RecordId>) -> Self {
         Self {
             id,
+            count: 1 + rest.len(),
             rest,
             done: 0,
             plan: None,
@@ -56,11 +56,6 @@ impl SingleRecordDialog {
             return UiRequests::none();
         }
         Effect::Prepare(steps.run, self.id.clone()).into()
-    }
-
-    /// Returns the number of records that the action is for.
-    fn count(&self) -> usize {
-        self.done + 1 + self.rest.len()
     }
 
     /// Handles the keys that are specific to these actions. Returns `None` for other keys.
@@ -79,7 +74,7 @@ impl SingleRecordDialog {
             Command::Row(RowCommand::Back)
                 if self.done > 0 && steps.phase == DialogPhase::Checking =>
             {
-                let notice = format!("Stopped. {} of {} were escalated.", self.done, self.count());
+                let notice = format!("Stopped. {} of {} were escalated.", self.done, self.count);
                 UiRequests::info_notice(notice, now).with_close_dialog_request()
             }
             Command::Guard(PlanDialogCommand::Again) if escalates => {
@@ -211,7 +206,8 @@ impl SingleRecordDialog {
     ) -> UiRequests {
         let verify = |promise: &PlanLine| match &acted.after {
             Ok(Some(after)) => promise.verify_effect(after),
-            Ok(None) | Err(_) => PlanEffectVerification::NotKnown("not verified".to_owned()),
+            Ok(None) => PlanEffectVerification::NotKnown("the record was not found".to_owned()),
+            Err(error) => PlanEffectVerification::NotKnown(format!("not read: {error}")),
         };
         let read_back: Vec<_> = self
             .promises
@@ -223,14 +219,18 @@ impl SingleRecordDialog {
                 .iter()
                 .any(|(_, seen)| matches!(seen, PlanEffectVerification::No(_)));
         let escalated = is_done && steps.request == RequestedAction::Escalate;
+        self.done += usize::from(escalated);
         let mark = escalated.then(|| RecordSelectionChange::Remove(vec![self.id.clone()]));
         let out = if escalated && !self.rest.is_empty() && steps.wish == StopRequest::GoOn {
             self.id = self.rest.remove(0);
-            self.done += 1;
             self.reread(steps).into()
         } else {
             steps.go_to_phase(DialogPhase::Result);
-            let finished = self.finished.insert(FinishedAction::new(acted, read_back));
+            let finished = self.finished.insert(FinishedAction {
+                outcome: acted.outcome,
+                read_back,
+                log: None,
+            });
             UiRequests::from(Effect::PollNow)
                 .with_effects(finished.audit_log_read_effect(steps.run))
         };
@@ -238,7 +238,7 @@ impl SingleRecordDialog {
     }
 }
 
-fn needs_phrase(request: RequestedAction) -> bool {
+pub(super) fn needs_phrase(request: RequestedAction) -> bool {
     matches!(request, RequestedAction::Hold | RequestedAction::Release)
 }
 

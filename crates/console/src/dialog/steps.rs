@@ -4,7 +4,6 @@ use super::form::{FieldName, Form, LabelledField};
 use crate::effect::{DialogRunNumber, Effect};
 use crate::keys::field::TextInputField;
 use crate::keys::input::ConfirmationFirstDrawnAt;
-use crate::msg::OperatorActionResult;
 use crate::texts::{CONFIRMATION_PHRASE_MATCHES_HINT, PHRASE_INCOMPLETE_HINT};
 use crate::ui::{Line, StyleRole};
 use guard::action::RequestedAction;
@@ -162,23 +161,6 @@ impl DialogWizardState {
     }
 }
 
-/// The names of the steps, as the line above a dialog shows them.
-pub(super) mod step_name {
-    pub const PLAN: &str = "Plan";
-    pub const REQUEST: &str = "Request";
-    pub const REASON: &str = "Reason";
-    pub const PHRASE: &str = "Type to confirm";
-    pub const APPROVAL: &str = "Approval";
-    pub const RESULT: &str = "Result";
-}
-
-/// The frame around a dialog's pages.
-pub(super) struct Outline {
-    pub title: String,
-    pub frame: StyleRole,
-    pub step_names: &'static [&'static str],
-}
-
 /// The result of an action on one record, with the verification of its planned changes.
 #[derive(Debug)]
 pub struct FinishedAction {
@@ -186,32 +168,11 @@ pub struct FinishedAction {
     pub outcome: Outcome,
     /// Each line of the plan, with its verification against the reread record.
     pub read_back: Vec<(String, PlanEffectVerification)>,
-    /// The reason why the action's planned changes could not be verified afterwards.
-    pub trouble: Option<String>,
     /// The audit log entry that was read because the action's outcome was unknown.
     pub log: Option<Result<LogEntry, String>>,
 }
 
 impl FinishedAction {
-    pub fn new(
-        OperatorActionResult { outcome, after, .. }: OperatorActionResult,
-        read_back: Vec<(String, PlanEffectVerification)>,
-    ) -> Self {
-        let trouble = match after {
-            Ok(Some(_)) => None,
-            Ok(None) => Some("Not verified: the record was not found afterwards.".to_owned()),
-            Err(error) => Some(format!(
-                "Not verified: the record could not be read afterwards: {error}."
-            )),
-        };
-        Self {
-            outcome,
-            read_back,
-            trouble,
-            log: None,
-        }
-    }
-
     /// Returns the effect that reads the audit log to find out an action's unknown outcome.
     pub(crate) fn audit_log_read_effect(&self, run: DialogRunNumber) -> Option<Effect> {
         let Outcome::Unknown { intent, .. } = &self.outcome else {
@@ -243,9 +204,4 @@ impl FinishedAction {
 /// Builds a refusal that tells the operator to make a new plan, which may succeed.
 pub(crate) fn refusal_needing_new_plan(why: impl Into<String>) -> StepRefusal {
     StepRefusal::unsent(why.into(), "Press n for a new plan.")
-}
-
-/// Returns a row with a heading and its text.
-pub(crate) fn labelled_row(name: &str, text: impl Into<String>) -> Line {
-    Line::new(StyleRole::Heading, format!("{name:<21} ")).append_plain(text)
 }

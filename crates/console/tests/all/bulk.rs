@@ -377,8 +377,8 @@ fn a_plan_that_cannot_charge_has_one_fixed_sentence_and_its_result_leads_to_the_
         "EACH PAYMENT",
         "THE FIRST",
         "THE RUN STOPS ON",
-        "NOT HAPPEN",
-        "CANNOT BE UNDONE",
+        "LIMITS",
+        "NO UNDO",
     ] {
         console.shows_not(gone);
     }

@@ -62,7 +62,7 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
         "Next  resume (press a, then r) to mark as paid with ch_77ab. No new charge.",
     );
     console.keys("ar");
-    shows(&console, "WHAT WILL HAPPEN, IN ORDER");
+    shows(&console, "WHAT WILL HAPPEN");
     shows(&console, "WRITE (this plan only)");
     console.keys("<Enter>");
     console
@@ -182,7 +182,7 @@ fn an_expired_plan_is_drawn_again_and_keeps_its_reason_but_not_its_phrase() {
     let_expire(&mut console);
     console
         .shows(PLAN_EXPIRED_MESSAGE)
-        .shows("WHAT WILL HAPPEN, IN ORDER");
+        .shows("WHAT WILL HAPPEN");
     console
         .keys("<Enter>")
         .shows("lookup shows it captured once")
@@ -212,10 +212,7 @@ fn a_resume_asks_the_provider_by_itself() {
     console
         .keys("2<Enter>a")
         .shows("asks the provider, then shows the plan");
-    console
-        .keys("r")
-        .shows("ch_77ab")
-        .shows("WHAT WILL HAPPEN, IN ORDER");
+    console.keys("r").shows("ch_77ab").shows("WHAT WILL HAPPEN");
     assert_eq!(console.acts, 0);
 }
 
@@ -315,7 +312,7 @@ fn an_outcome_that_is_not_known_is_read_back_and_never_repeated() {
         intent: Some(LogId(9920)),
     });
     console.write(PHRASE).keys("<Enter>");
-    shows(&console, "? UNKNOWN");
+    shows(&console, "? NOT KNOWN");
     shows(&console, "Do NOT repeat it");
     shows(&console, "log shows: not done.");
     assert!(console.effects.iter().any(|e| e.starts_with("ReadBack")));

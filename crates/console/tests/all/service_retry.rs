@@ -664,7 +664,7 @@ fn a_withdrawal_that_came_too_late_is_reported_and_read_back() {
         why: "Service retry 7 was taken by recoverer-1 already.".into(),
     });
     console.keys("<Enter>");
-    shows(&console, "CONFLICT");
+    shows(&console, "REFUSED. Nothing was changed.");
     shows(
         &console,
         "Service retry 7 was taken by recoverer-1 already.",

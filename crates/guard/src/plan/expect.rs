@@ -41,14 +41,6 @@ pub struct RetriedPurchase {
     pub table_without_payer: Option<String>,
 }
 
-impl PlanAssumptions {
-    /// Lists the plan's writes in one line, if it has any.
-    pub fn writes_text(&self) -> Option<String> {
-        let writes: Vec<String> = self.writes.iter().map(ToString::to_string).collect();
-        (!writes.is_empty()).then(|| writes.join("; "))
-    }
-}
-
 /// The values that the payment and the charge must have when the change is made.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExpectedPaymentValues {

@@ -62,7 +62,7 @@ impl ApprovalReview {
             .filter(|request| request.state == ApprovalState::Waiting)
     }
 
-    fn waiting_plans(&self) -> impl Iterator<Item = &StoredPlan> {
+    pub fn waiting_plans(&self) -> impl Iterator<Item = &StoredPlan> {
         self.waiting_requests()
             .filter_map(|request| request.plan.as_ref())
     }
@@ -94,25 +94,20 @@ impl ApprovalReview {
         missing.filter(|count| *count > 0)
     }
 
-    pub fn reasons_for_approval(&self) -> Vec<String> {
-        distinct_approval_reasons(self.waiting_plans().map(|plan| &plan.need))
-    }
-
-    /// Describes the corrections among the waiting requests. Approving a request verifies its description.
-    pub fn corrections(&self) -> Vec<String> {
-        describe_corrections(self.waiting_plans().map(|plan| plan.promises.as_slice()))
-    }
-
-    /// Sums up what the waiting requests write. Approving a request verifies its writes.
-    pub fn effects(&self) -> PlanEffects {
-        PlanEffects::of(self.waiting_plans().map(|plan| &plan.wording))
-    }
-
-    /// Returns the first external command that a waiting approval request would run.
-    pub fn first_planned_command(&self) -> Option<String> {
-        self.waiting_plans()
-            .find_map(|plan| crate::plan::planned_external_command(&plan.promises))
-            .map(ToString::to_string)
+    /// Sums up the waiting requests. Approving a request verifies its writes and its correction.
+    pub fn summary(&self) -> PlanSummary {
+        let promises = || self.waiting_plans().map(|plan| plan.promises.as_slice());
+        let needs = self.waiting_plans().map(|plan| &plan.need);
+        let command = promises().find_map(crate::plan::planned_external_command);
+        PlanSummary {
+            planned: self.subtotals(),
+            needing_approval: self.waiting_requests().count(),
+            reasons_for_approval: distinct_approval_reasons(needs),
+            corrections: describe_corrections(promises()),
+            command: command.map(ToString::to_string),
+            effects: PlanEffects::of(self.waiting_plans().map(|plan| &plan.wording)),
+            ..PlanSummary::default()
+        }
     }
 
     pub fn only_request(&self) -> Option<&ApprovalRequest> {

@@ -2,7 +2,6 @@
 
 use console::texts::{
     PASTE_DISABLED_NOTICE, PHRASE_INCOMPLETE_HINT, READ_ONLY_NOTICE, TYPED_TOO_FAST_NOTICE,
-    WILL_NOT_HAPPEN_HEADING,
 };
 use console::{Msg, WriteMode};
 use guard::approval::ApprovalState;
@@ -24,8 +23,7 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     for line in [
         "dana (database role ops_dana), ticket INC-2291",
         REASON,
-        "YOUR LOOKUP           CAPTURED at",
-        "WHAT WILL HAPPEN, IN ORDER",
+        "YOUR LOOKUP  CAPTURED at",
         "take the lease (attempt 3 -> 4)",
         "PLAN HASH",
     ] {
@@ -42,7 +40,7 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     assert_eq!(sent(&console), ["approve"]);
     shows(&console, "ok APPROVED.");
     shows(&console, "approved by lee at");
-    shows(&console, "Nothing has changed yet.");
+    shows(&console, "The plan's author runs it.");
     console.keys("<Enter>");
     assert!(console.model.dialog.is_none());
 }
@@ -54,11 +52,11 @@ fn a_step_that_may_charge_is_read_in_full_also_under_the_id_of_another_plan() {
     console.keys("8<Enter>");
     let whole = [
         "may CHARGE with the SAME provider key",
-        WILL_NOT_HAPPEN_HEADING,
+        "no new key, no refund",
         "RELIES ON",
-        "CANNOT BE UNDONE",
-        "IF A STEP FAILS",
-        "STATE WHEN REQUESTED",
+        "NO UNDO",
+        "IF IT FAILS",
+        "when requested",
         "PLAN HASH",
     ];
     for line in whole
@@ -112,7 +110,7 @@ fn a_no_needs_enter_only_and_its_words_reach_whoever_asked() {
     shows(&console, "refused by lee at");
     log_in_as(&mut console, "dana");
     console.keys("8<Enter>");
-    shows(&console, "STATE                 refused by lee");
+    shows(&console, "STATE      refused by lee");
     shows(&console, "ask the customer first");
     shows(&console, "who refused it");
     console.keys("A");
@@ -220,7 +218,7 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
         ),
         (
             |console| record_facts(console).approvals[0].plan = None,
-            "? NOT KNOWN  The plan cannot be read",
+            "? NOT KNOWN. The plan cannot be read",
         ),
     ];
     for (spoil, says) in spoils {
@@ -286,7 +284,7 @@ fn a_request_that_is_answered_or_runs_out_while_it_is_read_is_over() {
     record_facts(&mut console).approvals[0].state = ApprovalState::Withdrawn;
     console.poll_now();
     console.settle();
-    shows(&console, "STATE                 withdrawn by");
+    shows(&console, "STATE      withdrawn by");
     shows(&console, "It can no longer be");
 }
 

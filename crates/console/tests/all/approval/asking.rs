@@ -348,7 +348,7 @@ fn break_glass_from_the_waiting_page_begins_with_a_new_plan() {
     let mut console = result_of_asking("dark");
     console.wait(660);
     console.poll_now();
-    console.keys("b").shows("WHAT WILL HAPPEN, IN ORDER");
+    console.keys("b").shows("WHAT WILL HAPPEN");
     console.keys("bINC-7<Enter>").write(PHRASE).keys("<Enter>");
     assert_eq!(console.changes(), ADOPTED);
 }
