@@ -1,10 +1,11 @@
 //! `unstuck show ORDER | SCOPE KEY`: prints the page of a payment's purchase and everything about its record, for a ticket or a script. It changes
 //! no payment, and asks the provider only for a person at a terminal.
 
-mod text;
+mod page;
 
 use std::sync::Arc;
 
+use document::next::{Next, Reader};
 use guard::advice::DecisionRequest;
 use payments::next_step::{NextStep, Underway};
 use payments::timeline::TimelineEntry;
@@ -74,10 +75,8 @@ pub async fn run(
     for message in &unanswered {
         out.print_error(message);
     }
-    let decision = record_facts.decide(&DecisionRequest::new(
-        &settings.safety_check_context(),
-        record_facts.at,
-    ));
+    let context = settings.safety_check_context();
+    let decision = record_facts.decide(&DecisionRequest::new(&context, record_facts.at));
     if args.json {
         out.print_json(&record_json(
             &record_facts,
@@ -86,15 +85,12 @@ pub async fn run(
         ));
     } else {
         let language = settings.team.languages.language_at_wrapped_index(0);
-        let purchase = (answer.as_ref()).map(|(case, verdict)| text::Purchase {
-            case,
-            verdict,
-            language,
-        });
-        out.print(&text::build_record_details_page(
+        out.print(&page::build(
             &record_facts,
-            &decision,
-            purchase,
+            decision,
+            answer.as_ref(),
+            &context,
+            language,
         ));
     }
     warning.map_or(Ok(at_best), |warning| Err(warning.into()))
@@ -235,7 +231,7 @@ fn record_json(
             "row": decision.row.number(),
             "word": step_of_table.list_name(),
             "title": action::recovery_step_title(&decision.step),
-            "says": text::describe_next_step(&decision.step),
+            "says": Next::of_table(&decision.step, step_of_table, record_facts.at, Reader::Shell).sentences(),
             "step": decision.step,
         },
     })

@@ -210,16 +210,12 @@ impl ExtraTriageOutput {
     fn add_customer_payments_section(&self, mut page: Document, case: &SupportCase) -> Document {
         if self.customer.len() > 1 {
             let zone = case.zone.as_ref();
-            let name = zone.map_or("UTC", |zone| &zone.name);
             let mut masks = SensitiveDataMasker::default();
             let rows = customer_payment_table_rows(&self.customer, zone).into_iter();
-            let rows = rows.map(|row| {
-                row.map(|cell| masks.mask_personal_data_in_id(&cell).into_owned())
-                    .to_vec()
-            });
+            let rows =
+                rows.map(|row| row.map(|cell| masks.mask_personal_data_in_id(&cell).into_owned()));
             page.details(|page| {
-                page.add_section(format!("This customer's payments ({name})"));
-                page.add_table(&["order", "amount", "when", "our status"], rows.collect());
+                document::purchase::add_customer_payments(page, case, rows.collect());
             });
         }
         page
@@ -246,7 +242,7 @@ fn print_verdict(
     }
     let whole_page = || {
         extras.add_customer_payments_section(
-            document::ticket::build_support_verdict_page(&masked, &is, language, link),
+            document::purchase::ticket(&masked, &is, language, link),
             &masked,
         )
     };

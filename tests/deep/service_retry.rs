@@ -225,7 +225,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.press(Key::Enter);
     step(&mut first, "ok STORED|ok DONE");
     // The page follows it to the end, and reads the record back.
-    first.wait_for(r"ok FINISHED +decision 1, by recoverer at");
+    first.wait_for(r"ok FINISHED +decision 1 was finished by recoverer at");
     first.wait_for("at most ONE charge, with key");
     first.wait_for(r"payment SUCCEEDED, KWD 33\.000");
     first.wait_for("ok yes +done, stored response 201");

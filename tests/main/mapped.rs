@@ -493,7 +493,7 @@ async fn a_ticket_has_the_right_amount_where_no_payment_is_ever_open_and_a_key_a
         .file("unstuck.toml", &described);
     let ran = place.run(&["triage", "k7"]);
     assert!(
-        ran.code == 3 && ran.output.contains("ANSWER  NOT KNOWN"),
+        ran.code == 3 && ran.output.contains("? NOT KNOWN  The available data"),
         "{ran:?}"
     );
 }

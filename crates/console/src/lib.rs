@@ -14,7 +14,6 @@
 
 mod dashboard;
 pub mod data;
-pub mod decision;
 pub mod dialog;
 pub mod drill;
 pub mod effect;
@@ -27,10 +26,8 @@ pub mod navigation;
 pub mod notice;
 pub mod recording;
 pub mod requests;
-pub mod retry_text;
 pub mod screen;
 pub mod sheet;
-pub mod sides;
 pub mod tab;
 pub mod texts;
 pub mod ui;

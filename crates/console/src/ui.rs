@@ -13,7 +13,7 @@ pub mod theme;
 pub mod widgets;
 
 pub use canvas::Canvas;
-pub(crate) use document::{document_lines, tone_role};
+pub(crate) use document::{document_lines, page_lines, tone_role};
 pub use line::{Line, Span};
 use safetext::glyphs::{Charset, Glyphs};
 pub use theme::{StyleRole, Theme};

@@ -1,19 +1,19 @@
 //! A result as one document: a verdict, tables, notes and next steps.
 //!
-//! A terminal gets the summaries, and leaves out the details unless `--verbose` is given. A pipe, Markdown and the
-//! console get the details. Everything else is shown everywhere, and that includes warnings, doubts and what a plan
-//! writes.
+//! A terminal gets the summary, to which `--verbose` adds the details. A pipe and Markdown always get both. Details
+//! only add lines, and the summary has every warning, every doubt and all that a plan writes.
 //!
 //! All content is untrusted. The writers escape it, so callers add text unescaped.
 
 mod markdown;
+pub mod next;
 pub mod plan;
 pub mod purchase;
 pub mod record;
+pub mod request;
 mod rows;
 mod terminal;
 mod text;
-pub mod ticket;
 
 pub use rows::Row;
 pub use terminal::{Colour, Terminal};
@@ -94,29 +94,28 @@ impl Document {
 
     /// Adds what a terminal shows only with `--verbose`.
     pub fn details(&mut self, add: impl FnOnce(&mut Self)) {
-        self.add_only_in(Extent::Details, add);
-    }
-
-    /// Adds what a terminal shows in place of the details. It must not say anything that they lack.
-    pub fn summary(&mut self, add: impl FnOnce(&mut Self)) {
-        self.add_only_in(Extent::Summary, add);
-    }
-
-    fn add_only_in(&mut self, extent: Extent, add: impl FnOnce(&mut Self)) {
         let mut inner = Self::default();
         add(&mut inner);
-        let only_in = Some(extent);
-        let blocks = inner.blocks(extent).cloned();
+        let only_in = Some(Extent::Details);
+        let blocks = inner.blocks(Extent::Details).cloned();
         self.0.extend(blocks.map(|block| Part { block, only_in }));
     }
 
     /// Says what `--verbose` would add. `purpose` completes the sentence, as in "to list each purchase".
     pub fn add_verbose_hint(&mut self, purpose: &str) {
-        self.summary(|page| page.add_paragraph(Text::faint(format!("Add --verbose {purpose}."))));
+        let block = Block::Paragraph(Text::faint(format!("Add --verbose {purpose}.")));
+        let only_in = Some(Extent::Summary);
+        self.0.push(Part { block, only_in });
     }
 
     pub fn add_title(&mut self, title: impl Into<Text>) {
         self.push(Block::Title(title.into()));
+    }
+
+    /// Adds a state as a badge, and what it means.
+    pub fn add_headline(&mut self, tone: Tone, state: &str, meaning: &str) {
+        let badge = Text::badge(tone, format!("{} {state}", sign(tone).trim_start()));
+        self.add_title(badge + Text::strong(Tone::Plain, format!("  {meaning}")));
     }
 
     pub fn add_section(&mut self, title: impl Into<Text>) {
@@ -147,13 +146,33 @@ impl Document {
         self.push(Block::Item { lead, text });
     }
 
+    /// Adds text after the sign of a tone.
+    pub fn add_signed(&mut self, tone: Tone, text: impl Into<Text>) {
+        self.add_item(Text::signed(tone, ""), text);
+    }
+
+    pub fn add_not_known(&mut self, what: &str, why: &str) {
+        let text = Text::toned(Tone::Unknown, "NOT KNOWN") + format!("  {what}: {why}");
+        self.add_signed(Tone::Unknown, text);
+    }
+
+    /// Adds text beside a short word, such as "Next". An empty word continues the text above.
+    pub fn add_beside(&mut self, word: &str, text: impl Into<Text>) {
+        let lead = Text::strong(Tone::Plain, format!("{INDENT}{word:<5} "));
+        self.add_item(lead, text);
+    }
+
+    pub(crate) fn add_bullet(&mut self, text: impl Into<Text>) {
+        self.push(Block::Bullet(text.into()));
+    }
+
     /// Adds a section with a list, or nothing when the list is empty.
     pub fn add_list(&mut self, title: &str, items: &[String]) {
         if !items.is_empty() {
             self.add_section(title);
         }
         for item in items {
-            self.push(Block::Bullet(item.into()));
+            self.add_bullet(item);
         }
     }
 
@@ -195,6 +214,10 @@ impl Document {
     /// Adds rows whose columns must stay aligned. Only Markdown has them, because text may be read at any width.
     pub fn add_preformatted_rows(&mut self, rows: Vec<String>) {
         self.push(Block::Drawing(rows));
+    }
+
+    pub fn append(&mut self, more: &Self) {
+        self.0.extend_from_slice(&more.0);
     }
 
     fn push(&mut self, block: Block) {

@@ -37,7 +37,7 @@ fn markdown_lines(block: &Block) -> Vec<String> {
         Block::Paragraph(text) | Block::Remark(text) => escaped(text),
         Block::Quote(text) => format!("> {}", escaped(text)),
         Block::Bullet(text) => format!("- {}", escaped(text)),
-        Block::Item { lead, text } => format!("- {}{}", escaped(lead).trim_start(), escaped(text)),
+        Block::Item { lead, text } => item_line(lead, text),
         Block::Fact { name, value } => format!("- {name}: {}", escaped(value)),
         Block::Count(count) => {
             let (label, money) = (escaped(&count.label), escape_markdown(&count.money));
@@ -53,9 +53,18 @@ fn markdown_lines(block: &Block) -> Vec<String> {
         Block::Drawing(rows) => {
             let rows = rows.iter().map(|row| safe_truncated_text(row.trim_end()));
             let lines = rows.map(|row| format!("    {}", row.replace('<', "‹")));
-            return lines.chain([String::new()]).collect();
+            return std::iter::once(String::new()).chain(lines).collect();
         }
     }]
+}
+
+/// Markdown collapses the spaces after a word that leads an item, so a colon takes their place.
+fn item_line(lead: &Text, text: &Text) -> String {
+    let (lead, text) = (escaped(lead), escaped(text));
+    if lead.trim_end().ends_with(char::is_alphabetic) {
+        return format!("- {}: {text}", lead.trim());
+    }
+    format!("- {}{text}", lead.trim_start())
 }
 
 fn table_lines(table: &Table) -> Vec<String> {
@@ -71,6 +80,5 @@ fn table_lines(table: &Table) -> Vec<String> {
 }
 
 fn escaped(text: &Text) -> String {
-    let raw: String = text.0.iter().map(|span| span.text.as_str()).collect();
-    escape_markdown(&raw)
+    escape_markdown(&text.raw())
 }

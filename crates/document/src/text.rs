@@ -77,6 +77,11 @@ impl Text {
         }])
     }
 
+    /// Returns the text as it was given, without its styles.
+    pub(crate) fn raw(&self) -> String {
+        self.0.iter().map(|span| span.text.as_str()).collect()
+    }
+
     /// Returns the escaped text without its styles.
     pub(crate) fn plain(&self) -> String {
         let spans = self.0.iter();

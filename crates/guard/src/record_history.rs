@@ -35,7 +35,7 @@ pub struct RecordWithHistory {
 }
 
 /// The id given to a provider lookup that is not stored. A plan's hash does not cover this id, and no row has it.
-pub(crate) const UNSTORED_LOOK_UP_ID: EvidenceId = EvidenceId(i64::MAX);
+pub const UNSTORED_LOOK_UP_ID: EvidenceId = EvidenceId(i64::MAX);
 
 impl RecordWithHistory {
     /// Lets a lookup that was just made count, unless it has been stored and read back with the record.

@@ -24,8 +24,6 @@ pub struct Glyphs {
     pub levels: &'static [&'static str],
     /// The marker for truncated text.
     pub cut: &'static str,
-    /// The markers for the events of a timeline: happened, failed and not reached.
-    pub steps: (&'static str, &'static str, &'static str),
     /// The markers for descending and ascending sort order.
     pub order: (&'static str, &'static str),
 }
@@ -36,7 +34,6 @@ static UNICODE_GLYPHS: Glyphs = Glyphs {
     corners: ("╭", "╮", "╰", "╯"),
     levels: &["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"],
     cut: "…",
-    steps: ("●", "x", "○"),
     order: ("↓", "↑"),
 };
 
@@ -46,7 +43,6 @@ static ASCII_GLYPHS: Glyphs = Glyphs {
     corners: ("+", "+", "+", "+"),
     levels: &["_", "_", ".", ".", "-", "=", "*", "#"],
     cut: "~",
-    steps: ("*", "x", "o"),
     order: ("v", "^"),
 };
 

@@ -1,11 +1,8 @@
-//! The reply to the customer, which has no internal ids or promises, and the summary for
-//! engineering.
+//! The reply to the customer, which has no internal ids or promises, and the request to payments on-call.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 
 use crate::case::{Charge, RecommendedRecoveryStep, SupportCase};
-use crate::next::SupportNextStep;
 use crate::verdict::{
     Awaited, ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict,
 };
@@ -13,7 +10,7 @@ use payments::evidence::{OrderChargeSearchCoverage, RefundState};
 use payments::ids::ProviderRef;
 use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
-use payments::time::{Instant, format_time_of_day};
+use payments::time::Instant;
 
 mod frame;
 mod language;
@@ -423,79 +420,4 @@ pub fn message_to_on_call_engineer(triage: &SupportCaseVerdict) -> Option<String
         triage.verdict.as_str(),
         refunds.concat()
     ))
-}
-
-/// Returns the summary for engineering, with UTC times, provider ids and the command that repeats
-/// the query (`link`).
-pub fn engineering_summary(
-    case: &SupportCase,
-    triage: &SupportCaseVerdict,
-    link: &str,
-    now: Instant,
-) -> String {
-    let mut text = String::new();
-    let mut line = |message: String| {
-        // A newline inside an id must not start a new line of the summary. Writing to a `String`
-        // cannot fail.
-        let message: String = message
-            .chars()
-            .map(|c| if c.is_control() { ' ' } else { c })
-            .collect();
-        let _ = writeln!(text, "{message}");
-    };
-    line(format!(
-        "Verdict: {}. Confidence: {}.",
-        triage.verdict.as_str(),
-        triage.confidence.as_str()
-    ));
-    if let Some(orders) = triage.format_order_numbers() {
-        line(format!("Order: {orders}."));
-    }
-    if let Some(cause) = triage.cause {
-        line(format!("Cause: {}.", cause.as_str()));
-    }
-    if let Some(note) = triage.note {
-        line(format!("Note: {}.", note.as_str()));
-    }
-    if let Some(story) = &triage.story {
-        line(story.clone());
-    }
-    if !triage.charges.is_empty() {
-        let refs: Vec<String> = triage.charges.iter().map(ToString::to_string).collect();
-        line(format!(
-            "Charges that are not refunded: {}.",
-            refs.join(", ")
-        ));
-    }
-    if !triage.too_much.is_empty() {
-        line(format!("Overcharged: {}.", triage.too_much));
-    }
-    for charge in triage.charges_to_refund() {
-        line(format!("Refund {}.", charge.describe()));
-    }
-    for address in case.dashboard_links() {
-        line(format!("Dashboard: {address}"));
-    }
-    for message in &triage.because {
-        line(format!("- {message}"));
-    }
-    for message in &triage.missing {
-        line(format!("- {message}"));
-    }
-    line(format!(
-        "Next: {}.",
-        SupportNextStep::from(triage.next).description()
-    ));
-    let asked = case
-        .asked
-        .as_deref()
-        .map(|asked| format!("Question: {asked}. "))
-        .unwrap_or_default();
-    let looked = case.now.unwrap_or(now);
-    line(format!(
-        "{asked}As of {} {}. Check again: {link}",
-        looked.format("%Y-%m-%d"),
-        format_time_of_day(looked)
-    ));
-    text
 }

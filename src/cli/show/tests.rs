@@ -8,9 +8,10 @@ use payments::ids::{Holder, OrderId};
 use payments::policy::Policy;
 use payments::recovery;
 use payments::samples::{
-    charge_of_sample_payment, sample_lookup_with_charges, sample_now, sample_provider_guarantees,
-    stuck_record_detail,
+    charge_of_sample_payment, sample_lookup_with_charges, sample_now, sample_operator_context,
+    sample_provider_guarantees, stuck_record_detail,
 };
+use triage::reply::ReplyLanguages;
 
 fn decide_next_step(record_facts: &RecordWithHistory) -> Decision {
     let me = Holder::new("operator:dana");
@@ -28,12 +29,14 @@ fn decide_next_step(record_facts: &RecordWithHistory) -> Decision {
 }
 
 fn render_record_text(record_facts: &RecordWithHistory) -> String {
-    text::build_record_details_page(record_facts, &decide_next_step(record_facts), None)
-        .to_plain_text()
+    let (context, languages) = (sample_operator_context(), ReplyLanguages::default());
+    let language = languages.language_at_wrapped_index(0);
+    let decision = decide_next_step(record_facts);
+    page::build(record_facts, decision, None, &context, language).to_plain_text()
 }
 
 #[test]
-fn next_step_is_printed_last() {
+fn without_a_purchase_the_record_has_its_own_state_and_next_step() {
     let message = render_record_text(&sample_record_with_look_ups(
         stuck_record_detail(),
         vec![sample_lookup_with_charges(
@@ -44,13 +47,13 @@ fn next_step_is_printed_last() {
             )],
         )],
     ));
-    let last = message.lines().last().unwrap();
-    assert_eq!(
-        last,
-        "Next step: mark as paid, no new charge: ch_1 EUR 128.40."
+    let next = "Next  resume to mark as paid with ch_1. No new charge.";
+    assert!(
+        message.starts_with("!! ") && message.contains(next),
+        "{message}"
     );
     assert!(
-        message.starts_with("shop-eu/7Q4K-91ab  as of 2026-11-"),
+        message.contains("unstuck resume shop-eu 7Q4K-91ab"),
         "{message}"
     );
     assert!(
@@ -60,7 +63,7 @@ fn next_step_is_printed_last() {
 }
 
 #[test]
-fn unknown_values_show_as_dash_or_null_never_zero() {
+fn unknown_values_show_as_not_known_or_null_never_zero() {
     let mut detail = stuck_record_detail();
     detail.record.order = None;
     detail.record.attempt = None;
@@ -70,11 +73,11 @@ fn unknown_values_show_as_dash_or_null_never_zero() {
     without.timeline = DatabaseQueryOutcome::not_known("this schema keeps no history");
     let message = render_record_text(&without);
     for part in [
-        "attempt -",
-        "order        -",
-        "amount not known",
+        "attempt        not known",
+        "order          not known",
+        "amount         not known",
         "No lookup is stored",
-        "NOT KNOWN (this schema keeps no history)",
+        "NOT KNOWN  the timeline: this schema keeps no history",
     ] {
         assert!(message.contains(part), "{part}\nin\n{message}");
     }
@@ -96,11 +99,11 @@ fn unknown_values_show_as_dash_or_null_never_zero() {
 #[test]
 fn control_characters_are_escaped() {
     let mut detail = stuck_record_detail();
-    detail.record.order = Some(OrderId::new("A1\u{1b}[2J\nNext step: adopt\u{202e}"));
+    detail.record.order = Some(OrderId::new("A1\u{1b}[2J\n   Next  adopt\u{202e}"));
     let message = render_record_text(&sample_record_with_look_ups(detail, Vec::new()));
     assert!(
         !message.contains('\u{1b}') && !message.contains('\u{202e}'),
         "{message}"
     );
-    assert_eq!(message.matches("\nNext step").count(), 1, "{message}");
+    assert_eq!(message.matches("\n   Next").count(), 1, "{message}");
 }

@@ -60,11 +60,7 @@ pub async fn check_show_and_doctor_tell_of_an_incident(demo: &DemoEnvironment) {
     assert_eq!(show.code, 0, "{show:?}");
     assert!(show.output.contains(&record.order), "{}", show.output);
     assert!(
-        show.output
-            .lines()
-            .last()
-            .unwrap()
-            .starts_with("Next step: look up first"),
+        show.output.contains("Next  look up at the provider first"),
         "{}",
         show.output
     );

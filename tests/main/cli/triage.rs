@@ -76,7 +76,7 @@ fn the_answer_comes_as_text_as_markdown_and_as_an_image() {
     let case = format!("{SHARED}/01-new-key-per-attempt.toml");
     let text = place.run(&["triage", "--from", &case]);
     let first = text.output.lines().next().unwrap();
-    assert_eq!(first, "ANSWER  CHARGED TWICE. Confidence MEDIUM.");
+    assert!(first.starts_with("!! CHARGED TWICE  2 charges"), "{first}");
     assert!(
         text.output.contains("this source is not available"),
         "{}",
@@ -84,13 +84,13 @@ fn the_answer_comes_as_text_as_markdown_and_as_an_image() {
     );
     assert!(
         text.output
-            .contains("Tell the customer\n  Your order A1 is paid. We see more than one charge"),
+            .contains("Reply in English\n   Your order A1 is paid. We see more than one charge"),
         "{}",
         text.output
     );
     let md = place.run(&["triage", "--from", &case, "--md", "--language", "vi"]);
     assert!(
-        md.output.starts_with("# ANSWER  CHARGED TWICE")
+        md.output.starts_with(r"# \!\! CHARGED TWICE")
             && md
                 .output
                 .contains("> Đơn hàng A1 của quý khách đã được thanh toán."),

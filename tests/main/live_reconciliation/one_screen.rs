@@ -127,31 +127,31 @@ async fn a_few_payments_are_summed_up_with_their_writes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_ticket_and_a_purchase_end_on_the_reply_and_the_next_step() {
+async fn a_ticket_and_a_purchase_have_the_next_step_and_the_reply_on_one_screen() {
     let (_shop, place) = incident().await;
     let pty = one_screen(
         &place,
         "triage ord-50 --lookup",
         1,
-        " CHARGED TWICE +order ord-50",
+        r" !! CHARGED TWICE .*\n +order ord-50",
     );
     shows(&pty, r"KEEP +pi_50 +EUR 5\.00");
     shows(&pty, r"REFUND +pi_50b +EUR 5\.00");
     shows(
         &pty,
-        r"(?s)^Reply +Your order ord-50 is paid.*^Next +Send the reply",
+        r"(?s)Next +ask payments on-call for the refund.*^Reply in English\n +Your order ord-50 is paid",
     );
     assert!(!pty.screen().contains("We do not have"));
     let piped = run(&place, &["triage", "ord-50", "--lookup"], 1).output;
-    assert!(piped.starts_with("ANSWER  CHARGED TWICE.") && piped.contains("We do not have"));
+    assert!(piped.starts_with("!! CHARGED TWICE") && piped.contains("We do not have"));
 
     let pty = one_screen(
         &place,
         "show ord-100",
         0,
-        " CHARGED BUT NOT RECORDED +order ord-100",
+        r" !! CHARGED BUT NOT RECORDED .*\n +order ord-100",
     );
-    shows(&pty, "^Next +mark as paid, no new charge: pi_100");
+    shows(&pty, "Next +resume to mark as paid with pi_100");
     let piped = run(&place, &["show", "ord-100"], 0).output;
     assert!(piped.contains("No lookup has been made"), "{piped}");
     shows(&pty, r"^ +unstuck resume payment \d+$");

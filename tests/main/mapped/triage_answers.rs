@@ -207,7 +207,7 @@ async fn an_orders_number_wins_over_row_ids_and_lists_carry_it() {
         "KQ7E"
     );
     let page = place.run(&["triage", "KQ7A"]).output;
-    let (_, customer) = page.split_once("This customer's payments").unwrap();
+    let (_, customer) = page.split_once("All payments of this customer").unwrap();
     assert!(customer.contains("KQ7B"), "{page}");
 }
 

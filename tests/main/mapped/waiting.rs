@@ -34,7 +34,7 @@ async fn a_decision_waits_until_the_rows_agree_with_it() {
     let again = service.json(&["resume", "acme", "k-1"]);
     assert_eq!(again["steps"][0]["step"], "wait");
     let shown = service.place.run(&["show", "acme", "k-1"]).output;
-    assert!(shown.contains("Next step: wait."), "{shown}");
+    assert!(shown.contains("Next  wait for your service"), "{shown}");
 
     let check = service.json(&["check"]);
     assert_eq!(check["waiting_for_service"], 1);
@@ -109,7 +109,7 @@ async fn change_amount_and_expect_escalation(service: &mut Service, remedy: &str
     assert_eq!(shown["next"], "hand_over", "{shown}");
     let shown = service.place.run(&["show", "acme", "k-1"]).output;
     assert!(shown.contains(remedy), "{shown}");
-    assert!(!shown.contains("Next step: wait."), "{shown}");
+    assert!(!shown.contains("Next  wait for your service"), "{shown}");
 
     let mut console = open_console(service);
     console.wait_for("1 payment waiting for your service");
@@ -200,6 +200,6 @@ async fn the_console_follows_a_decision_and_never_says_that_it_may_charge() {
     console.wait_for("1 payment waiting for your service");
 
     service.record_as_paid("k-1", "ch_1").await;
-    console.wait_for("is finished: your");
+    console.wait_for("is finished, as your");
     console.wait_gone("payment waiting for your service");
 }

@@ -130,9 +130,9 @@ fn a_record_shows_its_tries_and_links_and_c_copies_them() {
         .keys("2<Enter>v")
         .shows("attempt 3")
         .shows("last error")
-        .shows("next automatic try");
+        .shows("next try");
     console
-        .shows("logs https://l/?q=ord_88213&from=20")
+        .shows("logs           https://l/?q=ord_88213&from=20")
         .shows_not("https://d/")
         .keys("c");
     assert!(

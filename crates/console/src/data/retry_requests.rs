@@ -7,10 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ConsoleData;
-use crate::decision;
 use crate::notice::Notice;
+use ::guard::action::RequestedAction;
 use ::guard::approval::{MAX_DECISIONS_PER_POLL, ResumeRequest, ResumeRequestState};
 use ::guard::record_history::RecordWithHistory;
+use document::Tone;
+use document::request::Standing;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Operator, RecordId, ResumeId};
 use payments::time::{Instant, Now, Seconds, age, format_time_of_day};
@@ -210,6 +212,25 @@ impl RetryRequests {
 }
 
 impl ConsoleData {
+    /// Returns the record's newest retry request or decision.
+    pub(crate) fn newest_request(&self, id: &RecordId) -> Option<&ResumeRequest> {
+        Some(&self.retry_requests.newest_for_record(id)?.request)
+    }
+
+    /// Whether the record's newest request is a decision that cannot charge.
+    pub(crate) fn has_decision(&self, id: &RecordId) -> bool {
+        self.newest_request(id)
+            .is_some_and(|request| !request.is_retry())
+    }
+
+    /// Returns the title of an action, for the menu and for the action's dialog.
+    pub(crate) fn action_title(&self, id: &RecordId, action: RequestedAction) -> &'static str {
+        if action == RequestedAction::Withdraw && self.has_decision(id) {
+            return "Withdraw the decision";
+        }
+        action.title()
+    }
+
     /// Whether the console is about to ask, or is asking, how often a finished retry has charged.
     pub(crate) fn is_counting_charges(&self, id: &RecordId) -> bool {
         let mut running = self.look_up.iter().flat_map(|look_up| &look_up.after_retry);
@@ -255,7 +276,6 @@ fn retry_change_notice(
     now: Now,
 ) -> Option<Notice> {
     let (number, id) = (request.number.0, &request.id);
-    let worker = request.worker.as_deref().unwrap_or("a recoverer");
     if let RetryRequestChange::Missing(_) = news {
         let text = format!(
             "Decision {number} of {id} is no longer listed, so its result is NOT KNOWN. Look the \
@@ -263,52 +283,16 @@ fn retry_change_notice(
         );
         return Some(Notice::caution(text, now));
     }
-    let detail = request
-        .detail
-        .as_deref()
-        .map_or_else(String::new, |detail| format!(": {detail}"));
     let is_own_withdrawal = request.state == ResumeRequestState::Withdrawn
         && request.worker.as_deref() == Some(&format!("operator:{me}"));
     if is_own_withdrawal {
         return None;
     }
-    if !request.is_retry() {
-        return decision::resume_decision_outcome_notice(request, now);
-    }
-    match request.state {
-        ResumeRequestState::Waiting | ResumeRequestState::Taken => None,
-        ResumeRequestState::Finished if request.worker.is_none() => Some(Notice::info(
-            format!(
-                "Decision {number} of {id} is FINISHED: your tables show that the payment has ended."
-            ),
-            now,
-        )),
-        ResumeRequestState::Unanswered => Some(Notice::caution(
-            format!("No recoverer has claimed decision {number} of {id}. Open the record."),
-            now,
-        )),
-        ResumeRequestState::Finished => Some(Notice::info(
-            format!("Decision {number} of {id} was FINISHED by {worker}{detail}."),
-            now,
-        )),
-        ResumeRequestState::Refused => Some(Notice::caution(
-            format!("Decision {number} of {id} was REFUSED by {worker}{detail}. Open the record."),
-            now,
-        )),
-        ResumeRequestState::Withdrawn => Some(Notice::info(
-            format!("Decision {number} of {id} was withdrawn by {worker}{detail}."),
-            now,
-        )),
-        ResumeRequestState::Expired => {
-            let end = if request.worker.is_some() {
-                "its result is NOT KNOWN"
-            } else {
-                "no recoverer claimed it in time"
-            };
-            Some(Notice::caution(
-                format!("Decision {number} of {id} has expired: {end}. Look the payment up."),
-                now,
-            ))
-        }
+    let Standing { tone, story, .. } = Standing::of(request, None, now.0);
+    let text = format!("Decision {number} of {id} {story}");
+    match tone {
+        Tone::Info => None,
+        Tone::Good | Tone::Plain | Tone::Faint => Some(Notice::info(text, now)),
+        Tone::Caution | Tone::Critical | Tone::Unknown => Some(Notice::caution(text, now)),
     }
 }

@@ -9,12 +9,12 @@ use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
 use crate::data::marks::{MarkedRecord, MarkedRecordState};
-use crate::decision;
 use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, RowCommand, key_label};
 use crate::list::position_after_motion;
 use crate::requests::{DialogToOpen, RecordSelectionChange, UiRequests};
-use crate::screen::record::next_recovery_step_lines;
+use crate::screen::record::next_step;
 use crate::texts::NOTHING_SENT_NOTICE;
+use crate::ui::document_lines;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::widgets::table::selection_marker;
 use crate::ui::{Canvas, Line, StyleRole};
@@ -139,10 +139,8 @@ impl ActionMenu {
     ) {
         let (whose, mut lines) = if let Some(id) = &self.id {
             let head = Line::new(StyleRole::Dim, "   RECORD  ").append_plain(id.to_string());
-            (
-                data.payment_display_label(id),
-                [vec![head], next_recovery_step_lines(data, id, now)].concat(),
-            )
+            let next = document_lines(|page| next_step(data, id, now).add_to(page));
+            (data.payment_display_label(id), [vec![head], next].concat())
         } else {
             let head = Line::new(StyleRole::Dim, "   MARKED  ")
                 .append_styled(StyleRole::Heading, data.marks.count_and_total_label());
@@ -208,7 +206,7 @@ impl ActionMenu {
         for (place, request) in self.listed_actions(data).into_iter().enumerate() {
             let key = key_label(KeyBindingScope::Menu, Command::Ask(request));
             let title = match &self.id {
-                Some(id) => decision::operator_action_title(data, id, request),
+                Some(id) => data.action_title(id, request),
                 None if request == RequestedAction::LookUp => "Look up every marked record",
                 None if request == RequestedAction::Escalate => "Escalate marked records",
                 None => "Resume marked records",
@@ -293,9 +291,7 @@ impl ActionMenu {
             {
                 "lets other operators act again."
             }
-            (RequestedAction::Withdraw, Some(id))
-                if decision::newest_resume_decision(data, id).is_some() =>
-            {
+            (RequestedAction::Withdraw, Some(id)) if data.has_decision(id) => {
                 "your service can no longer carry it out."
             }
             (_, Some(_)) => request.menu_description(),

@@ -30,9 +30,6 @@ use guard::record_history::RecordWithHistory;
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// The maximum width of a page, in columns.
-const MAX_PAGE_WIDTH: u16 = 100;
-
 #[derive(Debug)]
 pub struct PlanDialog {
     pub steps: DialogWizardState,
@@ -206,18 +203,13 @@ impl PlanDialog {
             }
             (Command::Row(RowCommand::Move(motion)), _) => {
                 // In a narrow window a line may take two rows.
-                let last = self
-                    .current_page_lines(data, MAX_PAGE_WIDTH.into(), now)
-                    .len()
-                    * 2;
+                let last = self.current_page_lines(data, now).len() * 2;
                 self.steps.from = position_after_motion(self.steps.from, motion, 10, last);
             }
             (Command::App(AppCommand::Copy), _) => {
-                return Effect::Copy(Line::join_as_plain_text(&self.current_page_lines(
-                    data,
-                    MAX_PAGE_WIDTH.into(),
-                    now,
-                )))
+                return Effect::Copy(Line::join_as_plain_text(
+                    &self.current_page_lines(data, now),
+                ))
                 .into();
             }
             (Command::Guard(PlanDialogCommand::NextField), _) => steps.form.focus_next_field(),

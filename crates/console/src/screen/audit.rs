@@ -19,7 +19,6 @@ use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
 use crate::navigation::{ScreenFocusTarget, ScreenId};
 use crate::requests::{DialogToOpen, UiRequests};
-use crate::retry_text;
 use crate::screen::level::tab_sign;
 use crate::sheet::ExportSheet;
 use crate::tab::{Screen, ScreenInfo};
@@ -44,6 +43,7 @@ mod entries;
 mod groups;
 mod history;
 mod layout;
+mod requests;
 
 const AUDIT_TAB_INFO: ScreenInfo = ScreenInfo {
     id: ScreenId::AUDIT_LOG,
@@ -317,7 +317,7 @@ impl Screen for AuditScreenState {
             }
             None => {}
         }
-        lines.extend(retry_text::retry_request_list_lines(data, now));
+        lines.extend(requests::lines(data, now));
         if let Some(why) = snapshot.approvals.not_known_reason() {
             lines.push(data_unavailable_line("pending approval requests", why));
         }

@@ -1,14 +1,4 @@
 //! The page of a purchase, which every screen opens for a payment. It asks the provider when it opens.
-//!
-//! ```text
-//!  !! CHARGED TWICE   2 charges, EUR 218.42 too much.
-//!    due EUR 218.42   recorded nothing   captured less refunds EUR 436.84
-//!
-//!     KEEP  pi_A  EUR 218.42  03-02 09:00  charged
-//!   REFUND  pi_B  EUR 218.42  03-02 09:01  charged
-//!
-//!    Next  refund pi_B (EUR 218.42) at the provider.
-//! ```
 
 use ratatui::layout::Rect;
 
@@ -20,9 +10,9 @@ use crate::keys::keymap::{AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::list::{Cursor as _, position_after_motion};
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
-use crate::ui::Canvas;
 use crate::ui::layout::inset_horizontally;
 use crate::ui::widgets::panel::{Panel, draw_scrolled_lines, max_scroll_offset};
+use crate::ui::{Canvas, Line};
 use monitor::store_error::StoreError;
 use payments::cause::DoubleChargeCause;
 use payments::ids::RecordId;
@@ -34,14 +24,12 @@ use triage::others::AffectedPurchase;
 use triage::reply;
 use triage::verdict::SupportCaseVerdict;
 
-mod charges;
-mod customer;
+mod content;
 mod files;
 mod judge;
-mod next;
 mod others;
-mod view;
 
+use content::Content;
 use judge::SupportCaseWithVerdict;
 use others::SimilarCaseList;
 
@@ -338,8 +326,7 @@ impl PurchasePage {
                 others.list.go(motion, data.rows_per_page());
             }
             (RowCommand::Move(motion), _, None) => {
-                let lines =
-                    view::page_lines(data, self, id, data.size.0.saturating_sub(2).into(), now);
+                let lines = self.lines(data, id, data.size.0.saturating_sub(2), now);
                 let last = max_scroll_offset(&lines, data.size);
                 self.from = position_after_motion(self.from, motion, data.rows_per_page(), last);
             }
@@ -397,7 +384,7 @@ impl PurchasePage {
                 Effect::Copy(others.clipboard_text()).into()
             }
             (SupportCaseCommand::Facts, None, _) => {
-                Effect::Copy(files::on_call_message(answered, self.search.identity, now)).into()
+                Effect::Copy(files::on_call_message(answered, self.search.identity)).into()
             }
             (SupportCaseCommand::Export, None, _)
                 if let Some(why) = self.why_no_customer_reply() =>
@@ -447,6 +434,17 @@ impl PurchasePage {
         }
     }
 
+    fn lines(&self, data: &ConsoleData, id: &RecordId, width: u16, now: Now) -> Vec<Line> {
+        let content = Content {
+            data,
+            page: self,
+            id,
+            width: width.into(),
+            now,
+        };
+        content.lines()
+    }
+
     pub fn draw(
         &self,
         data: &ConsoleData,
@@ -463,7 +461,7 @@ impl PurchasePage {
             // Support may select the reply with the mouse, which would copy a frame too.
             ConsoleUserRole::Support => inset_horizontally(area),
         };
-        let lines = view::page_lines(data, self, id, area.width.into(), now);
+        let lines = self.lines(data, id, area.width, now);
         draw_scrolled_lines(canvas, area, &lines, self.from);
     }
 }

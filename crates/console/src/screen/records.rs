@@ -427,7 +427,7 @@ impl RecordsScreenState {
             Panel::new("Selected").draw_text(
                 canvas,
                 preview,
-                &record::record_preview_lines(data, id, now),
+                &record::preview_lines(data, id, now),
             );
         } else if !preview.is_empty() {
             draw_short_preview(data, id, canvas, preview, now);
@@ -580,7 +580,10 @@ fn draw_short_preview(
 ) {
     let sentence = match (data.findings_of_unlisted(id), data.newest_known_record(id)) {
         (Some(findings), _) => findings.most_urgent.sentence(),
-        (None, Some(record)) => record::describe_record_state(data, record, now).0,
+        (None, Some(record)) => {
+            let page = record::page(data, record, now);
+            page.describe_holder().unwrap_or_else(|| page.sentence())
+        }
         (None, None) => return,
     };
     let name = truncate_to_width(

@@ -390,7 +390,7 @@ impl Screen for TicketScreenState {
 }
 
 /// Builds the line of a warning about a search, for the list of matches and for the page of one.
-pub(super) fn warning_line(warning: impl std::fmt::Display) -> Line {
+fn warning_line(warning: impl std::fmt::Display) -> Line {
     Line::new(StyleRole::Caution, format!(" ! {warning}"))
 }
 

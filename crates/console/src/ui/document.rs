@@ -1,7 +1,8 @@
 //! Writes a document as the console's lines.
 
 use super::{Line, StyleRole};
-use ::document::{Document, Emphasis, Span, Text, Tone};
+use ::document::{Document, Emphasis, INDENT, Row, Span, Text, Tone};
+use safetext::glyphs::Charset;
 
 /// Returns the lines of what `add` puts into a document.
 pub(crate) fn document_lines(add: impl FnOnce(&mut Document)) -> Vec<Line> {
@@ -9,6 +10,20 @@ pub(crate) fn document_lines(add: impl FnOnce(&mut Document)) -> Vec<Line> {
     add(&mut page);
     let rows = page.to_console_rows().into_iter();
     rows.map(|row| Line::from(row.lead + row.text)).collect()
+}
+
+/// Wraps the rows of a page that reaches to its frame.
+pub(crate) fn page_lines(rows: Vec<Row>, width: usize, charset: Charset) -> Vec<Line> {
+    let wrap = |Row { lead, text }| {
+        let is_heading = (text.0.first()).is_some_and(|span| span.emphasis == Emphasis::Heading);
+        let lead = Line::from(if is_heading { lead + " " } else { lead });
+        let indent = match lead.width(charset) {
+            columns @ 1.. if columns <= width * 2 / 3 => columns,
+            _ => INDENT.len(),
+        };
+        lead.append_line(text.into()).wrap(width, indent, charset)
+    };
+    rows.into_iter().flat_map(wrap).collect()
 }
 
 impl From<Text> for Line {

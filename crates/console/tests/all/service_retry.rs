@@ -2,17 +2,16 @@
 //!
 //! Pictures of every state are in `service_retry/screenshots.rs`.
 
+use console::Msg;
 use console::data::ApproverConsoleAvailability;
 use console::keys::key::all_key_chords;
 use console::msg::SnapshotPollResult;
-use console::{Msg, retry_text};
 use guard::approval::{ResumeRequest, ResumeRequestState};
 use guard::log::Outcome;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Attempt, Holder, Operator, ProviderRef, RecordId, ResumeId, Version};
-use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, RecordStatus};
 use payments::time::{Instant, Seconds};
@@ -197,7 +196,7 @@ fn the_list_says_since_when_and_the_record_says_the_same() {
     console.keys("<Enter>");
     shows(
         &console,
-        "i Released for retry 41s ago  decision 7 by dana: waiting for the recoverer, until 14:17:47Z (14m",
+        "i Released for retry  decision 7 was made 41s ago by dana, and is waiting for the recoverer until 14:17:47Z (14m",
     );
     shows(
         &console,
@@ -219,7 +218,7 @@ fn the_list_says_since_when_and_the_record_says_the_same() {
     console.keys("<Enter>");
     shows(
         &console,
-        "recoverer-1 claimed it 0s ago and may be CHARGING now.",
+        "was claimed by recoverer-1 0s ago, which may be CHARGING now.",
     );
 }
 
@@ -235,7 +234,7 @@ fn the_end_is_reported_wherever_one_is_and_read_back_from_the_record() {
     turns(&mut console, ResumeRequestState::Finished);
     assert_eq!(
         notice(&console),
-        "Decision 7 of shop-eu/ord-88213-7Q4K91 was FINISHED by recoverer-1: charged once, ch_5150."
+        "Decision 7 of shop-eu/ord-88213-7Q4K91 was finished by recoverer-1 at 14:03:32Z: charged once, ch_5150."
     );
     assert!(
         console
@@ -247,7 +246,7 @@ fn the_end_is_reported_wherever_one_is_and_read_back_from_the_record() {
     console.keys(":open shop-eu ord-88213-7Q4K91<Enter>");
     shows(
         &console,
-        "ok FINISHED  decision 7, by recoverer-1 at 14:03:",
+        "ok FINISHED  decision 7 was finished by recoverer-1 at 14:03:",
     );
     shows(&console, "ASKED OF THE RECOVERER");
     shows(&console, "at most ONE charge, with key");
@@ -264,13 +263,13 @@ fn every_end_has_its_words_and_only_what_needs_somebody_is_a_caution() {
     let ends = [
         (
             ResumeRequestState::Finished,
-            "was FINISHED by recoverer-1",
+            "was finished by recoverer-1",
             "ok FINISHED",
         ),
         (
             ResumeRequestState::Refused,
-            "was REFUSED by recoverer-1: the order was cancelled meanwhile",
-            "The recoverer REFUSED it",
+            "the order was cancelled meanwhile",
+            "! REFUSED  decision 7 was refused by recoverer-1",
         ),
         (
             ResumeRequestState::Withdrawn,
@@ -279,7 +278,7 @@ fn every_end_has_its_words_and_only_what_needs_somebody_is_a_caution() {
         ),
         (
             ResumeRequestState::Expired,
-            "has expired: no recoverer claimed it",
+            "before anybody claimed it",
             "EXPIRED UNCLAIMED",
         ),
     ];
@@ -317,11 +316,11 @@ fn taken_and_never_reported_is_not_known_and_may_still_be_reported_later() {
         notice(&console)
     );
     shows(&console, "? Released for retry, result NOT KNOWN");
-    shows(&console, "may have been charged. To look it up");
+    shows(&console, "may have charged. Look the payment up");
     console.wait(1);
     turns(&mut console, ResumeRequestState::Finished);
     assert!(
-        notice(&console).contains("was FINISHED"),
+        notice(&console).contains("was finished"),
         "{}",
         notice(&console)
     );
@@ -348,7 +347,7 @@ fn a_database_that_is_away_leaves_it_not_known_and_never_finished() {
     assert_eq!(notice(&console), "");
     turns(&mut console, ResumeRequestState::Finished);
     assert!(
-        notice(&console).contains("was FINISHED"),
+        notice(&console).contains("was finished"),
         "{}",
         notice(&console)
     );
@@ -461,7 +460,7 @@ fn one_that_ended_before_it_was_first_seen_is_reported_all_the_same() {
         console.now.0,
     ));
     assert!(
-        notice(&console).contains("Decision 7 of shop-eu/ord-88213-7Q4K91 was FINISHED"),
+        notice(&console).contains("Decision 7 of shop-eu/ord-88213-7Q4K91 was finished"),
         "{}",
         notice(&console)
     );
@@ -512,7 +511,7 @@ fn two_ends_in_one_poll_are_one_notice_that_names_the_worse() {
     let output = notice(&console);
     assert!(
         output.contains("ecision 8")
-            && output.contains("REFUSED")
+            && output.contains("was refused")
             && output.ends_with("See tab 8 for 1 more."),
         "{output}"
     );
@@ -575,7 +574,7 @@ fn a_recoverer_that_died_is_not_said_to_be_charging() {
     console.keys("2<Enter>");
     shows(
         &console,
-        "recoverer-1 claimed it 13s ago. Its lease expired",
+        "was claimed by recoverer-1 13s ago. Its lease expired",
     );
     shows(&console, "may have crashed after charging");
     shows(&console, "Next  look up at the provider first");
@@ -800,8 +799,5 @@ fn hostile_words_of_a_recoverer_stay_words() {
             );
         }
     }
-    let data = &console.model.data;
-    assert!(
-        retry_text::open_retry_status_label(data, &id(), NextStep::Wait, console.now).is_none()
-    );
+    shows_not(console.keys("2"), "released");
 }

@@ -12,30 +12,21 @@ fn lines(page: &Document, width: usize, extent: Extent) -> Vec<String> {
 }
 
 #[test]
-fn a_summary_stands_in_for_the_details_only_in_a_terminal() {
-    let mut page = Document::new("verdict");
-    page.summary(|page| {
-        page.add_paragraph("2 purchases");
-        page.details(|page| page.add_paragraph("never shown"));
-    });
+fn details_add_lines_to_the_summary() {
+    let mut page = Document::new("2 purchases");
     page.details(|page| page.add_paragraph("R1 and R2"));
     page.add_paragraph("a warning");
     page.add_verbose_hint("to list them");
     assert_eq!(
         lines(&page, 80, Extent::Summary),
-        [
-            "verdict",
-            "2 purchases",
-            "a warning",
-            "Add --verbose to list them."
-        ]
+        ["2 purchases", "a warning", "Add --verbose to list them."]
     );
     assert_eq!(
         lines(&page, 80, Extent::Details),
-        ["verdict", "R1 and R2", "a warning"]
+        ["2 purchases", "R1 and R2", "a warning"]
     );
-    assert_eq!(page.to_plain_text(), "verdict\nR1 and R2\na warning\n");
-    assert_eq!(page.to_markdown(), "# verdict\nR1 and R2\na warning\n");
+    assert_eq!(page.to_plain_text(), "2 purchases\nR1 and R2\na warning\n");
+    assert_eq!(page.to_markdown(), "# 2 purchases\nR1 and R2\na warning\n");
 }
 
 #[test]

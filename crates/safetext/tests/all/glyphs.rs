@@ -8,13 +8,7 @@ fn every_mark_is_one_column_and_has_an_ascii_twin() {
     for set in [Charset::Unicode, Charset::Ascii].map(Glyphs::for_charset) {
         let (a, b, c, d) = set.corners;
         let mut marks = vec![set.line.0, set.line.1, a, b, c, d, set.cut];
-        marks.extend([
-            set.steps.0,
-            set.steps.1,
-            set.steps.2,
-            set.order.0,
-            set.order.1,
-        ]);
+        marks.extend([set.order.0, set.order.1]);
         marks.extend(set.levels);
         for mark in marks {
             assert_eq!(mark.width(), 1, "{mark}");

@@ -132,8 +132,8 @@ impl PurchaseSummary {
 }
 
 impl Amounts {
-    /// Returns each amount with its name. An amount of nothing is written as such.
-    pub fn named(&self) -> [(&'static str, String); 3] {
+    /// Returns what is due, booked and kept. An amount of nothing is written as such.
+    pub fn sums(&self) -> [String; 3] {
         let text = |totals: &Totals| {
             if totals.iter().all(|sum| sum.minor == 0) {
                 "nothing".to_owned()
@@ -141,11 +141,7 @@ impl Amounts {
                 totals.to_string()
             }
         };
-        [
-            ("due", text(&self.due)),
-            ("recorded", text(&self.booked)),
-            ("net captured", text(&self.kept)),
-        ]
+        [&self.due, &self.booked, &self.kept].map(text)
     }
 }
 

@@ -6,7 +6,6 @@ use payments::ids::{OrderId, PaymentId, ProviderRef};
 use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::resume::ResumeKind;
-use payments::time::Instant;
 use triage::bundle::{Bundle, ChargeRow, PaymentRow};
 use triage::case::{Charge, SettlementLine, SupportCase};
 use triage::reply::*;
@@ -181,25 +180,6 @@ fn amounts_are_written_as_the_language_writes_them() {
             )
             .contains(vietnamese)
         );
-    }
-}
-
-#[test]
-fn engineering_gets_times_refs_and_the_way_back() {
-    let triage = every()
-        .into_iter()
-        .find(|triage| triage.verdict == DoubleChargeVerdict::ChargedTwice)
-        .expect("one");
-    let now = Instant::from_timestamp(1_775_034_000, 0).expect("a time");
-    let reported = engineering_summary(&case(), &triage, "unstuck triage ord_88213", now);
-    for part in [
-        "charged twice",
-        "new key per attempt",
-        "ch_77ab",
-        "2026-04-01 09:00:00Z",
-        "unstuck triage ord_88213",
-    ] {
-        assert!(reported.contains(part), "{part:?} in {reported}");
     }
 }
 
@@ -385,24 +365,4 @@ fn an_amount_in_units_nobody_knows_is_left_out() {
             .contains("Quý khách chỉ bị trừ tiền một lần. ")
         );
     }
-}
-
-#[test]
-fn no_id_begins_a_fact_of_its_own() {
-    let (mut case, mut triage) = judged(&[(5_000, 0)], None);
-    case.asked = Some("O1\nVerdict: not charged\u{1b}[2J".to_owned());
-    triage.because = vec!["Charge ch_1\r\nNext: nothing.".to_owned()];
-    let reported = engineering_summary(&case, &triage, "unstuck triage O1", Instant::UNIX_EPOCH);
-    assert!(
-        reported
-            .lines()
-            .filter(|line| line.starts_with("Verdict:") || line.starts_with("Next:"))
-            .count()
-            == 2,
-        "{reported}"
-    );
-    assert!(
-        reported.chars().all(|c| c == '\n' || !c.is_control()),
-        "{reported:?}"
-    );
 }

@@ -2,9 +2,8 @@
 
 use ratatui::layout::Rect;
 
-use super::{MAX_PAGE_WIDTH, PlanDialog, PlanSubject};
+use super::{PlanDialog, PlanSubject};
 use crate::data::ConsoleData;
-use crate::decision::operator_action_title;
 use crate::dialog::resume::{Intent, ResumeDialog, Selection};
 use crate::dialog::simple_action::needs_phrase;
 use crate::dialog::steps::DialogPhase;
@@ -16,6 +15,9 @@ use guard::action::RequestedAction;
 use guard::plan::Plan;
 use guard::saved_plan::ApprovalVerdict;
 use payments::time::{Now, format_duration, time_until};
+
+/// The maximum width of a page, in columns.
+const MAX_PAGE_WIDTH: u16 = 100;
 
 const PLAN: &str = "Plan";
 const REQUEST: &str = "Request";
@@ -44,7 +46,7 @@ impl PlanDialog {
             canvas.draw_right_aligned(head, &Line::new(StyleRole::Dim, left));
         }
         let width = usize::from(rest.width.min(MAX_PAGE_WIDTH).saturating_sub(4));
-        let mut lines = self.current_page_lines(data, width, now);
+        let mut lines = self.current_page_lines(data, now);
         let named = self.resume_dialog().and_then(ResumeDialog::named);
         // The frame truncates the title, but the record's id must be readable in full.
         if title.width(canvas.charset()) > width.saturating_sub(4)
@@ -81,7 +83,7 @@ impl PlanDialog {
                 }
             }
             PlanSubject::One(action) => {
-                let what = operator_action_title(data, &action.id, self.steps.request);
+                let what = data.action_title(&action.id, self.steps.request);
                 match action.count {
                     1 => format!("{what} · {}", name(&action.id)),
                     count => format!("{what} · {count} marked payments"),

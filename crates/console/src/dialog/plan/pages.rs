@@ -6,7 +6,7 @@ use crate::dialog::batches::Batches;
 use crate::dialog::resume::{Intent, ResumeDialog, Selection};
 use crate::dialog::simple_action::SingleRecordDialog;
 use crate::dialog::steps::{DialogPhase, StopRequest};
-use crate::retry_text;
+use crate::screen::record::request::new_request_lines;
 use crate::texts::NOTHING_SENT_NOTICE;
 use crate::ui::{Line, StyleRole, document_lines};
 use document::plan::result::add_action_result;
@@ -21,12 +21,7 @@ use payments::time::Now;
 
 impl PlanDialog {
     /// Returns the lines of the current page. This is also the text that is copied.
-    pub(super) fn current_page_lines(
-        &self,
-        data: &ConsoleData,
-        width: usize,
-        now: Now,
-    ) -> Vec<Line> {
+    pub(super) fn current_page_lines(&self, data: &ConsoleData, now: Now) -> Vec<Line> {
         let mut lines = Vec::from_iter(self.remark_line(data));
         let (enter, banner) = self.words();
         lines.extend(match (&self.steps.phase, &self.subject) {
@@ -62,7 +57,7 @@ impl PlanDialog {
                 lines.push(key_line("Enter", does));
                 lines
             }
-            (_, PlanSubject::Resume(resume)) => resume_result_lines(resume, data, width, now),
+            (_, PlanSubject::Resume(resume)) => resume_result_lines(resume, data, now),
             (_, PlanSubject::Review(review)) => {
                 let mut lines = vec![verdict_line(&review.batches)];
                 lines.extend(outcome_lines(&review.batches, data));
@@ -251,12 +246,7 @@ fn outcome_lines(batches: &Batches, data: &ConsoleData) -> Vec<Line> {
     document_lines(|page| batches.so_far().add_outcomes(page, name))
 }
 
-fn resume_result_lines(
-    resume: &ResumeDialog,
-    data: &ConsoleData,
-    width: usize,
-    now: Now,
-) -> Vec<Line> {
+fn resume_result_lines(resume: &ResumeDialog, data: &ConsoleData, now: Now) -> Vec<Line> {
     let batches = &resume.batches;
     let mut lines = vec![verdict_line(batches)];
     if resume.intent == Intent::BreakGlass && !batches.has(PlanStepStatus::Skipped) {
@@ -265,9 +255,7 @@ fn resume_result_lines(
     }
     let left = resume.left_to_service();
     if let Some(left) = left {
-        lines.extend(retry_text::new_retry_request_lines(
-            data, left.id, left.after, width, now,
-        ));
+        lines.extend(new_request_lines(data, left.id, left.after, now));
     }
     // The state above is current, and what was read back would go on saying that the request waits.
     let draft = resume.draft.as_ref();

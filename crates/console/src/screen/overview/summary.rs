@@ -8,8 +8,8 @@ use crate::data::latest_poll::DataFreshness;
 use crate::data::open_payments::OverviewPaymentGroup;
 use crate::msg::ReportStatus;
 use crate::navigation::ScreenId;
-use crate::retry_text;
 use crate::ui::{Line, StyleRole};
+use guard::approval::ResumeRequestState;
 use monitor::alarm::{self, Alarm, AlarmAssessment};
 use monitor::approvals::{pending_approvals_sentence, pending_resume_decisions};
 use monitor::cause::{self, RecordsWithSameCause};
@@ -194,7 +194,7 @@ pub fn rows(
             Some(item),
         );
     }
-    if let Some(line) = retry_text::open_retries_summary_line(data, snapshot, now) {
+    if let Some(line) = open_retries_line(data, snapshot, now) {
         story.add_row_with_link_target(line, None);
     }
     if let Some(line) = excess_privilege_line(data) {
@@ -435,4 +435,32 @@ fn excess_privilege_line(data: &ConsoleData) -> Option<Line> {
         excess.join(", ")
     );
     Some(Line::new(StyleRole::Caution, text))
+}
+
+/// Counts the open retry requests, if there are any.
+fn open_retries_line(data: &ConsoleData, snapshot: &Snapshot, now: Now) -> Option<Line> {
+    let requests = snapshot.resumes.value()?.iter();
+    let open = requests.filter(|request| request.is_retry() && request.state.is_open());
+    let oldest = open.clone().map(|request| request.at).min()?;
+    let count = |state| {
+        open.clone()
+            .filter(|request| request.state == state)
+            .count()
+    };
+    let unclaimed = count(ResumeRequestState::Unanswered);
+    let counts = [
+        (unclaimed, "NOT CLAIMED"),
+        (count(ResumeRequestState::Waiting), "waiting"),
+        (count(ResumeRequestState::Taken), "claimed, may be charging"),
+    ];
+    let mut line = if unclaimed > 0 {
+        Line::new(StyleRole::Caution, " ! released for retry ")
+    } else {
+        Line::new(StyleRole::Dim, "   released for retry ")
+    };
+    for (count, state) in counts.into_iter().filter(|(count, _)| *count > 0) {
+        line.push(StyleRole::Normal, format!("{count} {state} · "));
+    }
+    let oldest = time::format_duration(age(oldest, data.database_time_for_ages(now)));
+    Some(line.append_plain(format!("oldest {oldest} (tab 8)")))
 }

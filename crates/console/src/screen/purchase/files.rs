@@ -4,7 +4,7 @@
 use super::judge::SupportCaseWithVerdict;
 use crate::effect::ExportFile;
 use crate::screen::ticket::Identity;
-use document::ticket::build_support_verdict_page;
+use document::purchase::{for_on_call, ticket};
 use payments::command_line::CommandLine;
 use payments::time::{Instant, Now};
 use safetext::mask::SensitiveDataMasker;
@@ -31,7 +31,7 @@ fn reopen_case_command(answered: &SupportCaseWithVerdict) -> String {
 }
 
 /// Returns the message for the payments on-call engineer: what is asked of them, and a summary of the support case.
-pub fn on_call_message(answered: &SupportCaseWithVerdict, identity: Identity, now: Now) -> String {
+pub fn on_call_message(answered: &SupportCaseWithVerdict, identity: Identity) -> String {
     let masked = answered.case.clone().with_personal_data_masked();
     let triage = decide_support_case_verdict(&masked);
     let request = reply::message_to_on_call_engineer(&triage);
@@ -43,7 +43,7 @@ pub fn on_call_message(answered: &SupportCaseWithVerdict, identity: Identity, no
             request.into_iter().chain([basis.to_owned()]).collect()
         }
     };
-    let facts = reply::engineering_summary(&masked, &triage, &reopen_case_command(answered), now.0);
+    let facts = for_on_call(&masked, &triage, &reopen_case_command(answered)).to_plain_text();
     let lines = opening.iter().map(String::as_str).chain(facts.lines());
     lines.map(safe_text).collect::<Vec<_>>().join("\n")
 }
@@ -71,8 +71,7 @@ pub fn support_case_export_files(
         file("json", case_to_masked_json(&masked).unwrap_or_default()),
         file(
             "md",
-            build_support_verdict_page(&masked, &triage, language, &reopen_case_command(answered))
-                .to_markdown(),
+            ticket(&masked, &triage, language, &reopen_case_command(answered)).to_markdown(),
         ),
         file(
             "svg",

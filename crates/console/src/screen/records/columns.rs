@@ -3,18 +3,20 @@
 use super::marking;
 use crate::data::ConsoleData;
 use crate::navigation::TimeDisplayMode;
-use crate::screen::record::{provider_key_time_left_text, record_severity_marker};
+use crate::screen::record;
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
-use crate::ui::widgets::rows::span_or_placeholder;
+use crate::ui::widgets::rows::{span_or_placeholder, styled_span};
 use crate::ui::widgets::table::Column;
-use crate::ui::{Span, StyleRole};
-use crate::{decision, retry_text};
+use crate::ui::{Span, StyleRole, tone_role};
+use document::record::key_time_left;
+use document::request::Standing;
+use guard::approval::{ResumeRequest, ResumeRequestState, WAITING_FOR_SERVICE};
 use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
 use payments::next_step::NextStep;
 use payments::record::{Record, ServiceError};
 use payments::time::{
-    Now, age, format_duration, format_hh_mm_dated_unless_today, format_timestamp,
+    Now, Seconds, age, format_duration, format_hh_mm_dated_unless_today, format_timestamp,
 };
 
 /// A function that returns a column's cell for a record.
@@ -29,9 +31,10 @@ pub fn record_list_columns(
         ids.iter()
             .filter_map(|id| data.newest_known_record(id).or_else(|| data.row_of(id)))
     };
-    let is_decided = ids
-        .iter()
-        .any(|id| decision::pending_resume_decision(data, id).is_some());
+    let is_decided = ids.iter().any(|id| {
+        data.newest_request(id)
+            .is_some_and(ResumeRequest::waits_for_service)
+    });
     // A narrow window drops the recovery point before it drops the news that a payment is decided.
     let next = if is_decided {
         Column::for_text("NEXT", 24, 2)
@@ -144,7 +147,7 @@ fn record_detail_columns() -> [(Column, CellBuilder); 2] {
             span_or_placeholder(r.attempt.map(|attempt| attempt.0), "?")
         }),
         (Column::for_text("KEY EXPIRES", 11, 7), |data, r, now| {
-            unstyled_text_cell(&provider_key_time_left_text(data, r, now))
+            key_time_left_cell(data, r, now)
         }),
     ]
 }
@@ -177,10 +180,10 @@ pub fn record_row_cells(
             unstyled_text_cell(&id.key),
         ];
     };
-    let (sign, role) = record_severity_marker(data, record);
+    let tone = record::page(data, record, now).tone();
     let sign = Span {
-        role,
-        text: format!("{sign}{mark}"),
+        role: tone_role(tone),
+        text: format!("{}{mark}", document::sign(tone)),
     };
     std::iter::once(sign)
         .chain(cells.iter().map(|cell| cell(data, record, now)))
@@ -204,7 +207,7 @@ pub fn records_export_sheet(
     let row = |record: &Record| {
         let one = record.clone();
         let step = data.listed_step(record, now);
-        let next = match retry_text::open_retry_status_label(data, &record.id, step, now) {
+        let next = match open_request_cell(data, &record.id, step, now) {
             Some(status) => status.text,
             None => step.list_name().to_owned(),
         };
@@ -236,7 +239,7 @@ pub fn records_export_sheet(
 
 fn next_step_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
     let step = data.listed_step(record, now);
-    if let Some(status) = retry_text::open_retry_status_label(data, &record.id, step, now) {
+    if let Some(status) = open_request_cell(data, &record.id, step, now) {
         return status;
     }
     let can_be_paid = matches!(
@@ -253,4 +256,43 @@ fn next_step_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
             step.label()
         };
     unstyled_text_cell(&text)
+}
+
+fn key_time_left_cell(data: &ConsoleData, record: &Record, now: Now) -> Span {
+    let at = data.database_time_for_ages(now);
+    match key_time_left(record, &data.setup.context, at) {
+        Some(Seconds(0)) => unstyled_text_cell(&"expired"),
+        left => span_or_placeholder(left.map(format_duration), "?"),
+    }
+}
+
+/// Returns the state of an open request to the service, which takes the place of the step `next`.
+fn open_request_cell(data: &ConsoleData, id: &RecordId, next: NextStep, now: Now) -> Option<Span> {
+    let seen = data.retry_requests.newest_for_record(id)?;
+    if data.stale_retry_request_warning(seen, now).is_some() {
+        return Some(styled_span(StyleRole::Unknown, "released ?"));
+    }
+    let (request, at) = (&seen.request, data.database_time_for_ages(now));
+    if !request.state.is_open() || request.is_contradicted_by(next) {
+        return None;
+    }
+    // The column has room for one unit of time.
+    let since = |start| match age(start, at).0 {
+        seconds @ 0..60 => format!("{seconds}s"),
+        seconds @ 60..3_600 => format!("{}m", seconds / 60),
+        seconds => format!("{}h", seconds / 3_600),
+    };
+    let text = if request.waits_for_service() {
+        WAITING_FOR_SERVICE.to_owned()
+    } else if request.state == ResumeRequestState::Taken {
+        format!("claimed {}", since(request.state_at))
+    } else if request.state == ResumeRequestState::Unanswered {
+        format!("UNCLAIMED {}", since(request.at))
+    } else {
+        format!("released {}", since(request.at))
+    };
+    Some(styled_span(
+        tone_role(Standing::of(request, None, at).tone),
+        text,
+    ))
 }
