@@ -63,6 +63,11 @@ const WAY: &[&str] = &[
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
     (
+        "crates/store/src/sql/reading/server_warnings.rs",
+        "with_subscriber",
+        "the watched read, whose queries are steps",
+    ),
+    (
         "crates/engine/src/act/statement.rs",
         "read",
         "reads the comparison's state and the open rows, which changes nothing",

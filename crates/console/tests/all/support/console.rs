@@ -372,7 +372,9 @@ impl Console {
         if let (Some(_), DatabaseQueryOutcome::Known { value, .. }) =
             (&self.recorded, &mut record_facts.timeline)
         {
-            value.iter_mut().for_each(|line| line.detail = None);
+            for line in value {
+                line.detail = None;
+            }
         }
         Some(record_facts)
     }
