@@ -96,7 +96,7 @@ impl Stripe {
             .unwrap()
             .with_provider_name(ProviderName::new(name));
         tomlfile::read(settings, |section: ::provider::ProviderSection, at| {
-            section.apply(&mut adapter, at)
+            section.apply(&mut adapter, at);
         })
         .unwrap();
         let variable = |name: &str| (name == "UNSTUCK_STRIPE_KEY").then(|| "rk_test_1".to_owned());

@@ -306,7 +306,9 @@ fn adapter_file_errors_give_the_file_and_line() {
     .to_string();
     assert!(error.contains("/c/mine.toml:2: `amounts`"), "{error}");
     assert!(
-        error.contains("/c/unstuck.toml:4: /c/gone.toml: there is no such file"),
+        error.contains(
+            "/c/unstuck.toml:4: `providers.other.file`: /c/gone.toml: there is no such file"
+        ),
         "{error}"
     );
 }

@@ -10,10 +10,7 @@ pub(crate) fn report(error: &Error<toml::de::Error>, top: Place<'_>) {
         let name = match segment {
             Segment::Map { key } => Some(key.as_str()),
             // The path lacks a key that is read as an enum.
-            Segment::Unknown => error
-                .inner()
-                .span()
-                .and_then(|span| place.key_around(&span)),
+            Segment::Unknown => inner_key(error, &place),
             Segment::Seq { index } => {
                 place = place.item(*index);
                 None
@@ -37,11 +34,20 @@ pub(crate) fn report(error: &Error<toml::de::Error>, top: Place<'_>) {
             .report("is also set under its second name. Remove one of them"),
         ["unknown", "field", _] => table.report_unknown(key, &names),
         ["unknown", "variant", _] if named == key => table.report_unknown(key, &names),
+        // A name with a dot in it makes a table.
+        ["unknown", "variant", _] if inner_key(error, &place).is_some() => {
+            place.report("must not be a table. Put a name with a dot in quotes");
+        }
         ["unknown", "variant", _] => place.report(format!("must be one of: {}", names.join(", "))),
         ["invalid", ..] => place.report(format!("must be {}", in_toml_words(expected))),
         ["wanted", ..] => place.report("must be a string in quotes"),
         _ => place.report(message),
     }
+}
+
+/// Returns the key of the table at `place` that the error points to.
+fn inner_key<'t>(error: &Error<toml::de::Error>, place: &Place<'t>) -> Option<&'t str> {
+    place.key_around(&error.inner().span()?)
 }
 
 fn in_toml_words(expected: &str) -> &str {

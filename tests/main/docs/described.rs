@@ -151,7 +151,11 @@ impl Schema {
             return match item.shape(root) {
                 Shape::Table(keys) => Shape::OneOrMore(keys),
                 Shape::Named(name) => Shape::Named(format!("{name} or list")),
-                other => panic!("{other:?} has no name"),
+                other @ (Shape::Choice(_)
+                | Shape::OpenTable(_)
+                | Shape::Tables(_)
+                | Shape::OneOrMore(_)
+                | Shape::Map(..)) => panic!("{other:?} has no name"),
             };
         }
         if let Some(item) = &schema.items {
@@ -159,7 +163,10 @@ impl Schema {
                 Shape::Table(keys) => Shape::Tables(keys),
                 Shape::Named(name) => Shape::Named(format!("list of {name}s")),
                 Shape::Choice(_) => Shape::Named("list of strings".to_owned()),
-                other => panic!("{other:?} has no name"),
+                other @ (Shape::OpenTable(_)
+                | Shape::Tables(_)
+                | Shape::OneOrMore(_)
+                | Shape::Map(..)) => panic!("{other:?} has no name"),
             };
         }
         match &schema.additional_properties {

@@ -351,7 +351,7 @@ async fn an_orders_number_in_a_further_link_finds_a_second_charge_at_any_time() 
     );
     let ran = shop.place.run(&["findings"]);
     assert!(
-        ran.complained.contains("Put a field with a dot in quotes"),
+        ran.complained.contains("Put a name with a dot in quotes"),
         "{ran:?}"
     );
 }

@@ -76,7 +76,7 @@ async fn a_decline_is_learned_although_its_record_names_no_payment() {
         idempotency_keys = { status = "RESOLVED", recovery_point = "done", response_code = 402, response_body = { error = "{reason}" } }
         payments = { user_id = "{scope}", status = "failed", charge_id = "{ref}" }"#,
     );
-    assert_eq!(ran.output.matches("  Off  ").count(), 2, "{ran:?}");
+    assert_eq!(ran.output.matches("\nOff  ").count(), 2, "{ran:?}");
     for answered_only in ["retry_command", "fenced_send", "guarded"] {
         assert!(!text.contains(answered_only), "{text}");
     }
@@ -109,7 +109,7 @@ async fn a_person_says_how_records_without_a_charge_end() {
     );
     assert!(!text.contains("not_confirmed"), "{text}");
     assert!(ran.output.contains("unstuck install --apply"), "{ran:?}");
-    assert!(!ran.output.contains("  Off  "), "{ran:?}");
+    assert!(!ran.output.contains("\nOff  "), "{ran:?}");
     assert!(ran.output.contains("without a shell"), "{ran:?}");
 }
 

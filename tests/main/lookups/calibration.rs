@@ -130,7 +130,7 @@ async fn wrong_links_and_headers_are_refused_with_their_line() {
     for (line, message) in [
         (
             "links = { basket = 'metadata.a' }",
-            "one of: order_code, order",
+            "the valid keys are: order_code, order",
         ),
         (
             "links = { order = '/metadata/a' }",

@@ -124,9 +124,11 @@ async fn an_order_that_is_paid_or_shipped_is_never_called_not_charged() {
     ground.run(orders).await;
     let left = place.run(&["triage", "LEFT", "--lookup", "--json"]).json();
     assert_eq!(left["verdict"], "not_charged", "{left:#}");
-    for order in ["CASH", "SENT", "BOOKED"] {
+    for order in ["CASH", "SENT"] {
         ask(&place, order, "not_known", "hand_over", "such as in cash");
     }
+    let contradiction = "the provider has no charge for it";
+    ask(&place, "BOOKED", "not_known", "hand_over", contradiction);
 
     place.run(&["triage", "SENT", "--lookup", "--export", "case.json"]);
     let exported = place
