@@ -15,6 +15,7 @@ use mapping::profile::{QueryProfile, SchemaInstallLevel};
 use mapping::statement::Checked;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
+use payments::terms::ServiceRowWriteSupport;
 use reconcile::rule::RuleState;
 use serde_json::json;
 use sqlx::{
@@ -473,7 +474,10 @@ async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
     let (armed, lines) = arm(RequestedAction::Resume, &facts);
     let is_decision = |line: &PlanLine| matches!(line, PlanLine::Decided { .. });
     assert!(lines.iter().any(is_decision), "{lines:?}");
-    assert_eq!(facts.detail.mapping.direct_writes.how_to_enable(), None);
+    assert_eq!(
+        facts.detail.mapping.direct_writes,
+        ServiceRowWriteSupport::Impossible
+    );
     let outcome = store.execute_guarded_change(armed).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     let waiting = "SELECT payment_id FROM unstuck.recoverer_decisions()";

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use crate::support::command::Ran;
 use crate::support::stripe::{Fault, seconds_ago};
 use crate::support::webhook_shop::{DAY, HOUR, IDEMPOTENT, RESEND, Row, WebhookShop};
 
@@ -522,4 +523,104 @@ async fn a_healthy_shop_is_warned_of_a_disabled_endpoint() {
         ran.code == 1 && ran.output.contains("A resume would be refused"),
         "{ran:?}"
     );
+}
+
+/// Opens a shop with one lost webhook and one payment that was declined for good.
+async fn shop_with_a_decline(finish: &str) -> WebhookShop {
+    let shop = WebhookShop::open(finish).await;
+    shop.sell("paid", 3 * HOUR, Row::Pending).await;
+    shop.sell("declined", 3 * HOUR, Row::Pending).await;
+    shop.stripe.decline("declined");
+    shop.stripe
+        .change("pi_declined", &json!({"status": "canceled"}));
+    let file = shop.place.path().join("unstuck.toml");
+    let text = std::fs::read_to_string(&file).unwrap();
+    std::fs::write(
+        file,
+        text.replace("[policy]", "[policy]\nlast_send_after = '30m'"),
+    )
+    .unwrap();
+    shop.sql("SELECT unstuck.set_limit('last_send_after_s', 1800)")
+        .await;
+    shop
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failure_is_written_beside_a_resend() {
+    let fail = "worker_life = '5m'\n[schemas.shop.finish.fail]\npayments = { status = 'failed' }";
+    let shop = shop_with_a_decline(&format!("{IDEMPOTENT}\n{fail}")).await;
+    let ran = shop.apply(&shop.plan());
+    assert_eq!(
+        (ran.code, shop.sent()),
+        (0, vec!["evt_paid".to_owned()]),
+        "{ran:?}"
+    );
+    assert_eq!(shop.status_of("paid").await, "paid");
+    assert_eq!(shop.status_of("declined").await, "failed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_decision_that_nobody_carries_out_is_not_proposed_until_a_role_is_the_recoverer() {
+    let shop = shop_with_a_decline(IDEMPOTENT).await;
+    let steps = || {
+        let planned = shop.json(&["resume", "--all"]);
+        let all = planned["steps"].as_array().unwrap().iter();
+        let mut steps = all
+            .map(|step| step["step"].as_str().unwrap().to_owned())
+            .collect::<Vec<_>>();
+        steps.sort();
+        (steps, planned.to_string().contains("set up [finish.fail]"))
+    };
+    assert_eq!(
+        steps(),
+        (vec!["adopt".to_owned(), "refuse".to_owned()], true)
+    );
+    let alone = shop
+        .place
+        .run(&["resume", "payment", "pay_declined"])
+        .output;
+    assert!(alone.contains("This step changes no row"), "{alone}");
+
+    shop.sql("GRANT EXECUTE ON FUNCTION unstuck.recoverer_take TO unstuck_approver")
+        .await;
+    assert_eq!(
+        steps(),
+        (vec!["adopt".to_owned(), "fail".to_owned()], false)
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_overview_does_not_count_a_resend_that_changed_nothing_as_done() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell_many("a", 3).await;
+    shop.deliveries.lock().unwrap().down_after = Some(2);
+    let mut apply = shop.apply_command(&shop.plan());
+    let ran = Ran::from(apply.args(["--watch", "2s"]).output().unwrap());
+    assert!(
+        ran.output.contains("Queue the stored event again"),
+        "{ran:?}"
+    );
+    shop.sql("UPDATE unstuck.decision SET at = at - interval '1 minute'")
+        .await;
+
+    let mut console = shop
+        .place
+        .in_terminal(&["--poll", "1"])
+        .size(120, 40)
+        .start();
+    console.wait_for("Done +2 marked as paid");
+    console.wait_for("The resend has not finished 1 payment");
+    console.wait_for("Next +queue the stored events again");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_overview_proposes_to_set_up_a_write_that_is_missing() {
+    let shop = WebhookShop::open("late_worker = 'guarded'").await;
+    shop.sell("paid", 3 * HOUR, Row::Pending).await;
+    let mut console = shop
+        .place
+        .in_terminal(&["--act", "--poll", "1"])
+        .size(120, 40)
+        .start();
+    console.wait_for("Next +set up how a payment is marked as paid");
 }

@@ -207,6 +207,9 @@ impl WebhookShop {
             _database: database,
         };
         shop.configure(&config);
+        // Roles belong to the whole server, where other tests have recoverers.
+        shop.sql("REVOKE EXECUTE ON FUNCTION unstuck.recoverer_take FROM unstuck_recoverer")
+            .await;
         shop.add_endpoint("we_shop", &[SUCCEEDED]);
         for (name, age) in [("old1", 6 * DAY), ("old2", DAY), ("old3", 5 * HOUR)] {
             shop.sell(name, age, Row::Pending).await;
@@ -286,6 +289,12 @@ impl WebhookShop {
             .fetch_one(&mut *self.backend.admin.lock().await)
             .await
             .unwrap()
+    }
+
+    pub async fn status_of(&self, name: &str) -> String {
+        let status = sqlx::query_scalar("SELECT status FROM payments WHERE id = 'pay_' || $1");
+        let mut admin = self.backend.admin.lock().await;
+        status.bind(name).fetch_one(&mut *admin).await.unwrap()
     }
 
     pub async fn expire_decisions(&self) {

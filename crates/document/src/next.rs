@@ -10,6 +10,7 @@ use payments::command_line::CommandLine;
 use payments::next_step::{Advice, NextStep, Reason};
 use payments::record::RecordStatus;
 use payments::recovery::RecoveryStep;
+use payments::resume::UnchargedStep;
 use payments::time::{Instant, format_time_of_day};
 use triage::verdict::SupportCaseVerdict;
 
@@ -133,7 +134,11 @@ impl Next {
     /// Words the step of one payment, with what the team's application has to do for it.
     pub fn of_payment(advice: &Advice, page: &RecordPage<'_>, reader: Reader) -> Self {
         let step = advice.step;
+        let unattended = page.history.map(|read| &read.detail.mapping.unattended);
+        let setup = unattended.zip(step.resume_kind());
+        let setup = setup.and_then(|(steps, kind)| steps.setup_for(kind));
         let mut next = match &advice.reason {
+            _ if let Some(setup) = setup => Self::set_up_first(step, setup, reader),
             Reason::OpenRequest => Self::from(wait_for(page.request, reader)),
             Reason::RepeatedPurchase(why) => {
                 let escalate = Text::from("escalate it") + reader.choose("h");
@@ -163,6 +168,18 @@ impl Next {
         next.below.extend(application_step(page));
         next.below.extend(own_approval_request(page));
         next
+    }
+
+    /// Replaces a step whose decision nobody would carry out. A payment that cannot be retried can still be ended.
+    fn set_up_first(step: NextStep, setup: &str, reader: Reader) -> Self {
+        if step.uncharged() == Some(UnchargedStep::LetRetry) {
+            return Self::from(state_it(reader)).and(format!("To retry it instead, {setup}."));
+        }
+        let why = format!(
+            "Its step is to {}, and nobody would carry that out yet.",
+            step.label()
+        );
+        Self::from(Text::from(format!("{setup}."))).and(why)
     }
 
     pub fn escalated() -> Self {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::action::RequestedAction;
 use payments::answer::DatabaseQueryOutcome;
 use payments::environment::Environment;
+use payments::terms::UnattendedSteps;
 
 /// Information about the database server and the user's privileges, which is read on connecting. The status bar and
 /// `doctor` show it.
@@ -40,6 +41,8 @@ pub struct DatabaseServerInfo {
     pub closed: BTreeMap<RequestedAction, String>,
     /// The tables that look like stores of idempotency keys, and are neither mapped nor ignored.
     pub unmapped_key_stores: Vec<String>,
+    #[serde(default, skip_serializing_if = "UnattendedSteps::is_empty")]
+    pub unattended: UnattendedSteps,
     /// Whether `[finish]` turns corrections on.
     pub allows_corrections: bool,
     /// The endpoint of `[finish] resend`.

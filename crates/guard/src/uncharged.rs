@@ -9,7 +9,7 @@ use payments::next_step::{NextStep, Underway, check_resumable};
 use payments::policy::OperatorContext;
 use payments::record::{OtherPurchases, RecordStatus};
 use payments::recovery::{Decision, RecoveryStep};
-use payments::resume::{NamedStep, UnchargedStep};
+use payments::resume::{NamedStep, ResumeKind, UnchargedStep};
 use payments::terms::ResumeExecutor;
 use payments::time::{self, Instant, Seconds};
 
@@ -146,9 +146,13 @@ impl RecordWithHistory {
     ) -> Result<(), StepRefusal> {
         let terms = &self.detail.mapping;
         if step == UnchargedStep::NotCharged {
-            // Where the service finishes everything itself, it also carries this decision out. Where [finish] writes
-            // the successes, a missing statement for failures would leave the decision lying.
-            if terms.fail == ResumeExecutor::Service && terms.adopt != ResumeExecutor::Service {
+            // Where [finish] records the successes, a missing statement for failures would leave the decision lying.
+            let is_unattended = |kind| terms.unattended.0.contains(&kind);
+            let lacks_write =
+                terms.fail == ResumeExecutor::Service && terms.adopt != ResumeExecutor::Service;
+            if lacks_write
+                || (is_unattended(ResumeKind::NotCharged) && !is_unattended(ResumeKind::Adopt))
+            {
                 return Err(StepRefusal::new(
                     "[finish.fail] is missing, so nothing says how a failed payment is written.",
                     "Add it, and run unstuck install --apply.",

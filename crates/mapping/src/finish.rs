@@ -13,6 +13,7 @@ mod rehearsal;
 mod render;
 mod same_row;
 mod statement;
+mod unworkable;
 mod value;
 mod warnings;
 
@@ -41,6 +42,7 @@ pub use statement::{WriteStatement, WriteTarget, direct_write_statements};
 pub(super) use statement::{
     configured_statements, find_table_with_lease_columns, payment_row_insert_timing,
 };
+pub(super) use unworkable::sql_checking_constraints;
 pub(crate) use value::split_template;
 pub use value::{ConfiguredValue, Placeholder, TemplatePiece};
 pub(super) use warnings::{finish_config_warnings, unfit_values};

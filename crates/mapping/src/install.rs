@@ -276,7 +276,9 @@ impl<'s> GeneratedInstallSql<'s> {
             )
             .ok();
         }
-        script + &self.sql_to_check_constants_fit_columns()
+        script
+            + &self.sql_to_check_constants_fit_columns()
+            + &finish::sql_checking_constraints(self.schema)
     }
 
     /// Returns a `DO` block that fails when a constant of `[finish]` does not fit its column, such as a value that an

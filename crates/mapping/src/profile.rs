@@ -13,11 +13,12 @@ use monitor::snapshot::Signal;
 use monitor::store_error::StoreError;
 use payments::policy::RuleParameters;
 use payments::record::FinishValues;
+use payments::resume::ResumeKind;
 use payments::terms::{
     BookedIn, ColumnWriteOnResume, Corrections, FinishViaApplicationConfig,
     IdempotencyRecordWriteOnResume, IdempotencyRecords, NonProductionChargeModes,
     OrderPaymentModel, PaidState, PaymentRowInsertTiming, PaymentsAllowedPerOrder,
-    ServiceRowWriteSupport, TableMappingVersion, UnchargedTerms,
+    ServiceRowWriteSupport, TableMappingVersion, UnattendedSteps, UnchargedTerms,
 };
 use payments::time::Seconds;
 use reconcile::rule::RuleMetadata;
@@ -147,6 +148,8 @@ pub struct QueryProfile {
     /// The number of times that one order may be paid.
     pub order_paid: PaymentsAllowedPerOrder,
     pub terms: WriteCapabilities,
+    /// It is empty until the inspection has found that no role holds the recoverer's right.
+    pub unattended: UnattendedSteps,
     pub direct_writes: ServiceRowWriteSupport,
     pub application: Option<FinishViaApplicationConfig>,
     pub corrections: Corrections,
@@ -208,6 +211,7 @@ impl QueryProfile {
             rules_off,
             order_paid: PaymentsAllowedPerOrder::Once,
             terms: WriteCapabilities::default(),
+            unattended: UnattendedSteps::default(),
             direct_writes: ServiceRowWriteSupport::default(),
             application: None,
             corrections: Corrections::Off,
@@ -225,6 +229,27 @@ impl QueryProfile {
                 })
                 .collect(),
         }
+    }
+
+    /// Returns the steps that only a recoverer could carry out. A resend and a command only record a charge, whereas a
+    /// person who takes the application's `step` can also cancel a payment there.
+    pub fn steps_left_to_recoverer(&self) -> UnattendedSteps {
+        let application = self.application.as_ref();
+        let mut steps = UnattendedSteps::default();
+        if self.terms.adopt.is_none() && application.is_none() {
+            steps.0.insert(ResumeKind::Adopt);
+        }
+        if self.terms.fail.is_none() && application.is_none_or(|own| own.step.is_none()) {
+            steps.0.extend([
+                ResumeKind::Fail,
+                ResumeKind::Reverse,
+                ResumeKind::NotCharged,
+            ]);
+        }
+        if self.uncharged.retry_command.is_none() {
+            steps.0.insert(ResumeKind::LetRetry);
+        }
+        steps
     }
 
     /// Turns off the rules that need a value which `[policy.rules]` does not set.

@@ -256,14 +256,19 @@ impl Schema {
     /// Returns the `[finish]` steps that the installed function does not write, each with the reason or the
     /// configuration section that turns it on.
     pub fn disabled_direct_write_actions(&self) -> Vec<(String, String)> {
-        // Nobody is advised to write the rows of an application that has a step of its own.
+        // Nobody is advised to write the rows of an application that has a step of its own. A resend or a command
+        // only records charges, so it still needs `fail`.
+        let application = finish::application_mark_paid_config(&self.mapping);
+        let is_needed = |step: &DirectWriteAction| {
+            application.is_none_or(|own| own.step.is_none() && *step == DirectWriteAction::Fail)
+        };
         let off = [
             DirectWriteAction::Adopt,
             DirectWriteAction::Fail,
             DirectWriteAction::Hold,
         ]
         .into_iter()
-        .filter(|_| finish::application_mark_paid_config(&self.mapping).is_none())
+        .filter(is_needed)
         .filter(|step| finish::direct_write_statements(self, *step).is_empty());
         let described = off.map(|step| {
             let section = format!("[schemas.{}.finish.{}]", self.mapping.name, step.as_str());

@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::document::LoggedDocument;
 use crate::report::is_resume_attempt;
+use crate::snapshot::Snapshot;
 use guard::action::LoggedAction;
+use guard::approval::ResumeRequestState;
 use guard::log::LogEntry;
 use guard::saved_plan::PlanId;
 use payments::ids::LogId;
@@ -109,31 +111,60 @@ impl RecentWork {
     pub fn of_last_day(&self, now: Instant) -> impl Iterator<Item = &Work> {
         (self.done.iter()).filter(move |work| WORK_REMEMBERED_FOR.after(work.last_at) > now)
     }
+}
 
-    /// Says who did what under which tickets, or returns `None` if nothing was done.
-    pub fn sentence(&self, now: Instant) -> Option<String> {
-        let all = || self.of_last_day(now);
-        let last = all().map(|work| work.last_at).max()?;
-        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-        for work in all() {
-            *counts.entry(&work.action).or_default() += work.count;
-        }
-        let mut counts = Vec::from_iter(counts);
-        counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        let what: Vec<String> = (counts.into_iter())
-            .filter_map(|(action, count)| describe(action, count))
+impl Snapshot {
+    /// Returns the work of the last day that has had its effect. The log counts a decision as done when it is stored,
+    /// so those that the service has not carried out are taken off.
+    pub fn work_done(&self) -> Vec<Work> {
+        let mut done: Vec<Work> = self
+            .details
+            .work
+            .of_last_day(self.db_now)
+            .cloned()
             .collect();
-        let tickets = match list_names(all().filter_map(|work| work.ticket.as_deref())) {
-            tickets if tickets.is_empty() => tickets,
-            tickets => format!(" under {tickets}"),
-        };
-        Some(format!(
-            "{}, by {}{tickets}, until {}",
-            what.join(", "),
-            list_names(all().map(|work| work.operator.as_str())),
-            format_hh_mm_dated_unless_today(last, now)
-        ))
+        for decision in self.resumes.value().into_iter().flatten() {
+            if decision.is_retry() || decision.state == ResumeRequestState::Finished {
+                continue;
+            }
+            let plan = PlanId::parse_from_reason(&decision.reason).map(|id| id.to_string());
+            let is_its = |work: &&mut Work| {
+                work.count > 0
+                    && LoggedAction::parse(&work.action) == LoggedAction::Resume(decision.action)
+                    && work.operator == decision.operator.as_str()
+                    && (&work.plan, &work.ticket) == (&plan, &decision.ticket)
+            };
+            if let Some(work) = done.iter_mut().find(is_its) {
+                work.count -= 1;
+            }
+        }
+        done.retain(|work| work.count > 0);
+        done
     }
+}
+
+/// Says who did what under which tickets, or returns `None` if nothing was done.
+pub fn sum_up(all: &[Work], now: Instant) -> Option<String> {
+    let last = all.iter().map(|work| work.last_at).max()?;
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    for work in all {
+        *counts.entry(&work.action).or_default() += work.count;
+    }
+    let mut counts = Vec::from_iter(counts);
+    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let what: Vec<String> = (counts.into_iter())
+        .filter_map(|(action, count)| describe(action, count))
+        .collect();
+    let tickets = match list_names(all.iter().filter_map(|work| work.ticket.as_deref())) {
+        tickets if tickets.is_empty() => tickets,
+        tickets => format!(" under {tickets}"),
+    };
+    Some(format!(
+        "{}, by {}{tickets}, until {}",
+        what.join(", "),
+        list_names(all.iter().map(|work| work.operator.as_str())),
+        format_hh_mm_dated_unless_today(last, now)
+    ))
 }
 
 /// Words the actions that end something. Notes, holds and approvals do not.
@@ -200,10 +231,11 @@ mod tests {
         let mut work = RecentWork::default();
         work.add(&log[..4], now);
         work.add(&log[2..], now);
+        let sentence = |now| sum_up(&work.of_last_day(now).cloned().collect::<Vec<_>>(), now);
         assert_eq!(
-            work.sentence(now).unwrap(),
+            sentence(now).unwrap(),
             "2 marked as paid, 1 marked as reversed, by kim under INC-7, until 01:00Z"
         );
-        assert_eq!(work.sentence(WORK_REMEMBERED_FOR.after(now)), None);
+        assert_eq!(sentence(WORK_REMEMBERED_FOR.after(now)), None);
     }
 }

@@ -11,13 +11,13 @@ mod values;
 use crate::evidence::{ChargeEvents, ObservedCharge};
 use crate::payment::PaymentStatus;
 use crate::record::{RecordDetail, RecordStatus};
-use crate::resume::NamedStep;
+use crate::resume::{NamedStep, ResumeKind};
 use crate::terms::{FinishViaApplicationConfig, ResumeExecutor, SecondDelivery};
 
 pub use command::{CommandNotRunnable, ExternalResumeCommand, FinishCommandOutcome, ResumeCommand};
 pub use resend::{
-    CONCURRENT_RESENDS, RESEND_COMPARES_BACK, RESEND_TIMEOUT, Redelivery, ResendCommand,
-    STRIPE_CLI, STRIPE_CLI_MISSING, is_stripe_id,
+    CONCURRENT_RESENDS, LEFT_AFTER_RESEND, RESEND_COMPARES_BACK, RESEND_TIMEOUT, Redelivery,
+    ResendCommand, STRIPE_CLI, STRIPE_CLI_MISSING, is_stripe_id,
 };
 use values::PlaceholderValues;
 
@@ -142,7 +142,10 @@ impl FinishViaAppInstruction {
     pub fn for_failing_payment(detail: &RecordDetail) -> Option<Self> {
         let terms = &detail.mapping;
         let sentence = "Cancel the payment in your application, not in its database.";
-        (terms.application.is_some() && terms.fail == ResumeExecutor::Service).then(|| Self {
+        let is_left_to_application = terms.application.is_some()
+            && terms.fail == ResumeExecutor::Service
+            && !terms.unattended.0.contains(&ResumeKind::Fail);
+        is_left_to_application.then(|| Self {
             sentences: vec![sentence.to_owned()],
             event: None,
             command: None,

@@ -6,6 +6,7 @@
 mod application;
 mod corrections;
 mod template;
+mod unattended;
 mod uncharged;
 
 use serde::{Deserialize, Serialize};
@@ -15,6 +16,7 @@ use crate::time::{Instant, Seconds};
 pub use application::{FinishCommandTemplate, FinishViaApplicationConfig, SecondDelivery};
 pub use corrections::{CorrectionTerms, Corrections};
 pub use template::{Placeholder, Template, TemplatePart, UnknownPlaceholder};
+pub use unattended::UnattendedSteps;
 pub use uncharged::{SendFence, UnchargedTerms};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +25,8 @@ pub struct MappingTerms {
     pub adopt: ResumeExecutor,
     /// The party that marks the payment as failed, as reversed or as not charged.
     pub fail: ResumeExecutor,
+    #[serde(default, skip_serializing_if = "UnattendedSteps::is_empty")]
+    pub unattended: UnattendedSteps,
     pub direct_writes: ServiceRowWriteSupport,
     pub hold: OperatorHoldKind,
     pub orders: OrderPaymentModel,
@@ -65,20 +69,6 @@ pub enum ServiceRowWriteSupport {
     /// foreign table, or the server is Citus, or the application completes payments with its own code.
     #[default]
     Impossible,
-}
-
-impl ServiceRowWriteSupport {
-    /// Returns the sentence that tells an operator how to let unstuck write the service's rows directly, if that is
-    /// possible.
-    pub fn how_to_enable(&self) -> Option<String> {
-        match self {
-            Self::Possible { schema } => Some(format!(
-                "To let unstuck write the rows itself, set `adopt` and `fail` under \
-                 [schemas.{schema}.finish] and run unstuck install --apply."
-            )),
-            Self::Impossible => None,
-        }
-    }
 }
 
 /// Says who carries out a resume decision: the team's payment service, or the installed database function.
@@ -264,6 +254,7 @@ impl Default for MappingTerms {
         Self {
             adopt: with_code(201),
             fail: with_code(402),
+            unattended: UnattendedSteps::default(),
             direct_writes: ServiceRowWriteSupport::default(),
             hold: OperatorHoldKind::Lease,
             orders: OrderPaymentModel::default(),

@@ -142,6 +142,12 @@ const DENIED_FUNCTIONS_SQL: &str = "SELECT f.proname::text FROM pg_catalog.pg_pr
     WHERE CASE WHEN f.pronamespace = (SELECT n.oid FROM pg_catalog.pg_namespace n WHERE n.nspname = 'unstuck') \
         THEN NOT pg_catalog.has_function_privilege(f.oid, 'EXECUTE') END";
 
+/// Selects a row if a role holds the recoverer's right. Since PostgreSQL 16 the installing user administers that role,
+/// which makes it no recoverer.
+const RECOVERERS_SQL: &str = "SELECT m.member::text FROM pg_catalog.pg_auth_members m, pg_catalog.pg_proc f, pg_catalog.aclexplode(f.proacl) a \
+    WHERE f.pronamespace = (SELECT n.oid FROM pg_catalog.pg_namespace n WHERE n.nspname = 'unstuck') AND f.proname = 'recoverer_take' \
+        AND a.grantee <> f.proowner AND m.roleid = a.grantee AND NOT m.admin_option LIMIT 1";
+
 /// The PostgreSQL server's version and settings, and the database and role of this session.
 #[derive(Clone)]
 struct PostgresServerInfo {
@@ -202,6 +208,7 @@ pub(crate) async fn inspect_database_quickly(
         lacks_operator_role: false,
         closed: BTreeMap::new(),
         unmapped_key_stores: Vec::new(),
+        unattended: profile.unattended.clone(),
         allows_corrections: !profile.corrections.is_off(),
         resend_endpoint: profile
             .application
@@ -246,6 +253,12 @@ pub(crate) async fn complete_inspection(
         .pop()
     {
         bound.info.operator_role = name;
+    }
+    // If the server hides its roles, a recoverer may exist.
+    let recoverers: Result<Vec<String>, _> = reading.query_catalogue(RECOVERERS_SQL, &[]).await;
+    if recoverers.is_ok_and(|found| found.is_empty()) {
+        bound.profile.unattended = bound.profile.steps_left_to_recoverer();
+        bound.info.unattended = bound.profile.unattended.clone();
     }
     bound.info.unmapped_key_stores = Box::pin(bound.unmapped_idempotency_tables(reading)).await;
     let mut asking = QueryTransaction {
@@ -339,6 +352,7 @@ impl DatabaseInspection {
         let mut requests = vec![
             reading::StatementRequest::catalogue_query(DENIED_FUNCTIONS_SQL, &[]),
             reading::StatementRequest::catalogue_query(operator_role::OPERATOR_ROLE_SQL, &[]),
+            reading::StatementRequest::catalogue_query(RECOVERERS_SQL, &[]),
         ];
         requests.extend(self.idempotency_table_search_query());
         requests.extend(self.named_query_request(NamedQuery::Environment, &[]));

@@ -24,6 +24,7 @@ const PRODUCTION_CONFIG: &str = "[environments.prod]\nkind = \"production\"\n";
 fn healthy_server_facts() -> DatabaseServerInfo {
     DatabaseServerInfo {
         unmapped_key_stores: Vec::new(),
+        unattended: payments::terms::UnattendedSteps::default(),
         allows_corrections: false,
         resend_endpoint: None,
         operator_role: "unstuck_operator".to_owned(),

@@ -123,6 +123,18 @@ const MISTAKES: &[Mistake] = &[
         line_with: "events = ",
         advice: "write insert.events",
     },
+    Mistake {
+        right: ADOPTED_PAYMENT,
+        wrong: "payments = { status = \"succeeded\" }\ninsert.events = { topic = \"paid\", body = { amount = \"{amount}\" } }",
+        line_with: "insert.events",
+        advice: "no column of the new row of events names its payment",
+    },
+    Mistake {
+        right: ADOPTED_PAYMENT,
+        wrong: "payments = { status = \"succeeded\", amount = \"{currency}\" }",
+        line_with: "{currency}",
+        advice: "does not fit that column",
+    },
 ];
 
 fn place(ground: &Ground, configuration: &str) -> Place {
@@ -171,4 +183,50 @@ async fn each_mistake_names_its_line_and_installs_nothing() {
         (0, 1),
         "{ran:?}"
     );
+}
+
+#[tokio::test]
+async fn a_write_that_a_check_constraint_rejects_is_not_installed() {
+    const EXPLAINED: &str = "ALTER TABLE payments ADD why text, ADD CONSTRAINT rule CHECK (status <> 'failed' OR why IS NOT NULL)";
+    let failed = "payments = { status = \"failed\", provider_ref = \"{ref}\" }";
+    let with_reason = "payments = { status = \"failed\", why = \"{reason}\" }";
+    let with_event = format!(
+        "{failed}\ninsert.events = {{ topic = \"failed\", body = {{ id = \"{{payment}}\" }} }}"
+    );
+    let filled_by_trigger = format!(
+        "{EXPLAINED}; CREATE FUNCTION explain_it() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.why := 1; RETURN NEW; END';
+         CREATE TRIGGER explain_it BEFORE UPDATE ON payments FOR EACH ROW EXECUTE FUNCTION explain_it()"
+    );
+    let mut ground = Ground::new(Tables::Plain).await;
+    for (change, write, is_rejected) in [
+        (
+            "ALTER TABLE payments ADD CONSTRAINT rule CHECK (status <> 'failed')",
+            failed,
+            true,
+        ),
+        (
+            "ALTER TABLE events ADD CONSTRAINT rule CHECK (topic = 'paid')",
+            &with_event,
+            true,
+        ),
+        (EXPLAINED, failed, true),
+        (EXPLAINED, with_reason, false),
+        (&filled_by_trigger, failed, false),
+    ] {
+        ground.run(TABLES).await;
+        ground.run("INSERT INTO payments VALUES (1, 's', 'k', 'o', 100, 'EUR', 'pending', NULL, now())").await;
+        ground.run(change).await;
+        let ran = place(&ground, &EXAMPLE.replace(failed, write)).run(&APPLY);
+        let error = ran
+            .complained
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ");
+        let is_named = error.contains("finish.fail]") && error.contains("the constraint rule");
+        assert_eq!(
+            (ran.code != 0, is_named),
+            (is_rejected, is_rejected),
+            "{change}: {ran:?}"
+        );
+    }
 }

@@ -12,6 +12,10 @@ use crate::support::terminal::step;
 
 const WAITING: &str = "waiting for your service";
 
+/// Roles belong to the whole server, where other tests have recoverers.
+const NO_RECOVERER: &str =
+    "REVOKE EXECUTE ON FUNCTION unstuck.recoverer_take FROM unstuck_recoverer";
+
 fn has_alarm(check: &Value, key: &str) -> bool {
     let alarms = check["alarms"].as_array().unwrap();
     alarms.iter().any(|one| one["key"] == format!("demo/{key}"))
@@ -27,9 +31,10 @@ async fn with_a_charged_request(mapping: &str) -> Service {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_decision_waits_until_the_rows_agree_with_it() {
     let mut service = Box::pin(with_a_charged_request(MAPPING)).await;
+    service.ground.run(NO_RECOVERER).await;
     let applied = service.resume("k-1");
     assert_eq!(applied["result"], "waiting_for_service", "{applied}");
-    assert!(applied.to_string().contains("[schemas.till.finish]"));
+    assert!(applied.to_string().contains("unstuck init --finish"));
     assert_eq!(service.json(&["list", "stuck"])["rows"][0]["next"], WAITING);
     let again = service.json(&["resume", "acme", "k-1"]);
     assert_eq!(again["steps"][0]["step"], "wait");
@@ -158,7 +163,7 @@ fn resume_in(console: &mut Pty) {
     console.press(Key::Char('2'));
     step(console, "Filter: ");
     console.press(Key::Enter);
-    console.wait_for("Next +resume");
+    console.wait_for("Next +set up how a payment is marked as paid");
     console.press(Key::Char('a'));
     step(console, "o +Hold +advisory");
     console.press(Key::Char('l'));
@@ -185,10 +190,11 @@ fn resume_in(console: &mut Pty) {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_console_follows_a_decision_and_never_says_that_it_may_charge() {
     let mut service = Box::pin(with_a_charged_request(MAPPING)).await;
+    service.ground.run(NO_RECOVERER).await;
     let mut console = open_console(&service);
     resume_in(&mut console);
     console.wait_for("(?s)ok STORED.*Waiting for your service");
-    console.wait_for(r"\[schemas.till.finish\]");
+    console.wait_for("This step changes no row");
     let untrue = Regex::new("(?i)does not confirm it|charging|recoverer|retry").unwrap();
     assert!(!untrue.is_match(&console.screen()), "{}", console.screen());
 

@@ -39,6 +39,11 @@ impl NextSteps for ConsoleData {
             }
             Some(_) if self.is_leased_to_another(record) => NextStep::Wait,
             Some(NextStep::State) => NextStep::State,
+            Some(retry @ NextStep::Resume(ResumeKind::LetRetry))
+                if self.missing_setup(retry).is_some() =>
+            {
+                NextStep::State
+            }
             Some(_) if self.needs_manual_attention(record) => NextStep::Escalate,
             Some(_) => NextStep::Wait,
         };

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::ConsoleData;
-use guard::approval::ApprovalState;
+use guard::approval::{ApprovalState, ResumeRequest, ResumeRequestState};
 use guard::payment_state::PaymentState;
 use monitor::backlog::has_unknown_outcome;
 use monitor::cause::Cause;
@@ -14,6 +14,8 @@ use payments::ids::{OrderId, RecordId};
 use payments::names::PaymentDisplayInfo;
 use payments::next_step::NextStep;
 use payments::record::Record;
+use payments::resume::ResumeKind;
+use payments::time::Seconds;
 
 /// Identifies the payments that one line of the Overview screen counts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -195,6 +197,34 @@ impl ConsoleData {
         self.server
             .as_ref()
             .is_some_and(|server| server.resend_endpoint.is_some())
+    }
+
+    /// Returns what has to be set up before anybody carries this step out. A statement ends as paid or as not charged.
+    pub(crate) fn missing_setup(&self, step: NextStep) -> Option<&'static str> {
+        let unattended = &self.server.as_ref()?.unattended;
+        if step == NextStep::State {
+            let setup = unattended.setup_for(ResumeKind::Adopt);
+            return setup.or(unattended.setup_for(ResumeKind::NotCharged));
+        }
+        unattended.setup_for(step.resume_kind()?)
+    }
+
+    /// Counts the payments whose webhook was resent some time ago, and that the handler has not recorded.
+    pub(crate) fn fruitless_resends(&self) -> usize {
+        const HANDLER_TIME: Seconds = Seconds(30);
+        let Some(snapshot) = self.snapshot().filter(|_| self.resends_webhooks()) else {
+            return 0;
+        };
+        let is_fruitless = |decision: &&ResumeRequest| {
+            let has_lapsed = decision.state == ResumeRequestState::Expired
+                && self.row_of(&decision.id).is_some();
+            decision.action == ResumeKind::Adopt
+                && (decision.state.is_open() || has_lapsed)
+                && HANDLER_TIME.after(decision.at) <= snapshot.db_now
+        };
+        let decisions = snapshot.resumes.value().into_iter().flatten();
+        let ids = decisions.filter(is_fruitless).map(|decision| &decision.id);
+        ids.collect::<BTreeSet<_>>().len()
     }
 
     /// Whether a payment needs manual attention: the provider has responded about it, no bulk plan can resume it, and

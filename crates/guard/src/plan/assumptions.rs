@@ -89,7 +89,9 @@ fn warning(
     if retries_by_command(promises) {
         return Some(retry_warning(record));
     }
-    let mut warnings = Vec::new();
+    let unattended = &record.detail.mapping.unattended;
+    let kind = change.as_str().parse().ok();
+    let mut warnings = Vec::from_iter(kind.and_then(|kind| unattended.warning(kind)));
     if redelivers(promises) {
         warnings.push(Redelivery::WARNING.to_owned());
     }

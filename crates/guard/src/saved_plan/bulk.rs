@@ -65,6 +65,24 @@ fn defer_further_records(proposals: &mut [ProposedRecoveryStep]) {
     }
 }
 
+/// Keeps a decision that nobody would carry out from going along with steps that change rows.
+fn exclude_unattended_steps(proposals: &mut [ProposedRecoveryStep]) {
+    let changes_rows = |proposal: &ProposedRecoveryStep| {
+        proposal.planned.is_some() && proposal.missing_setup.is_none()
+    };
+    if !proposals.iter().any(changes_rows) {
+        return;
+    }
+    for proposal in proposals {
+        if let Some(setup) = proposal.missing_setup {
+            let step = proposal.step.label();
+            proposal.exclude(format!(
+                "Nobody would carry out a decision to {step}. First {setup}."
+            ));
+        }
+    }
+}
+
 /// Takes the steps that must not run in bulk out of the plan.
 pub fn exclude_unbatchable_steps(
     proposals: &mut [ProposedRecoveryStep],
@@ -114,6 +132,7 @@ pub fn exclude_unbatchable_steps(
             proposal.exclude("This plan retries another payment of the order.".to_owned());
         }
     }
+    exclude_unattended_steps(proposals);
     let planned = proposals.iter_mut().filter(|step| step.planned.is_some());
     for proposal in planned.skip(MAX_PLAN_STEPS) {
         proposal.planned = None;

@@ -3,9 +3,10 @@
 use crate::approval::{ResumeRequest, ResumeRequestState, WAITING_FOR_SERVICE};
 use crate::plan_line::{PlanEffectVerification, PlanLine};
 use crate::record_history::RecordWithHistory;
-use payments::application::RecordedPaidState;
+use payments::application::{LEFT_AFTER_RESEND, RecordedPaidState};
 use payments::record::RecordStatus;
 use payments::recovery::ClientRetry;
+use payments::resume::ResumeKind;
 use payments::time;
 
 /// The result of verifying a plan step's effects after the database reported the step as done.
@@ -150,7 +151,12 @@ impl VerifiedPlanStepOutcome {
                         .instruction_for_pending_resume()
                         .map(|step| step.text_including_command()),
                 );
-                sentences.extend(after.detail.mapping.direct_writes.how_to_enable());
+                sentences.extend(after.detail.mapping.unattended.warning(decision.action));
+                if decision.action == ResumeKind::Adopt && after.detail.resends_to().is_some() {
+                    sentences.push(format!(
+                        "The resend has not finished the payment so far. {LEFT_AFTER_RESEND}"
+                    ));
+                }
                 Self::WaitingForService(sentences.join(" "))
             }
             ResumeRequestState::Finished

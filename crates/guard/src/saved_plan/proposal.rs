@@ -64,6 +64,8 @@ pub struct ProposedRecoveryStep {
     pub planned: Option<SavedPlanStep>,
     pub(super) progress: ApprovalProgress,
     pub(super) is_acknowledged: bool,
+    /// What has to be set up before anybody carries the planned step out.
+    pub(super) missing_setup: Option<&'static str>,
     /// Whether it is left out only because the plan is for another step.
     pub(super) has_other_step: bool,
     pub(super) depth: LookupDepth,
@@ -135,6 +137,7 @@ impl ProposedRecoveryStep {
             return Self {
                 instruction,
                 awaits_payment,
+                missing_setup: record.detail.mapping.unattended.setup_for(kind),
                 retry: ClientRetry::after(&next, &record.detail, record.at),
                 progress: plan.approval_status(&record, context),
                 ..Self::from_plan(plan, chosen, kind, record.at)
@@ -207,6 +210,7 @@ impl ProposedRecoveryStep {
             planned: None,
             progress: ApprovalProgress::NotNeeded,
             is_acknowledged: false,
+            missing_setup: None,
             has_other_step: false,
             depth: LookupDepth::Usual,
             unwanted_retry: None,

@@ -83,8 +83,8 @@ pub(super) struct FinishSection {
     /// The writes that mark a payment as paid when the provider has the money. It cannot be combined with `event`,
     /// `step` or `command`. Default: the decision waits for your service.
     adopt: Option<StepSection>,
-    /// The writes for a charge that was declined, was refunded in full, or is proven not to exist. Default: the
-    /// decision waits for your service.
+    /// The writes for a charge that was declined, was refunded in full, or does not exist. It also goes with `resend`,
+    /// `command`, `event` and `step`. Default: the decision waits for your service.
     fail: Option<StepSection>,
     /// The writes for an operator's hold. Even an empty section makes a hold take the lease, which blocks your workers.
     /// Default: a hold is advisory.

@@ -106,24 +106,38 @@ impl WriteStatement {
     /// Returns the columns in which the written row stores the most specific id of its payment operation. Each column
     /// comes with the SQL condition that matches rows with that id.
     fn operation_id_column_conditions(&self, schema: &Schema) -> Option<Vec<(String, String)>> {
-        let ids = [&["payment"][..], &["ref"], &["key", "scope"], &["order"]];
-        ids.into_iter().find_map(|names| {
-            let mut found = names
+        let named =
+            |names: &[&'static str]| names.iter().copied().map(Placeholder::Named).collect();
+        let id_of = |relation, placeholder: fn(String) -> Placeholder| {
+            let column = schema
+                .table(relation)
+                .and_then(|table| table.column_name_for_role("id"));
+            Vec::from_iter(column.map(|column| placeholder(column.to_owned())))
+        };
+        let ids: [Vec<Placeholder>; 6] = [
+            named(&["payment"]),
+            named(&["ref"]),
+            named(&["key", "scope"]),
+            named(&["order"]),
+            id_of(Relation::Payments, Placeholder::Payment),
+            id_of(Relation::IdempotencyKeys, Placeholder::Record),
+        ];
+        ids.into_iter().find_map(|placeholders| {
+            let mut found = placeholders
                 .iter()
-                .map(|name| self.find_column_set_to_placeholder(schema, name));
+                .map(|placeholder| self.find_column_set_to_placeholder(schema, placeholder));
             let first = found.next()??;
             Some(std::iter::once(first).chain(found.flatten()).collect())
         })
     }
 
-    /// Finds the column that this statement sets to the placeholder `name`, or to a JSON document that contains the
+    /// Finds the column that this statement sets to the placeholder, or to a JSON document that contains the
     /// placeholder. Returns that column, and the SQL condition that an existing row has the same value in it.
     fn find_column_set_to_placeholder(
         &self,
         schema: &Schema,
-        name: &'static str,
+        placeholder: &Placeholder,
     ) -> Option<(String, String)> {
-        let placeholder = Placeholder::Named(name);
         let class = |column: &str| {
             Some(SqlTypeFamily::from_type_name(
                 &self.catalog_table(schema)?.column(column)?.type_name,
@@ -136,13 +150,16 @@ impl WriteStatement {
                     || *piece == TemplatePiece::Placeholder(placeholder.clone())
             };
             class(column) != Some(SqlTypeFamily::Json)
-                && value.placeholders().contains(&&placeholder)
+                && value.placeholders().contains(&placeholder)
                 && matches!(value, ConfiguredValue::Text(pieces) if pieces.iter().all(is_stable))
         });
         if let Some((column, _)) = whole {
             let condition = format!("{} = {}", column_sql(column), new_row_field_sql(column));
             return Some((column.clone(), condition));
         }
+        let Placeholder::Named(name) = *placeholder else {
+            return None;
+        };
         columns().find_map(|(column, value)| {
             let path: Vec<String> = value
                 .json_path_to_placeholder(name)?
@@ -153,7 +170,7 @@ impl WriteStatement {
                 "{}::jsonb #>> ARRAY[{}]::text[] = {}",
                 column_sql(column),
                 path.join(", "),
-                placeholder_text_sql(&placeholder)
+                placeholder_text_sql(placeholder)
             );
             matches!(class(column)?, SqlTypeFamily::Json | SqlTypeFamily::Text)
                 .then(|| (column.clone(), condition))

@@ -14,6 +14,10 @@ pub const STRIPE_CLI: &str = "stripe";
 pub const STRIPE_CLI_MISSING: &str = "Stripe's CLI was not found as `stripe` on PATH. Install it (npm install -g @stripe/cli), \
     and run stripe login.";
 
+/// What can still finish a payment after its resend has changed nothing.
+pub const LEFT_AFTER_RESEND: &str = "A handler may skip an event that it has stored and never processed. Queue the stored event \
+    again, or write the rows with [finish.adopt] in place of resend.";
+
 /// Replaces the default of `compare_back`. That ends with Stripe's retries, which is when a resend is needed most.
 pub const RESEND_COMPARES_BACK: Seconds = Seconds(7 * 86_400);
 

@@ -5,7 +5,7 @@
 
 use super::RecoveryStep;
 use super::facts::{Facts, PROVIDER_RETRY_DELAY};
-use crate::application::ResendCommand;
+use crate::application::{LEFT_AFTER_RESEND, ResendCommand};
 use crate::command_line::CommandLine;
 use crate::evidence::{
     ChargeEvents, EndpointState, EventSearch, ObservedCharge, STRIPE_KEEPS_EVENTS_FOR,
@@ -178,7 +178,7 @@ impl Facts<'_> {
                 format!(
                     "Decision {number} may have sent {events} already, and the handler may have done part of its work."
                 ),
-                CHECK_THE_HANDLER,
+                format!("{LEFT_AFTER_RESEND} {CHECK_THE_HANDLER}"),
             ));
         }
         if !found.is_undelivered() && self.requested != Some(NamedStep::Resend) {

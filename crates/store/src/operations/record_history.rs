@@ -189,6 +189,7 @@ impl IdempotencyRecordRow {
         let mapping = MappingTerms {
             adopt: adopt.map_or(ResumeExecutor::Service, ResumeExecutor::Function),
             fail: fail.map_or(ResumeExecutor::Service, ResumeExecutor::Function),
+            unattended: profile.unattended.clone(),
             direct_writes: profile.direct_writes.clone(),
             hold: if terms.hold.is_some_and(has_row) {
                 OperatorHoldKind::Lease

@@ -180,10 +180,8 @@ pub async fn generate_install_script(
             DatabaseTopology::OneServer
         };
         let schema = mapping::resolve_schema(mapping, writes, reading).await?;
-        if let Some(mistake) = schema.direct_write_config_error() {
-            return Err(StoreError::CannotAnswer {
-                why: mistake.to_owned(),
-            });
+        if let Some(why) = schema.unworkable_write() {
+            return Err(StoreError::CannotAnswer { why });
         }
         // The checks read rows, and a slow one must not keep the schema from being installed.
         let mut warnings: Vec<String> =

@@ -55,7 +55,7 @@ fn events(snapshot: &Snapshot) -> Vec<Event> {
             what,
         });
     }
-    for work in snapshot.details.work.of_last_day(snapshot.db_now) {
+    for work in snapshot.work_done() {
         events.extend(
             work.describe()
                 .map(|what| Event::by(&work.operator, work.last_at, &what)),

@@ -75,10 +75,14 @@ pub fn suggest_next_action(data: &ConsoleData, list: &Incident) -> Option<Sugges
     };
     // Without a provider, or without a list, the checklist has no next step to offer.
     let cannot_ask = data.setup.context.terms.is_empty() || data.unresolved_records().is_empty();
-    let own_advice = assessment.waiting.as_ref().filter(|_| cannot_ask);
+    let after_resend = (data.fruitless_resends() > 0).then(|| {
+        SuggestedAction::elsewhere("queue the stored events again, or write the rows".to_owned())
+    });
+    let own_advice = (assessment.waiting.as_ref()).filter(|_| cannot_ask && after_resend.is_none());
     follow_plans(data, snapshot, list)
         .or_else(|| own_advice.map(|alarm| SuggestedAction::elsewhere(alarm.next.clone())))
         .or_else(|| first_own_step(data, list))
+        .or(after_resend)
         .or_else(|| wait_for_proof(data))
         .or_else(|| write_report(data, snapshot, list))
         .or_else(other_alarm)
@@ -226,6 +230,7 @@ fn first_own_step(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction
     .or_else(list_refunds)
     .or_else(|| end_uncharged(data, list))
     .or_else(|| state(data, list))
+    .or_else(|| set_up(data, list))
     .or_else(|| decide(data, list))
     .or_else(make_refunds)
     .or_else(|| resume(data, list, |step| matches!(step, NextStep::Correct(_))))
@@ -238,7 +243,7 @@ fn resume(
     is_wanted: fn(NextStep) -> bool,
 ) -> Option<SuggestedAction> {
     let mut marks: BTreeMap<NextStep, usize> = BTreeMap::new();
-    for (key, all) in list.with_step(is_wanted) {
+    for (key, all) in list.with_step(|step| is_wanted(step) && data.missing_setup(step).is_none()) {
         *marks.entry(key.step).or_default() += all.count;
     }
     let count: usize = marks.values().sum();
@@ -253,6 +258,13 @@ fn resume(
     );
     let what = format!("resume {count}: {}", steps.collect::<Vec<_>>().join(", "));
     (count > 0).then(|| SuggestedAction::press("F", what, plan_note(data)))
+}
+
+/// Takes the place of a step whose decision nobody would carry out.
+fn set_up(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
+    let mut lines = list.with_step(|_| true);
+    let setup = lines.find_map(|(key, _)| data.missing_setup(key.step))?;
+    Some(SuggestedAction::elsewhere(format!("{setup}, and restart")))
 }
 
 fn wait_for_proof(data: &ConsoleData) -> Option<SuggestedAction> {
@@ -282,7 +294,8 @@ fn plan_note(data: &ConsoleData) -> &'static str {
 }
 
 fn state(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
-    let (key, all) = list.with_step(|step| step == NextStep::State).next()?;
+    let is_wanted = |step| step == NextStep::State && data.missing_setup(step).is_none();
+    let (key, all) = list.with_step(is_wanted).next()?;
     let provider = provider_of_open_payments(data);
     let what = match all.count {
         1 => format!("state what {provider}'s portal shows about 1 payment"),

@@ -18,6 +18,8 @@ use monitor::outcomes::RecentOutcomes;
 use monitor::responses::ErrorStatus;
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
+use monitor::work::sum_up;
+use payments::application::LEFT_AFTER_RESEND;
 use payments::finding::FindingKind;
 use payments::time::{
     self, Instant, Now, Seconds, age, format_duration_for_prose, format_time_of_day,
@@ -135,15 +137,7 @@ pub fn rows(
         story.add_labelled_line("", line, None);
     }
     story.add_runbook_lines(data, assessment);
-    if let Some(mut done) = snapshot.details.work.sentence(at) {
-        // The log counts a decision as done when it is stored, which is before the service has carried it out.
-        let waiting = pending_resume_decisions(snapshot).map_or(0, |decisions| decisions.len());
-        if waiting > 0 {
-            done = format!("{done}; your service has yet to record {waiting} of them");
-        }
-        let item = OverviewLinkTarget::Screen(ScreenId::AUDIT_LOG);
-        story.add_labelled_line("Done", Line::plain(done), Some(&item));
-    }
+    story.add_done(data, snapshot, at);
     if let Some((ReportStatus::Closed, written)) =
         data.newest_report().filter(|_| list.lines.is_empty())
     {
@@ -269,6 +263,25 @@ impl SummaryBuilder {
             }
         }
         self.add_wrapped_line(&line.append_plain(&headline.money), 0, None);
+    }
+
+    /// Says which rows have changed, and what has not come of a stored decision.
+    fn add_done(&mut self, data: &ConsoleData, snapshot: &Snapshot, at: Instant) {
+        let item = OverviewLinkTarget::Screen(ScreenId::AUDIT_LOG);
+        if let Some(mut done) = sum_up(&snapshot.work_done(), at) {
+            let waiting = pending_resume_decisions(snapshot).map_or(0, |decisions| decisions.len());
+            if waiting > 0 {
+                done = format!("{done}; your service has yet to record {waiting} more");
+            }
+            self.add_labelled_line("Done", Line::plain(done), Some(&item));
+        }
+        let payments = match data.fruitless_resends() {
+            0 => return,
+            1 => "1 payment".to_owned(),
+            count => format!("{count} payments"),
+        };
+        let text = format!("! The resend has not finished {payments}. {LEFT_AFTER_RESEND}");
+        self.add_wrapped_line(&Line::new(StyleRole::Caution, text), 2, Some(&item));
     }
 
     fn add_causes_section(&mut self, data: &ConsoleData, snapshot: &Snapshot, at: Instant) {

@@ -45,10 +45,9 @@ pub(crate) fn add_progress(page: &mut Document, data: &ConsoleData, id: &RecordI
     };
     let (request, history) = (&seen.request, data.records.get(id));
     let is_undone = request.state.is_open() || request.state == ResumeRequestState::Expired;
-    if !request.is_retry()
-        && is_undone
+    if is_undone
         && let Some(hint) =
-            history.and_then(|read| read.detail.mapping.direct_writes.how_to_enable())
+            history.and_then(|read| read.detail.mapping.unattended.warning(request.action))
     {
         page.add_item(INDENT, Text::faint(hint));
     }

@@ -648,6 +648,7 @@ pub fn hostile() -> Snapshot {
 pub fn facts() -> DatabaseServerInfo {
     DatabaseServerInfo {
         unmapped_key_stores: Vec::new(),
+        unattended: payments::terms::UnattendedSteps::default(),
         allows_corrections: false,
         resend_endpoint: None,
         operator_role: "unstuck_operator".to_owned(),

@@ -131,6 +131,10 @@ fn step_words(
     match key.step {
         _ if key.queue == Queue::Escalated => ("", "escalated"),
         _ if key.queue == Queue::Later => ("", "after the others"),
+        // The form of a statement stays useful while only one of its two ends is set up.
+        step if step.is_resume() && data.missing_setup(step).is_some() => {
+            ("", "set up its write first")
+        }
         NextStep::Correct(_) if has_ordinary_steps && is_plan_under_way(data) => {
             ("", "in a second plan")
         }
