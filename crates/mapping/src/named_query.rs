@@ -59,6 +59,8 @@ pub enum NamedQuery {
     Find,
     /// Reads the order numbers and customers of the given payments.
     Names,
+    /// Finds the operations of the payments that have the given ids.
+    PaymentOperations,
     /// Searches for payments by their amount within a time range.
     FindPaid,
     /// Searches for orders by their number or e-mail address, whether or not they have a payment.

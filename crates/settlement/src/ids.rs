@@ -17,6 +17,8 @@ pub const MAX_ID_CHARS: usize = 500;
 const ROUNDED_ID_MIN_ZEROS_OVERALL: usize = 2;
 const ROUNDED_ID_MIN_ZEROS_PER_COLUMN: usize = 5;
 
+const THOUSANDS_SEPARATORS: [char; 7] = [',', '.', ' ', '\u{a0}', '\u{202f}', '\'', '’'];
+
 const DAMAGED_ID_ADVICE: &str = "Load the provider's original file, or import the column as text";
 
 /// Refuses an id in scientific notation, one with an invalid byte, or one that is too long to be stored.
@@ -40,7 +42,7 @@ pub(super) fn check_id_notation_and_length(id: &str) -> Result<(), String> {
 
 /// Refuses a provider's id that was formatted as a number, with decimals or thousands separators.
 pub(super) fn reject_id_formatted_as_number(id: &str) -> Result<(), String> {
-    let groups: Vec<&str> = id.split([',', '.', ' ', '\u{a0}', '\u{202f}']).collect();
+    let groups: Vec<&str> = id.split(THOUSANDS_SEPARATORS).collect();
     let is_formatted = match groups.as_slice() {
         [whole, "0" | "00"] => is_digits(whole),
         [first, rest @ ..] if rest.len() >= 3 => {
@@ -57,6 +59,34 @@ pub(super) fn reject_id_formatted_as_number(id: &str) -> Result<(), String> {
         ));
     }
     Ok(())
+}
+
+/// Returns the ids that a spreadsheet or a database client may have shown as this text: a UUID in the other letter case,
+/// or a number without its padding, separators and empty decimals. `2.000` may be 2 or 2000.
+pub fn undo_formatting(shown: &str) -> Vec<String> {
+    let lengths = shown.split('-').map(str::len);
+    if lengths.eq([8, 4, 4, 4, 12]) {
+        return vec![shown.to_lowercase(), shown.to_uppercase()];
+    }
+    let number = shown.strip_prefix('#').unwrap_or(shown);
+    let mut wholes = vec![number];
+    if let Some((whole, decimals)) = number.rsplit_once(['.', ','])
+        && decimals.bytes().all(|digit| digit == b'0')
+    {
+        wholes.push(whole);
+    }
+    wholes.into_iter().filter_map(plain_digits).collect()
+}
+
+/// Returns the digits of a whole number that may have leading zeros or separators between its thousands.
+fn plain_digits(number: &str) -> Option<String> {
+    let groups: Vec<&str> = number.split(THOUSANDS_SEPARATORS).collect();
+    let (first, rest) = groups.split_first()?;
+    let is_grouped = rest.is_empty() || (first.len() <= 3 && rest.iter().all(|group| group.len() == 3));
+    if !is_grouped || !groups.iter().all(|group| is_digits(group)) {
+        return None;
+    }
+    Some(groups.concat().parse::<u128>().ok()?.to_string())
 }
 
 fn is_digits(text: &str) -> bool {

@@ -12,7 +12,7 @@ pub mod amount;
 pub mod batch;
 pub mod error;
 pub mod format;
-mod ids;
+pub mod ids;
 pub mod line;
 pub mod options;
 pub mod report;

@@ -11,9 +11,19 @@ use crate::ids::{check_id_notation_and_length, reject_id_formatted_as_number};
 use crate::options::Options;
 use crate::source::{RawReportRecord, read_file_records};
 
-const REQUIRED: RequiredColumns = RequiredColumns(&[&["charge"], &["payment", "key"]]);
+/// The names of each column. Letter case, spaces and underscores do not matter.
+const PAYMENT: &[&str] = &["payment", "payment id"];
+const SCOPE: &[&str] = &["scope", "tenant", "tenant id"];
+const KEY: &[&str] = &["key", "idempotency key"];
+const CHARGE: &[&str] = &["charge", "charge id"];
 
-const COLUMNS: [&str; 4] = ["payment", "scope", "key", "charge"];
+/// It names the payment only in a table that has no other column for it.
+const BARE_ID: &[&str] = &["id"];
+
+const REQUIRED: RequiredColumns = RequiredColumns(&[
+    CHARGE,
+    &["payment", "payment id", "id", "key", "idempotency key"],
+]);
 
 const WANTED: &str = "a table with the columns payment and charge, or scope, key and charge";
 
@@ -41,13 +51,15 @@ pub enum PaymentName {
 
 /// Fails only if the file as a whole cannot be read.
 pub fn read_statements(file: &Path) -> Result<Vec<StatedLine>, BadReport> {
-    let mut head: Option<HeaderColumns> = None;
+    let mut head: Option<Header> = None;
+    let mut nearly_header = None;
     let mut lines = Vec::new();
     read_file_records(file, REQUIRED, &Options::default(), &mut |record| {
         match &head {
-            None if REQUIRED.is_header_row(&record.fields) => head = Some(read_header(record)?),
-            Some(columns) if record.fields != columns.names() => {
-                if let Some(content) = read_line(columns, &record).transpose() {
+            None if REQUIRED.is_header_row(&record.fields) => head = Some(Header::read(record)?),
+            None if REQUIRED.count_present(&record.fields) > 0 => nearly_header = Some(record),
+            Some(header) if record.fields != header.columns.names() => {
+                if let Some(content) = header.read_line(&record).transpose() {
                     let number = record.line;
                     lines.push(StatedLine { number, content });
                 }
@@ -56,59 +68,67 @@ pub fn read_statements(file: &Path) -> Result<Vec<StatedLine>, BadReport> {
         }
         Ok(())
     })?;
-    if head.is_none() {
+    if head.is_some() {
+        return Ok(lines);
+    }
+    let Some(record) = nearly_header else {
         return Err(BadReport::NoHead { wanted: WANTED });
-    }
-    Ok(lines)
+    };
+    let missing = REQUIRED.first_missing(&record.fields).unwrap_or_default();
+    let why = format!("no column is called {missing:?}. What is needed is {WANTED}");
+    Err(BadReport::at_line(record.line, why))
 }
 
-fn read_header(record: RawReportRecord) -> Result<HeaderColumns, BadReport> {
-    let columns = HeaderColumns::new(record.fields);
-    for name in COLUMNS {
-        if columns.count_with_name(name) > 1 {
-            let why = format!("two columns are called {name:?}. Remove or rename one of them");
-            return Err(BadReport::at_line(record.line, why));
-        }
-    }
-    Ok(columns)
+struct Header {
+    columns: HeaderColumns,
+    payment: &'static [&'static str],
 }
 
-/// Returns `None` for a line without a statement.
-fn read_line(
-    columns: &HeaderColumns,
-    record: &RawReportRecord,
-) -> Result<Option<StatedPayment>, String> {
-    let field = |name| columns.first_non_empty_field(&record.fields, &[name]);
-    let mut beyond = record.fields.iter().skip(columns.names().len());
-    if record.delimiter.is_some() && beyond.any(|field| !field.is_empty()) {
-        return Err("it has more fields than the file has columns. Put values that contain the delimiter in quotes".to_owned());
-    }
-    let Some(statement) = Statement::parse(field("charge")) else {
-        return Ok(None);
-    };
-    if COLUMNS
-        .iter()
-        .any(|name| field(name).contains(char::REPLACEMENT_CHARACTER))
-    {
-        return Err("it has a byte that is not UTF-8. Save the file as UTF-8".to_owned());
-    }
-    if let Some(charge) = statement.charge() {
-        check_id_notation_and_length(charge.as_str())?;
-        reject_id_formatted_as_number(charge.as_str())?;
-    }
-    let name = match (field("scope"), field("key"), field("payment")) {
-        ("", _, "") | (_, "", "") => {
-            return Err(
-                "it names no payment. Give the payment's id, or both its scope and its key"
-                    .to_owned(),
-            );
+impl Header {
+    fn read(record: RawReportRecord) -> Result<Self, BadReport> {
+        let columns = HeaderColumns::new(record.fields);
+        let count = |names: &[&str]| -> usize {
+            names.iter().map(|name| columns.count_with_name(name)).sum()
+        };
+        let payment = if count(PAYMENT) == 0 { BARE_ID } else { PAYMENT };
+        for names in [payment, SCOPE, KEY, CHARGE] {
+            if count(names) > 1 {
+                let names = names.join("\" or \"");
+                let why = format!("two columns are called \"{names}\". Remove or rename one of them");
+                return Err(BadReport::at_line(record.line, why));
+            }
         }
-        (scope @ "", _, payment) | (scope, "", payment) => {
-            check_id_notation_and_length(payment)?;
-            let scope = (!scope.is_empty()).then(|| Scope::new(scope));
-            PaymentName::Payment(PaymentId::new(payment), scope)
+        Ok(Self { columns, payment })
+    }
+
+    /// Returns `None` for a line without a statement.
+    fn read_line(&self, record: &RawReportRecord) -> Result<Option<StatedPayment>, String> {
+        let fields = [self.payment, SCOPE, KEY, CHARGE]
+            .map(|names| self.columns.first_non_empty_field(&record.fields, names));
+        let [payment, scope, key, charge] = fields;
+        let mut beyond = record.fields.iter().skip(self.columns.names().len());
+        if record.delimiter.is_some() && beyond.any(|field| !field.is_empty()) {
+            return Err("it has more fields than the file has columns. Put values that contain the delimiter in quotes".to_owned());
         }
-        (scope, key, _) => PaymentName::Record(RecordId::new(scope, key)),
-    };
-    Ok(Some(StatedPayment { name, statement }))
+        let Some(statement) = Statement::parse(charge) else {
+            return Ok(None);
+        };
+        if fields.iter().any(|field| field.contains(char::REPLACEMENT_CHARACTER)) {
+            return Err("it has a byte that is not UTF-8. Save the file as UTF-8".to_owned());
+        }
+        check_id_notation_and_length(charge)?;
+        reject_id_formatted_as_number(charge)?;
+        let name = match (scope, key, payment) {
+            ("", _, "") | (_, "", "") => {
+                return Err("it names no payment. Give the payment's id, or both its scope and its key".to_owned());
+            }
+            (scope @ "", _, payment) | (scope, "", payment) => {
+                check_id_notation_and_length(payment)?;
+                let scope = (!scope.is_empty()).then(|| Scope::new(scope));
+                PaymentName::Payment(PaymentId::new(payment), scope)
+            }
+            (scope, key, _) => PaymentName::Record(RecordId::new(scope, key)),
+        };
+        Ok(Some(StatedPayment { name, statement }))
+    }
 }

@@ -4,7 +4,7 @@ pub mod attribution;
 pub(crate) mod case;
 pub mod key_senders;
 pub mod known_ids;
-pub(crate) mod names;
+pub mod names;
 pub(crate) mod other_purchases;
 pub(crate) mod record_history;
 pub mod reported_charges;

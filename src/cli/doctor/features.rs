@@ -44,7 +44,7 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_paid" => "the check that the provider account has your payments",
         "get_evidence" => "stored lookups",
         "get_names" => "order numbers and customers",
-        "get_find" => "search by id",
+        "get_find" | "get_payment_operations" => "search by id",
         "get_find_order" => "search for orders without a payment",
         "get_find_paid" => "search by amount",
         "get_case" => "triage",

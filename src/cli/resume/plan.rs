@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::page::PlanPage;
+use super::payment_id::{PaymentIndex, TypedPayment, UnclearPayment};
 use super::plan_files::PlanFiles;
 use super::stated::{self, UnusableLine};
-use super::{ResumeArgs, comparison, json, payment_id, progress, proof, results, rowless, watch};
+use super::{ResumeArgs, comparison, json, progress, proof, results, rowless, watch};
 use crate::cli::order_number::{self, IfSeveral};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::rehearse::last_result::LastRehearsalResult;
@@ -25,7 +26,7 @@ use guard::server::unmapped_key_table_warning;
 use guard::uncharged::Chosen;
 use monitor::readiness::comparison::Occasion;
 use payments::application::RecordedPaidState;
-use payments::ids::{OrderId, PaymentId, RecordId};
+use payments::ids::{OrderId, RecordId};
 use payments::next_step::NextStep;
 use payments::resume::NamedStep;
 use payments::terms::Corrections;
@@ -483,12 +484,13 @@ async fn resolve_record_id(
     if !typed.is_keyless_payment() {
         return Ok(typed);
     }
-    let payment = PaymentId::new(typed.key.as_str());
-    let literal = session.store.load_record_with_history(&typed).await?;
-    if literal.is_some_and(|history| history.detail.record.payment.as_ref() != Some(&payment)) {
-        // A tenant really is called "payment".
-        return Ok(typed);
+    let (id, scope) = (typed.key.as_str(), None);
+    let payment = TypedPayment { id, scope };
+    let index = PaymentIndex::read(session, &[payment]).await?;
+    match index.resolve(payment) {
+        Ok(id) => Ok(id),
+        // A tenant may really be called "payment".
+        Err(UnclearPayment::Unknown(_)) => Ok(typed),
+        Err(why) => Err(Failure::problem_or_refusal(format!("No plan, because {why}."))),
     }
-    let found = payment_id::resolve(session, &payment, None).await?;
-    found.map_err(|why| Failure::problem_or_refusal(format!("No plan, because {why}.")))
 }

@@ -5,12 +5,14 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::payment_id;
+use super::payment_id::{PaymentIndex, TypedPayment, UnclearPayment};
 use crate::cli::out::Failure;
 use engine::act::session::{OperatorSession, RecordProcessingError};
 use payments::evidence::Statement;
 use payments::ids::RecordId;
 use settlement::statements::{PaymentName, StatedLine, read_statements};
+
+const CHANGED_ID_ADVICE: &str = "If a spreadsheet has rounded the id or dropped its zeros, import that column as text";
 
 /// A line that no step was planned for.
 #[derive(Debug)]
@@ -54,52 +56,66 @@ pub fn read_lines(file: &Path) -> Result<Vec<StatedLine>, Failure> {
     Ok(lines)
 }
 
-/// Finds the record of each line.
+/// Finds the record of each line. Its statement is kept under the id that the database has for that record.
 pub async fn resolve(
     lines: Vec<StatedLine>,
     session: &OperatorSession,
 ) -> Result<StatedFile, Failure> {
+    let stated = lines.iter().filter_map(|line| line.content.as_ref().ok());
+    let typed: Vec<_> = stated.filter_map(|line| typed_payment(&line.name)).collect();
+    let index = PaymentIndex::read(session, &typed).await?;
     let mut file = StatedFile::default();
-    let mut by_record: BTreeMap<RecordId, Vec<NumberedStatement>> = BTreeMap::new();
+    let (mut ids, mut statements) = (Vec::new(), Vec::new());
     for StatedLine { number, content } in lines {
-        let stated = match content {
-            Ok(stated) => stated,
-            Err(why) => {
-                file.unusable.push(UnusableLine { number, why });
-                continue;
+        match content.and_then(|line| Ok((record_named(&line.name, &index)?, line.statement))) {
+            Ok((id, statement)) => {
+                ids.push(id);
+                statements.push(NumberedStatement { number, statement });
             }
-        };
-        let found = match stated.name {
-            PaymentName::Record(id) => Ok(id),
-            PaymentName::Payment(payment, scope) => {
-                payment_id::resolve(session, &payment, scope.as_ref()).await?
-            }
-        };
-        let id = match found {
-            Ok(id) => id,
-            Err(why) => {
-                let why = why.to_string();
-                file.unusable.push(UnusableLine { number, why });
-                continue;
-            }
-        };
-        let statement = stated.statement;
-        by_record
-            .entry(id)
-            .or_default()
-            .push(NumberedStatement { number, statement });
+            Err(why) => file.unusable.push(UnusableLine { number, why }),
+        }
     }
-    let ids = by_record.keys().cloned().collect::<Vec<_>>();
     let records = session.read_records(&ids).await;
-    for ((id, lines), record) in by_record.into_iter().zip(records) {
+    let mut by_record: BTreeMap<RecordId, Vec<NumberedStatement>> = BTreeMap::new();
+    for ((id, line), record) in ids.into_iter().zip(statements).zip(records) {
         if matches!(record, Err(RecordProcessingError::NoRecord(_))) {
-            file.leave_out(&lines, &format!("the database has no {id}"));
+            file.leave_out(&[line], &format!("the database has no {id}. {CHANGED_ID_ADVICE}"));
             continue;
         }
+        let id = record.map_or(id, |read| read.detail.record.id);
+        by_record.entry(id).or_default().push(line);
+    }
+    for (id, lines) in by_record {
         file.add(id, &lines);
     }
     file.unusable.sort_by_key(|line| line.number);
     Ok(file)
+}
+
+fn typed_payment(name: &PaymentName) -> Option<TypedPayment<'_>> {
+    let (id, scope) = match name {
+        PaymentName::Payment(id, scope) => (id.as_str(), scope.as_ref()),
+        PaymentName::Record(id) if id.is_keyless_payment() => (id.key.as_str(), None),
+        PaymentName::Record(_) => return None,
+    };
+    Some(TypedPayment { id, scope })
+}
+
+/// Returns the record that a line names, which may not exist.
+fn record_named(name: &PaymentName, index: &PaymentIndex) -> Result<RecordId, String> {
+    let found = typed_payment(name).map(|typed| index.resolve(typed));
+    match (found, name) {
+        (Some(Ok(id)), _) => Ok(id),
+        (None | Some(Err(UnclearPayment::Unknown(_))), PaymentName::Record(id)) => Ok(id.clone()),
+        (None | Some(Err(UnclearPayment::Unknown(_))), PaymentName::Payment(id, scope)) => {
+            // Screens write a record as `SCOPE/KEY`.
+            let record = id.as_str().split_once('/').filter(|_| scope.is_none());
+            let record = record.map(|(scope, key)| RecordId::new(scope, key));
+            let record = record.filter(|record| !record.is_keyless_payment());
+            record.ok_or_else(|| format!("the database has no payment {id}. {CHANGED_ID_ADVICE}"))
+        }
+        (Some(Err(why)), _) => Err(why.to_string()),
+    }
 }
 
 impl StatedFile {

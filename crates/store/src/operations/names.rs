@@ -1,4 +1,4 @@
-//! Reads the order numbers and customers of payments.
+//! Reads what payments are called: their order numbers, their customers and their operations.
 
 use serde_json::{Value, json};
 
@@ -7,7 +7,7 @@ use crate::rows;
 use crate::sql::reading::SqlParameter;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
-use payments::ids::{OrderId, PaymentId};
+use payments::ids::{OrderId, PaymentId, RecordId, Tenant};
 use payments::names::PaymentDisplayInfo;
 use payments::record::Record;
 
@@ -16,7 +16,33 @@ const PAYMENTS_PER_QUERY: usize = 2_000;
 
 rows! { PaymentDisplayInfo { order_code, email, customer_id, status } }
 
+#[derive(Debug, Clone)]
+pub struct PaymentOperation {
+    pub id: RecordId,
+    pub payment: PaymentId,
+    pub tenant: Option<Tenant>,
+}
+
+rows! { PaymentOperation { id: "key", payment: "payment_id", tenant } }
+
 impl PgStore {
+    /// Returns the operations of all payments that have one of these ids.
+    pub async fn operations_of_payments(
+        &self,
+        ids: impl IntoIterator<Item = String>,
+    ) -> Result<Vec<PaymentOperation>, StoreError> {
+        let ids: Vec<String> = ids.into_iter().filter(|id| !id.contains('\0')).collect();
+        let mut operations = Vec::new();
+        for ids in ids.chunks(PAYMENTS_PER_QUERY) {
+            let given = [SqlParameter::Texts(ids.to_vec())];
+            let (rows, _) = self
+                .run_interactive_query(NamedQuery::PaymentOperations, &given)
+                .await?;
+            operations.extend::<Vec<PaymentOperation>>(rows);
+        }
+        Ok(operations)
+    }
+
     /// Returns the order number and customer details of each record, in the order of the records.
     pub async fn customer_details_of_records(
         &self,
