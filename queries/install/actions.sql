@@ -563,7 +563,7 @@ BEGIN
     SELECT v.* INTO l FROM unstuck.limits v;
     until := least(moment + interval '1 second' * l.resume_life_s,
       unstuck.key_end(t, least(l.max_key_retention_s, unstuck.number(o ->> 'key_retention_s')))
-        - interval '1 second' * greatest(l.key_margin_s, coalesce(unstuck.number(o ->> 'key_margin_s'), 0)));
+        - interval '1 second' * unstuck.key_margin(o));
     waits := unstuck.given_back(t);
     outcome := 'refused';
     why := coalesce(unstuck.service_other_objection(t, NULL, 'succeeded'), CASE WHEN o ? 'command' THEN unstuck.retry_obstacle(o, t) END,

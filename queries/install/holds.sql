@@ -85,7 +85,7 @@ BEGIN
   until := moment + interval '1 second' * most;
   SELECT v.* INTO l FROM unstuck.limits v;
   ends := unstuck.key_end(t, least(l.max_key_retention_s, coalesce(unstuck.number(o ->> 'key_retention_s'), l.max_key_retention_s)));
-  edge := ends - interval '1 second' * greatest(l.key_margin_s, coalesce(unstuck.number(o ->> 'key_margin_s'), 0));
+  edge := ends - interval '1 second' * unstuck.key_margin(o);
   outcome := 'refused';
   IF most < 1 THEN
     why := 'A hold must last at least a second.';

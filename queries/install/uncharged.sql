@@ -132,6 +132,19 @@ AS $body$
   SELECT t.first_use + interval '1 second' * p_retention
 $body$;
 
+-- Returns the seconds before the end of the key in which nothing may be sent. The caller can only raise the limit. If that would
+-- leave no time at a provider that remembers keys for an hour or less, a quarter of its retention takes its place.
+CREATE OR REPLACE FUNCTION unstuck.key_margin(o jsonb) RETURNS bigint
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+DECLARE
+  kept   bigint := unstuck.number(o ->> 'key_retention_s');
+  lowest bigint := (SELECT l.key_margin_s FROM unstuck.limits l);
+BEGIN
+  RETURN greatest(CASE WHEN kept <= 3600 AND kept <= lowest AND lowest <= 3600 THEN kept / 4 ELSE lowest END, unstuck.number(o ->> 'key_margin_s'));
+END
+$body$;
+
 -- Why an operation that is proven to have no charge cannot be marked as not charged yet, or NULL. It has to wait until the provider
 -- has forgotten its key, unless it was never sent or other payments cover its order.
 CREATE OR REPLACE FUNCTION unstuck.not_charged_obstacle(o jsonb, t unstuck.target) RETURNS text

@@ -68,7 +68,7 @@ async fn statements_end_the_incident_once_a_second_person_agrees() {
     assert_eq!(steps(&planned)[&4]["step"], "adopt");
     assert_eq!(steps(&planned)[&5]["step"], "not_charged");
     let plan = plan_of(&planned).unwrap();
-    assert_says(&service.apply(&plan), "--approve");
+    assert_says(&service.apply(&plan), &format!("--approve {plan} Then"));
     assert_eq!(service.rows().await, ["4 processing", "5 processing"]);
 
     let approved = service.approve(&plan);

@@ -156,6 +156,9 @@ impl Next {
             Reason::Table(RecoveryStep::Refuse(refusal)) if page.is_escalated => {
                 Self::escalated().and(&refusal.why)
             }
+            Reason::Table(RecoveryStep::Wait { why, .. }) if awaits_capture(page) => {
+                Self::from(Text::from("capture or release the hold.")).and(why)
+            }
             Reason::Table(result) => Self::of_table(result, step, page.at, reader),
             Reason::Purchase => Text::from(format!("{}.", step.label())).into(),
         };
@@ -234,6 +237,13 @@ impl Next {
         };
         resume(reader, &purpose).into()
     }
+}
+
+fn awaits_capture(page: &RecordPage<'_>) -> bool {
+    page.history.is_some_and(|history| {
+        let request = DecisionRequest::new(page.context, page.at.max(history.at));
+        history.awaits_capture(&history.decide(&request))
+    })
 }
 
 fn resume(reader: Reader, purpose: &str) -> Text {

@@ -3,10 +3,11 @@
 use crate::approval::{ResumeRequest, ResumeRequestState};
 use crate::record_history::RecordWithHistory;
 use payments::evidence::reported::ReportedChargeChange;
+use payments::evidence::{ChargeStatusClass, Evidence};
 use payments::ids::Holder;
 use payments::next_step::{Advice, NextStep, Reason};
 use payments::policy::OperatorContext;
-use payments::recovery::{Case, Decision, RecoveryStep};
+use payments::recovery::{Case, Decision, RecoveryStep, TableRow};
 use payments::resume::NamedStep;
 use payments::time::Instant;
 
@@ -63,6 +64,19 @@ impl RecordWithHistory {
                 .provider_guarantees_for_record(&self.detail.record),
             now: request.at,
         }
+    }
+
+    /// Whether the payment waits for its hold to be captured or released, which no further lookup brings about.
+    pub fn awaits_capture(&self, decision: &Decision) -> bool {
+        let charges = self
+            .newest_provider_look_up()
+            .map_or(&[][..], Evidence::charges);
+        let mut open = charges
+            .iter()
+            .filter(|charge| charge.class != ChargeStatusClass::Failed);
+        decision.row == TableRow::NotFinal
+            && matches!(decision.step, RecoveryStep::Wait { .. })
+            && open.all(|charge| charge.class == ChargeStatusClass::Authorised)
     }
 
     /// Returns this operator's next step. It is a resume only if a plan can be made for it.

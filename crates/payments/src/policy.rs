@@ -36,7 +36,8 @@ pub struct Policy {
     /// The longest time between the two lookups that prove that a charge does not exist.
     #[serde(with = "Duration")]
     pub not_found_gap_max: Seconds,
-    /// The service may retry only if the provider will remember the idempotency key for longer than this.
+    /// The service may retry only if the provider will remember the idempotency key for longer than this. If it
+    /// would leave no time at a provider that remembers keys for an hour or less, a quarter of that time applies.
     #[serde(with = "Duration")]
     pub key_margin: Seconds,
     /// How far two clocks may differ. Its second name is `clock_skew`.
@@ -116,6 +117,15 @@ impl Default for Policy {
 }
 
 impl Policy {
+    /// Returns the `key_margin` that applies at a provider. The SQL function `key_margin` has the same rule.
+    pub fn key_margin_at(&self, provider: &ProviderGuarantees) -> Seconds {
+        const SHORT_RETENTION: Seconds = Seconds(3_600);
+        match provider.key_retention {
+            Some(kept) if kept <= SHORT_RETENTION.min(self.key_margin) => Seconds(kept.0 / 4),
+            Some(_) | None => self.key_margin,
+        }
+    }
+
     pub fn compare_filter(&self) -> ChargeFilter {
         let patterns = |fields: &BTreeMap<String, OneOrMore<String>>| {
             fields

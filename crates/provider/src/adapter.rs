@@ -196,14 +196,14 @@ impl Adapter {
         stored: Option<&ProviderRef>,
     ) -> bool {
         let is_other_kind = stored.is_some_and(|id| self.unsupported_object_kind(id).is_some());
-        let stored = stored.map_or("", |id| self.object_kind_for_id(id).name.as_str());
+        let kind = stored.map_or(&self.main, |id| self.object_kind_for_id(id));
+        let stored = kind.name.as_str();
         match (lookup.matched, lookup.usage) {
             (Some(LookupIdKind::ProviderRef), _) if is_other_kind => false,
-            // Objects without prefixes cannot be told apart by their ids, so each is tried.
+            // Objects without prefixes, or with the same ones, cannot be told apart by their ids, so each is tried.
             (Some(LookupIdKind::ProviderRef), _) => {
-                lookup.object == stored
-                    || (stored.is_empty()
-                        && self.object_kind_by_name(&lookup.object).prefixes.is_empty())
+                let prefixes = &self.object_kind_by_name(&lookup.object).prefixes;
+                *prefixes == kind.prefixes || (stored.is_empty() && prefixes.is_empty())
             }
             (_, LookupSendCondition::IfUsed) => {
                 lookup.object == stored || self.used_objects.contains(&lookup.object)

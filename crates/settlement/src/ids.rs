@@ -82,7 +82,8 @@ pub fn undo_formatting(shown: &str) -> Vec<String> {
 fn plain_digits(number: &str) -> Option<String> {
     let groups: Vec<&str> = number.split(THOUSANDS_SEPARATORS).collect();
     let (first, rest) = groups.split_first()?;
-    let is_grouped = rest.is_empty() || (first.len() <= 3 && rest.iter().all(|group| group.len() == 3));
+    let is_grouped =
+        rest.is_empty() || (first.len() <= 3 && rest.iter().all(|group| group.len() == 3));
     if !is_grouped || !groups.iter().all(|group| is_digits(group)) {
         return None;
     }

@@ -90,11 +90,16 @@ impl Header {
         let count = |names: &[&str]| -> usize {
             names.iter().map(|name| columns.count_with_name(name)).sum()
         };
-        let payment = if count(PAYMENT) == 0 { BARE_ID } else { PAYMENT };
+        let payment = if count(PAYMENT) == 0 {
+            BARE_ID
+        } else {
+            PAYMENT
+        };
         for names in [payment, SCOPE, KEY, CHARGE] {
             if count(names) > 1 {
                 let names = names.join("\" or \"");
-                let why = format!("two columns are called \"{names}\". Remove or rename one of them");
+                let why =
+                    format!("two columns are called \"{names}\". Remove or rename one of them");
                 return Err(BadReport::at_line(record.line, why));
             }
         }
@@ -113,14 +118,20 @@ impl Header {
         let Some(statement) = Statement::parse(charge) else {
             return Ok(None);
         };
-        if fields.iter().any(|field| field.contains(char::REPLACEMENT_CHARACTER)) {
+        if fields
+            .iter()
+            .any(|field| field.contains(char::REPLACEMENT_CHARACTER))
+        {
             return Err("it has a byte that is not UTF-8. Save the file as UTF-8".to_owned());
         }
         check_id_notation_and_length(charge)?;
         reject_id_formatted_as_number(charge)?;
         let name = match (scope, key, payment) {
             ("", _, "") | (_, "", "") => {
-                return Err("it names no payment. Give the payment's id, or both its scope and its key".to_owned());
+                return Err(
+                    "it names no payment. Give the payment's id, or both its scope and its key"
+                        .to_owned(),
+                );
             }
             (scope @ "", _, payment) | (scope, "", payment) => {
                 check_id_notation_and_length(payment)?;

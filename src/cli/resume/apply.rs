@@ -151,7 +151,7 @@ fn advice_after(statuses: &[PlanStepStatus], id: &PlanId) -> Option<String> {
         Some("A result contradicted the plan, so the plan cannot be continued. Correct the cause, and make a new plan.".to_owned())
     } else if statuses.contains(&PlanStepStatus::AwaitingApproval) {
         Some(format!(
-            "Ask an approver to run: unstuck resume --approve {id} --act\nThen run this command again."
+            "Ask an approver to review it with: unstuck resume --approve {id}\nThen run this command again."
         ))
     } else if statuses.contains(&PlanStepStatus::NotAttempted) {
         Some("When the cause is resolved, run this command again to continue.".to_owned())

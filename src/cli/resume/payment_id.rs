@@ -58,7 +58,10 @@ impl<'a> TypedPayment<'a> {
 }
 
 impl PaymentIndex {
-    pub async fn read(session: &OperatorSession, typed: &[TypedPayment<'_>]) -> Result<Self, Failure> {
+    pub async fn read(
+        session: &OperatorSession,
+        typed: &[TypedPayment<'_>],
+    ) -> Result<Self, Failure> {
         let readings = typed.iter().flat_map(|payment| payment.readings());
         let ids: BTreeSet<String> = readings.flat_map(|reading| reading.ids).collect();
         let mut by_id: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -102,7 +105,10 @@ impl Reading<'_> {
         spellings.push(scope.to_owned());
         spellings.iter().any(|scope| {
             found.id.scope.as_str() == scope
-                || found.tenant.as_ref().is_some_and(|own| own.as_str() == scope)
+                || found
+                    .tenant
+                    .as_ref()
+                    .is_some_and(|own| own.as_str() == scope)
         })
     }
 }

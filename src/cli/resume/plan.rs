@@ -485,12 +485,21 @@ async fn resolve_record_id(
         return Ok(typed);
     }
     let (id, scope) = (typed.key.as_str(), None);
+    let literal = session.store.load_record_with_history(&typed).await?;
+    if let Some(record) = literal.map(|history| history.detail.record)
+        && record.id == typed
+        && record.payment.is_none_or(|payment| payment.as_str() != id)
+    {
+        // A tenant really is called "payment".
+        return Ok(typed);
+    }
     let payment = TypedPayment { id, scope };
     let index = PaymentIndex::read(session, &[payment]).await?;
     match index.resolve(payment) {
         Ok(id) => Ok(id),
-        // A tenant may really be called "payment".
         Err(UnclearPayment::Unknown(_)) => Ok(typed),
-        Err(why) => Err(Failure::problem_or_refusal(format!("No plan, because {why}."))),
+        Err(why) => Err(Failure::problem_or_refusal(format!(
+            "No plan, because {why}."
+        ))),
     }
 }

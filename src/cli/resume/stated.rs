@@ -12,7 +12,8 @@ use payments::evidence::Statement;
 use payments::ids::RecordId;
 use settlement::statements::{PaymentName, StatedLine, read_statements};
 
-const CHANGED_ID_ADVICE: &str = "If a spreadsheet has rounded the id or dropped its zeros, import that column as text";
+const CHANGED_ID_ADVICE: &str =
+    "If a spreadsheet has rounded the id or dropped its zeros, import that column as text";
 
 /// A line that no step was planned for.
 #[derive(Debug)]
@@ -62,7 +63,9 @@ pub async fn resolve(
     session: &OperatorSession,
 ) -> Result<StatedFile, Failure> {
     let stated = lines.iter().filter_map(|line| line.content.as_ref().ok());
-    let typed: Vec<_> = stated.filter_map(|line| typed_payment(&line.name)).collect();
+    let typed: Vec<_> = stated
+        .filter_map(|line| typed_payment(&line.name))
+        .collect();
     let index = PaymentIndex::read(session, &typed).await?;
     let mut file = StatedFile::default();
     let (mut ids, mut statements) = (Vec::new(), Vec::new());
@@ -79,7 +82,10 @@ pub async fn resolve(
     let mut by_record: BTreeMap<RecordId, Vec<NumberedStatement>> = BTreeMap::new();
     for ((id, line), record) in ids.into_iter().zip(statements).zip(records) {
         if matches!(record, Err(RecordProcessingError::NoRecord(_))) {
-            file.leave_out(&[line], &format!("the database has no {id}. {CHANGED_ID_ADVICE}"));
+            file.leave_out(
+                &[line],
+                &format!("the database has no {id}. {CHANGED_ID_ADVICE}"),
+            );
             continue;
         }
         let id = record.map_or(id, |read| read.detail.record.id);
@@ -105,6 +111,8 @@ fn typed_payment(name: &PaymentName) -> Option<TypedPayment<'_>> {
 fn record_named(name: &PaymentName, index: &PaymentIndex) -> Result<RecordId, String> {
     let found = typed_payment(name).map(|typed| index.resolve(typed));
     match (found, name) {
+        // The scope "payment" may also be a tenant's name.
+        (Some(Ok(found)), PaymentName::Record(id)) if !found.is_keyless_payment() => Ok(id.clone()),
         (Some(Ok(id)), _) => Ok(id),
         (None | Some(Err(UnclearPayment::Unknown(_))), PaymentName::Record(id)) => Ok(id.clone()),
         (None | Some(Err(UnclearPayment::Unknown(_))), PaymentName::Payment(id, scope)) => {

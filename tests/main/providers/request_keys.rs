@@ -285,3 +285,53 @@ async fn init_learns_the_form_of_the_key_from_the_events() {
     let line = "\nprovider_key = { template = \"shop:{key}\" }";
     assert!(written.contains(line), "{written}{ran:?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_key_of_a_plain_charge_is_read_from_its_first_event() {
+    let mut service = Box::pin(Service::open()).await;
+    service.add_row("a", "key_a", OUTAGE).await;
+    let created = seconds_ago(OUTAGE - 1);
+    let fields = json!({"created": created, "currency": "eur", "livemode": false, "payment_intent": null, "metadata": {}});
+    let charge = intent("a", 2_500, "succeeded")["latest_charge"].clone();
+    service.stripe.add(with_fields(charge, &fields));
+    for (later, kind, request) in [
+        (
+            0,
+            "pending",
+            json!({"id": "req_a", "idempotency_key": "key_a"}),
+        ),
+        (3, "succeeded", json!({"id": null, "idempotency_key": null})),
+    ] {
+        service.stripe.add(json!({
+            "id": format!("evt_{kind}"), "type": format!("charge.{kind}"), "created": created + later, "pending_webhooks": 0,
+            "data": {"object": {"id": "ch_a"}}, "request": request,
+        }));
+    }
+    assert_eq!(plan(&service.place, "pay_a").0, "adopt");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_uncaptured_hold_says_to_capture_or_release_it() {
+    let mut service = Box::pin(Service::open()).await;
+    service.add_row("a", "key_a", OUTAGE).await;
+    add_charge(
+        &service.stripe,
+        "a",
+        "key_a",
+        OUTAGE - 1,
+        "requires_capture",
+    );
+    let card = json!({"payment_method_details": {"type": "card", "card": {"capture_before": 4_102_444_800_i64}}});
+    service.stripe.change("ch_a", &card);
+    let planned = service
+        .place
+        .run(&["resume", "payment", "pay_a", "--json"])
+        .json();
+    let detail = planned["steps"][0]["detail"].as_str().unwrap();
+    assert!(
+        detail
+            .contains("Capture or release it in your application before it expires on 2100-01-01")
+            && !detail.contains("Plan again"),
+        "{detail}"
+    );
+}

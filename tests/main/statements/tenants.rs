@@ -75,7 +75,9 @@ async fn headers_and_ids_are_read_as_people_and_spreadsheets_write_them() {
     let place = shop.machine();
     let state = |text: &str| -> Value {
         std::fs::write(place.path().join("stated.csv"), text).unwrap();
-        place.run(&["resume", "--stated", "stated.csv", "--json"]).json()
+        place
+            .run(&["resume", "--stated", "stated.csv", "--json"])
+            .json()
     };
     for (text, key) in [
         ("payment_id,charge_id\n002101,none", "2101"),
@@ -114,8 +116,13 @@ async fn a_uuid_in_capitals_keeps_its_statement() {
         );
         let shop = ShopBuilder::new(&format!("{TABLES}; {change}"), MAPPING).await;
         let steps_for = |id: &str| {
-            let place = shop.machine().file("stated.csv", &format!("payment,charge\n{id},none\n"));
-            place.run(&["resume", "--stated", "stated.csv", "--json"]).json()["steps"][0].clone()
+            let place = shop
+                .machine()
+                .file("stated.csv", &format!("payment,charge\n{id},none\n"));
+            place
+                .run(&["resume", "--stated", "stated.csv", "--json"])
+                .json()["steps"][0]
+                .clone()
         };
         let (clean, capitals) = (steps_for(ID), steps_for(&ID.to_uppercase()));
         assert_eq!(capitals["key"], ID);

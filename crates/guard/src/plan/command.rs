@@ -166,11 +166,9 @@ impl Plan {
         }
         if let GuardedChange::Hold { length } = self.change {
             arguments.hold_seconds = Some(length.0);
-            arguments.key_retention_s = context
-                .provider_guarantees_for_record(&self.record)
-                .key_retention
-                .map(|kept| kept.0);
-            arguments.key_margin_s = Some(context.policy.key_margin.0);
+            let guarantees = context.provider_guarantees_for_record(&self.record);
+            arguments.key_retention_s = guarantees.key_retention.map(|kept| kept.0);
+            arguments.key_margin_s = Some(context.policy.key_margin_at(&guarantees).0);
         }
         arguments
     }

@@ -65,14 +65,13 @@ fn refuse_hold_beyond_key_expiry(
     length: time::Seconds,
 ) -> Result<(), StepRefusal> {
     let record = &history.detail.record;
-    let (Some(retention), Some(first_use)) = (
-        context.provider_guarantees_for_record(record).key_retention,
-        record.first_key_use,
-    ) else {
+    let guarantees = context.provider_guarantees_for_record(record);
+    let (Some(retention), Some(first_use)) = (guarantees.key_retention, record.first_key_use)
+    else {
         return Ok(());
     };
     let end = retention.after(first_use);
-    let edge = context.policy.key_margin.before(end);
+    let edge = context.policy.key_margin_at(&guarantees).before(end);
     if history.at >= end || length.after(history.at) <= edge {
         return Ok(());
     }

@@ -273,7 +273,7 @@ impl Resume<'_> {
         ProviderKeyLimits {
             // Only a record that ends before its key is forgotten gets here without a retention.
             retention: guarantees.key_retention.unwrap_or_default(),
-            margin: context.policy.key_margin,
+            margin: context.policy.key_margin_at(&guarantees),
             settle: Seconds(guarantees.settle.0.saturating_add(context.policy.skew.0)),
         }
     }

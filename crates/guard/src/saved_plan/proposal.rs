@@ -126,6 +126,11 @@ impl ProposedRecoveryStep {
             return Self::unplanned(record.detail.record, NextStep::Escalate, why);
         }
         let chosen = record.step_after(&decision);
+        if let RecoveryStep::Wait { why, .. } = &decision.step
+            && record.awaits_capture(&decision)
+        {
+            return Self::unplanned(record.detail.record, NextStep::Wait, why.clone());
+        }
         let (next, withheld) = (decision.step, decision.withheld);
         let instruction = record.instruction_for_application(&next, named);
         let awaits_payment =

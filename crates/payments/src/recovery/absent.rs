@@ -147,7 +147,7 @@ impl Facts<'_> {
         if let Some(why) = self.competing_payment() {
             return Some(format!("a retry is not safe: {why}"));
         }
-        if self.policy.key_margin.after(self.now) >= forgotten_at {
+        if self.policy.key_margin_at(&self.guarantees).after(self.now) >= forgotten_at {
             return Some(
                 "a retry is not safe: the provider may forget the key at any moment".to_owned(),
             );

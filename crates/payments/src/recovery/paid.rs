@@ -73,16 +73,13 @@ impl Found<'_> {
             return None;
         }
         Some(StepRefusal::new(
-            describe_expiry(hold)?,
+            describe_hold(hold),
             "Escalate the record, so that the hold is captured or cancelled before then.",
         ))
     }
 
     pub(super) fn wait_for_capture(&self, hold: &ObservedCharge) -> Wait {
-        match describe_expiry(hold) {
-            Some(why) => self.wait(why),
-            None => self.wait_until_final(hold),
-        }
+        self.wait(describe_hold(hold))
     }
 
     fn wait(&self, why: String) -> Wait {
@@ -91,15 +88,16 @@ impl Found<'_> {
     }
 }
 
-fn describe_expiry(hold: &ObservedCharge) -> Option<String> {
-    Some(format!(
-        "{} is an authorisation hold of {} that is not captured. The hold expires on {}.",
+fn describe_hold(hold: &ObservedCharge) -> String {
+    let expiry = hold.details.hold_expires_at.map_or_else(
+        || "at a time that is NOT KNOWN".to_owned(),
+        |at| at.format("on %Y-%m-%d at %H:%M UTC").to_string(),
+    );
+    format!(
+        "{} is an authorisation hold of {} that is not captured. Capture or release it in your application before it expires {expiry}.",
         hold.provider_ref,
         hold.money(),
-        hold.details
-            .hold_expires_at?
-            .format("%Y-%m-%d at %H:%M UTC")
-    ))
+    )
 }
 
 impl Facts<'_> {

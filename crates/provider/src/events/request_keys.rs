@@ -1,4 +1,4 @@
-//! Reads the `Idempotency-Key` of the request that made a payment intent. Stripe shows it only in its events.
+//! Reads the `Idempotency-Key` of the request that made a payment intent or a plain charge. Stripe shows it only in its events.
 //!
 //! A key that cannot be read is left out without an error, because a missing key proves nothing.
 
@@ -16,9 +16,19 @@ use crate::http::HttpProvider;
 use crate::json::{Json, JsonPointer};
 use crate::request_key_cache::{CreatingRequest, Reading};
 
-/// Later events of an intent have the keys of other requests, such as its confirmation or its capture.
-const CREATION_EVENT: &str = "payment_intent.created";
-const INTENT_PREFIX: &str = "pi_";
+/// The events of the request that makes an object, by the prefix of its id. Later events have the keys of other
+/// requests, such as a confirmation or a capture. A charge is known by its own id only if it has no intent.
+const CREATION_EVENTS: [(&str, EventTypes); 3] = [
+    ("pi_", &["payment_intent.created"]),
+    ("ch_", CHARGE_EVENTS),
+    ("py_", CHARGE_EVENTS),
+];
+const CHARGE_EVENTS: EventTypes = &["charge.succeeded", "charge.failed", "charge.pending"];
+
+type EventTypes = &'static [&'static str];
+
+/// An account, and the events to read in it.
+type EventList<'a> = (Option<&'a ProviderAccount>, EventTypes);
 
 /// The longest time from the creation of an intent to its event.
 const EVENT_DELAY: Seconds = Seconds(10);
@@ -39,7 +49,8 @@ struct Search<'a> {
     provider: &'a HttpProvider,
     settings: &'a EventListSettings,
     account: Option<&'a ProviderAccount>,
-    /// The intents whose event has not been seen, each with a time at which it existed.
+    types: EventTypes,
+    /// The intents or charges whose event has not been seen, each with a time at which it existed.
     sought: BTreeMap<ProviderRef, Instant>,
     requests: usize,
 }
@@ -58,11 +69,12 @@ impl HttpProvider {
             return BTreeMap::new();
         };
         let mut requests = 0;
-        for (account, sought) in self.unread_intents(charges) {
+        for ((account, types), sought) in self.unread_intents(charges) {
             let mut search = Search {
                 provider: self,
                 settings,
                 account,
+                types,
                 sought,
                 requests,
             };
@@ -86,7 +98,7 @@ impl HttpProvider {
     fn unread_intents<'c>(
         &self,
         charges: &'c [AccountCharge],
-    ) -> BTreeMap<Option<&'c ProviderAccount>, BTreeMap<ProviderRef, Instant>> {
+    ) -> BTreeMap<EventList<'c>, BTreeMap<ProviderRef, Instant>> {
         let now = clock::now();
         let mut remembered = self.request_keys.lock();
         if remembered.intents.len() > MAX_REMEMBERED_INTENTS {
@@ -95,12 +107,15 @@ impl HttpProvider {
         let mut by_account: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
         for asked in charges {
             let id = &asked.charge.provider_ref;
+            let mut kinds = CREATION_EVENTS.iter();
             if let Some(at) = asked.charge.created_at
-                && id.as_str().starts_with(INTENT_PREFIX)
+                && let Some((_, types)) = kinds.find(|(prefix, _)| id.as_str().starts_with(prefix))
                 && age(at, now) <= STRIPE_KEEPS_EVENTS_FOR
                 && remembered.is_due(asked, now)
             {
-                let of_account = by_account.entry(asked.account.as_ref()).or_default();
+                let of_account = by_account
+                    .entry((asked.account.as_ref(), *types))
+                    .or_default();
                 of_account.insert(id.clone(), at);
             }
         }
@@ -137,8 +152,10 @@ impl Search<'_> {
     ) -> Result<(), ListNotRead> {
         let settings = self.settings;
         let path = settings.path.fill_for_period(period);
-        let path = path.map_err(|_| ListNotRead::Failed)?;
-        let first_page = with_parameter(&path, &settings.type_parameter, CREATION_EVENT);
+        let mut first_page = path.map_err(|_| ListNotRead::Failed)?;
+        for kind in self.types {
+            first_page = with_parameter(&first_page, &settings.type_parameter, kind);
+        }
         let mut target = first_page.clone();
         for _ in 0..MAX_PAGES_PER_INTENT {
             self.requests += 1;
@@ -168,17 +185,20 @@ impl Search<'_> {
 
     fn note_event(&mut self, event: &Json) {
         let text = |path| text_at(event, &JsonPointer::from_dotted(path));
-        let (Some(CREATION_EVENT), Some(id), Some(at)) = (
+        let (Some(kind), Some(id), Some(at)) = (
             text_at(event, &self.settings.kind),
             text("data.object.id").map(ProviderRef::new),
             creation_time(event),
         ) else {
             return;
         };
-        if self.sought.remove(&id).is_none() {
+        let key = text("request.idempotency_key");
+        // A pending charge ends without a request. Its key is in the event before.
+        let is_automatic = self.types == CHARGE_EVENTS && key.or(text("request.id")).is_none();
+        if !self.types.contains(&kind) || is_automatic || self.sought.remove(&id).is_none() {
             return;
         }
-        let reading = match text("request.idempotency_key") {
+        let reading = match key {
             None | Some("") => Reading::WithoutKey,
             Some(key) => Reading::WithKey(CreatingRequest {
                 key: ProviderKey::new(key),

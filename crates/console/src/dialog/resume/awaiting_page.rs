@@ -29,8 +29,8 @@ impl ResumeDialog {
             ReviewSubject::Request(_, number) => number.to_string(),
         };
         Some(format!(
-            "Please approve my plan to {what} on {}, {}. Open `unstuck --act` and press Enter, or run \
-             `unstuck resume --approve {id} --act`.",
+            "Please approve my plan to {what} on {}, {}. Open `unstuck --act` and press Enter, or read it \
+             with `unstuck resume --approve {id}`.",
             data.setup.context.environment.name,
             awaiting.input.ticket.trim(),
         ))

@@ -419,7 +419,7 @@ fn the_waiting_page_offers_what_to_tell_whom() {
     console.keys("y");
     let copied = console.copied.last().expect("a copy");
     assert!(
-        copied.contains("unstuck resume --approve ap_12 --act"),
+        copied.contains("`unstuck resume --approve ap_12`"),
         "{copied}"
     );
 }

@@ -179,6 +179,27 @@ async fn mercado_pagos_preferences_and_orders_lead_to_one_payment() {
 }
 
 #[tokio::test]
+async fn a_razorpay_order_without_payments_is_an_unpaid_checkout() {
+    for (status, class) in [
+        ("created", ChargeStatusClass::Open),
+        ("paid", ChargeStatusClass::Unrecognised),
+    ] {
+        let empty = json!({"count": 0, "items": []});
+        let order = json!({"id": "order_9", "status": status, "amount": 2000, "currency": "USD"});
+        let routes = [
+            ("/orders/order_9/payments", 200, empty.clone()),
+            ("/orders/order_9", 200, order),
+            ("?", 200, empty),
+        ];
+        let evidence = look_up("razorpay", &payment(Some("order_9")), &routes).await;
+        let shown = found(&evidence)
+            .iter()
+            .map(|one| (one.provider_ref.as_str(), one.class));
+        assert_eq!(shown.collect::<Vec<_>>(), [("order_9", class)]);
+    }
+}
+
+#[tokio::test]
 async fn a_razorpay_link_leads_to_its_payment_without_the_customers_fee() {
     let paid = json!({"id": "pay_9", "order_id": "order_9", "status": "captured", "amount": 2047, "fee": 47, "currency": "USD"});
     let link = json!({"id": "plink_9", "status": "paid", "amount": 2000, "currency": "USD", "payments": [{"payment_id": "pay_9"}]});
