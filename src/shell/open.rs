@@ -71,7 +71,10 @@ pub(crate) async fn run_consoles(
     ) in consoles.into_iter().enumerate()
     {
         let (msgs, mut answers) = mpsc::channel(MESSAGE_QUEUE_CAPACITY);
-        recording = recording.or_else(|| Some(file.take()?.start_recording(&setup, msgs.clone())));
+        // Only the first console is recorded, because it takes the file.
+        if let Some(file) = file.take() {
+            recording = Some(file.start_recording(&setup, msgs.clone()));
+        }
         observer.store().set_user_attention_level(
             fleet
                 .consoles
@@ -80,7 +83,7 @@ pub(crate) async fn run_consoles(
                 .unwrap_or_default(),
         );
         let observer = observer.with_console_display_details();
-        // Support asks about one customer.
+        // Support asks about one customer, so only the on-call console looks up the open payments in the background.
         let observer = if setup.team.seat == ConsoleUserRole::OnCall {
             observer.with_background_lookups(providers.clone(), setup.context.clone())
         } else {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::alarm::{Alarm, AlarmAssessment, Level};
 use super::cause::{Cause, RecordsWithSameCause};
-use payments::money::{ExactOrCappedCount, ExactOrLowerBound, Totals};
+use payments::money::{ExactOrCappedCount, ExactOrLowerBound, MoneyAtRisk, Totals};
 
 /// The current alarms and causes of one database.
 #[derive(Debug)]
@@ -54,37 +54,15 @@ pub fn summarise_databases(databases: &[DatabaseStatus<'_>]) -> (Level, String) 
     };
     let unknown = names(&|database| database.may_have_incomplete_counts());
     let waiting = names(&has_unresolved).map(|names| {
-        let risks = || {
-            databases
-                .iter()
-                .filter(|database| has_unresolved(database))
-                .filter_map(|database| Some(&database.assessment?.at_risk))
-        };
-        let count = risks()
-            .map(|risk| risk.count.map_or(1, ExactOrCappedCount::lower_bound))
-            .fold(0, u64::saturating_add);
-        let is_exact = unknown.is_none()
-            && risks().all(|risk| matches!(risk.count, Some(ExactOrCappedCount::Exactly(_))));
-        let mut money: Totals = risks().flat_map(|risk| risk.money.iter()).collect();
-        if !is_exact
-            || risks().any(|risk| {
-                risk.unpriced > 0 || risk.money.sum_completeness() != ExactOrLowerBound::default()
-            })
-        {
-            money.mark_as_lower_bound();
-        }
-        let money = if money.is_empty() {
-            "amounts NOT KNOWN".to_owned()
-        } else {
-            money.to_string()
-        };
-        let (least, s) = (
-            if is_exact { "" } else { "At least " },
-            if count == 1 { "" } else { "s" },
-        );
-        format!("{least}{count} payment{s} stuck or with unknown outcome in {names}: {money}.")
+        let risks: Vec<&MoneyAtRisk> = databases
+            .iter()
+            .filter(|database| has_unresolved(database))
+            .filter_map(|database| Some(&database.assessment?.at_risk))
+            .collect();
+        describe_unresolved(&risks, &names, unknown.is_none())
     });
     let others = names(&|database| {
+        // `alarms_to_show` puts the alarm about unresolved payments first, and `waiting` already tells that one.
         let mut others = database
             .assessment
             .into_iter()
@@ -115,6 +93,32 @@ pub fn summarise_databases(databases: &[DatabaseStatus<'_>]) -> (Level, String) 
         level,
         sentences.unwrap_or_else(|| format!("No alarm in any of {} databases.", databases.len())),
     )
+}
+
+fn describe_unresolved(risks: &[&MoneyAtRisk], names: &str, are_all_known: bool) -> String {
+    let count = risks
+        .iter()
+        .map(|risk| risk.count.map_or(1, ExactOrCappedCount::lower_bound))
+        .fold(0, u64::saturating_add);
+    let is_exact = are_all_known
+        && risks
+            .iter()
+            .all(|risk| matches!(risk.count, Some(ExactOrCappedCount::Exactly(_))));
+    let lacks_amounts = risks.iter().any(|risk| {
+        risk.unpriced > 0 || risk.money.sum_completeness() == ExactOrLowerBound::AtLeast
+    });
+    let mut money: Totals = risks.iter().flat_map(|risk| risk.money.iter()).collect();
+    if !is_exact || lacks_amounts {
+        money.mark_as_lower_bound();
+    }
+    let money = if money.is_empty() {
+        "amounts NOT KNOWN".to_owned()
+    } else {
+        money.to_string()
+    };
+    let least = if is_exact { "" } else { "At least " };
+    let s = if count == 1 { "" } else { "s" };
+    format!("{least}{count} payment{s} stuck or with unknown outcome in {names}: {money}.")
 }
 
 /// Lists each cause of unresolved payments once, the most frequent first, with its count in each

@@ -32,6 +32,7 @@ impl HttpProvider {
                 ListedChargeDetail::Whole => ChargeListDetailLevel::Whole,
                 ListedChargeDetail::Abridged => ChargeListDetailLevel::Abridged,
             },
+            // An adapter declares `updated` only if its list selects charges by that time.
             selected_by: match adapter.object_kind_by_name(&list.object).fields.updated {
                 Some(_) => ChargeListTimeField::LastUpdate,
                 None => ChargeListTimeField::Creation,
@@ -76,12 +77,14 @@ impl HttpProvider {
     pub fn charge_list_includes_kind_of_id(&self, id: &ProviderRef) -> bool {
         let kind = &self.declared.object_kind_for_id(id).name;
         let list = self.declared.charge_list_by_time();
+        // The kind without a name is the adapter's main object, which is the charge itself.
         list.is_some_and(|list| kind.is_empty() || *kind == list.object)
     }
 
     /// Whether the provider returns nothing for an id of this kind, such as a checkout's, until somebody has tried to
     /// pay it.
     pub fn hides_unattempted_payments(&self, id: &ProviderRef) -> bool {
+        // Neither an empty list nor a "not found" that is also given for existing payments shows that the id is unknown.
         self.declared.look_ups.iter().any(|lookup| {
             lookup.matched == Some(LookupIdKind::ProviderRef)
                 && self.declared.should_send(lookup, Some(id))

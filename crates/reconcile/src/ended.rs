@@ -1,6 +1,7 @@
 //! The findings that have ended. A report needs them, because a late webhook or a refund leaves no entry in the audit log.
 //!
-//! Each is kept in the item of its charge, so that whoever learns that a finding is over also learns what it was.
+//! Each is kept in the item of its charge, which is the entry that processes share (see `open_items`). So whoever
+//! learns that a finding is over also learns what it was.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +14,7 @@ use payments::time::Instant;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndedFinding {
     pub operation: RecordId,
+    /// The index of the database that has the payment row or the order. With `None`, every database shows the finding.
     pub database: Option<usize>,
     pub began_at: Instant,
     pub ended_at: Instant,
@@ -27,7 +29,11 @@ pub(crate) fn note(
     webhooks: &UndeliveredWebhooks,
     now: Instant,
 ) {
-    let Some(finding) = charge.finding.as_ref().filter(|_| !charge.is_filtered) else {
+    // If the charge filter excludes a charge, its finding may have gone only because it is no longer compared.
+    if charge.is_filtered {
+        return;
+    }
+    let Some(finding) = &charge.finding else {
         return;
     };
     let id = charge.id().as_str();

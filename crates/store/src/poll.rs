@@ -68,13 +68,40 @@ const SHORT_PANEL_ROW_LIMIT: i64 = 50;
 /// The cached results that one connection keeps from one poll to the next.
 #[derive(Default)]
 pub(crate) struct PollState {
-    /// The data of the console panels that are updated less often, and the time of the last poll that read it.
+    /// The data of the console panels that are updated less often, and the time at which it is next due.
     slow: Option<(Instant, Snapshot)>,
     /// The checksum of the counted rows when the slow panels were read.
     slow_checksum: Option<String>,
     counts: Option<CachedHealthSignalCounts>,
     lists: Option<CachedRecordLists>,
     breaks: Option<settlement::CachedSettlementBreaks>,
+}
+
+impl PollState {
+    fn expire_caches(&mut self) {
+        self.slow = None;
+        self.counts = None;
+        self.breaks = None;
+        if let Some(lists) = &mut self.lists {
+            lists.force_reload_on_next_poll();
+        }
+    }
+
+    /// Takes the slow panels out of the cache, and returns them unless they have to be read again.
+    fn take_slow_panels(
+        &mut self,
+        checksum: Option<&str>,
+        delay: Duration,
+    ) -> Option<(Instant, Snapshot)> {
+        let is_unchanged = checksum.is_some() && checksum == self.slow_checksum.as_deref();
+        let delay = if is_unchanged {
+            UNCHANGED_REFRESH_DELAY
+        } else {
+            delay
+        };
+        let (due_at, panels) = self.slow.take()?;
+        (monotonic_now() < due_at + delay).then_some((due_at, panels))
+    }
 }
 
 /// The state that polls and background work share.
@@ -110,7 +137,7 @@ impl SharedPollingState {
 
 /// The inputs of a poll that are known before its transaction starts.
 pub(crate) struct PollInputs {
-    open_payments: Option<HarmlessOpenPaymentCriteria>,
+    criteria: Option<HarmlessOpenPaymentCriteria>,
     counting: HealthSignalCountQuery,
     scan: Option<Arc<Scan>>,
     awaits_scan: bool,
@@ -125,23 +152,24 @@ impl PollInputs {
         bound: &DatabaseInspection,
     ) -> Self {
         let mut shared_state = lock_ignoring_poison(shared_state);
-        let mut open_payments = shared_state.no_risk_payment_criteria();
+        let mut criteria = shared_state.no_risk_payment_criteria();
         let scan = shared_state.scans.current();
         let open_rows = match &scan {
             _ if !bound.finds_open_rows_by_scan() => None,
             Ok(scan) => scan.open_rows.clone(),
             Err(why) => Some(OpenRows::not_known(bound, why)),
         };
-        if let (Ok(_), Some(counted)) = (&scan, &open_rows) {
-            if shared_state.has_written || counted.harmless.is_some() != open_payments.is_some() {
+        if let (Ok(_), Some(scanned)) = (&scan, &open_rows) {
+            if shared_state.has_written || scanned.harmless.is_some() != criteria.is_some() {
                 shared_state.scans.request();
             }
-            open_payments.clone_from(&counted.harmless);
+            // The poll shows the scan's counts and lists, so it takes the criteria by which those were read.
+            criteria.clone_from(&scanned.harmless);
         }
         let counting =
-            HealthSignalCountQuery::new(options, shared_state.attention, open_payments.as_ref());
+            HealthSignalCountQuery::new(options, shared_state.attention, criteria.as_ref());
         Self {
-            open_payments,
+            criteria,
             counting,
             scan: if bound.is_scanned() { scan.ok() } else { None },
             awaits_scan: shared_state.scans.awaits_first(bound),
@@ -169,20 +197,14 @@ pub(crate) async fn run_poll_queries(
     start: PollInputs,
 ) -> Snapshot {
     let PollInputs {
-        open_payments,
+        criteria,
         counting,
         scan,
         awaits_scan,
         open_rows,
     } = start;
     if std::mem::take(&mut lock_ignoring_poison(shared_state).has_written) {
-        state.slow = None;
-        state.counts = None;
-        state.breaks = None;
-        state
-            .lists
-            .iter_mut()
-            .for_each(CachedRecordLists::force_reload_on_next_poll);
+        state.expire_caches();
     }
     let spent_before = asking.reading.spent;
     let db_now = asking.reading.now;
@@ -192,21 +214,24 @@ pub(crate) async fn run_poll_queries(
         mut warnings,
     } = data_warning::read_data_warnings(shared_state, asking).await;
     warnings.extend(asking.bound.schema.mapping().unmapped_status_warnings());
+
+    // The counts come first, because they decide whether the cached lists and slow panels still hold.
     let last_counts = state.counts.take();
-    let lines = if let Some(counted) = &open_rows {
-        counted.counts.clone()
+    let lines = if let Some(scanned) = &open_rows {
+        scanned.counts.clone()
     } else {
         let counts = counting.read_or_reuse_counts(asking, last_counts).await;
         state.counts = counts.as_ref().ok().cloned();
         asking.query_result_to_panel_value(counts.map(|counts| counts.lines))
     };
-    let compared = open_payments.as_ref().and(lines.value());
+    let compared = criteria.as_ref().and(lines.value());
     let set_aside = compared.map(|lines| rows::count_payments_not_at_risk(lines));
-    let counted = lines.map(|lines| rows::aggregate_health_signal_counts(&lines));
-    let at_risk = counted.value().and_then(|(_, at_risk)| at_risk.clone());
-    let pulse = counted.map(|(pulse, _)| pulse);
+    let totals = lines.map(|lines| rows::aggregate_health_signal_counts(&lines));
+    let at_risk = totals.value().and_then(|(_, at_risk)| at_risk.clone());
+    let signals = totals.map(|(signals, _)| signals);
+
     let attention = lock_ignoring_poison(shared_state).attention;
-    let (later, pages) = match attention {
+    let (delay, pages) = match attention {
         OperatorAttentionLevel::Close => (Duration::ZERO, options.page..=options.longest_page),
         OperatorAttentionLevel::Unattended => {
             (IDLE_REFRESH_DELAY, options.page..=options.longest_page)
@@ -220,51 +245,45 @@ pub(crate) async fn run_poll_queries(
         .counts
         .as_ref()
         .and_then(|counts| counts.checksum.clone());
-    let query = RecordListQuery::new(
+    let list_query = RecordListQuery::new(
         options,
         pages,
         state.lists.as_ref(),
-        pulse.value().map_or(&[], Vec::as_slice),
+        signals.value().map_or(&[], Vec::as_slice),
         checksum.clone(),
-        open_payments.as_ref(),
+        criteria.as_ref(),
     );
-    let current = match open_rows {
-        Some(counted) => Some(counted.lists),
+    let kept_lists = match open_rows {
+        Some(scanned) => Some(scanned.lists),
         None => state
             .lists
             .take()
-            .filter(|last| last.is_reusable_for(&query, later)),
+            .filter(|last| last.is_reusable_for(&list_query, delay)),
     };
-    let is_unchanged = checksum.is_some() && checksum == state.slow_checksum;
-    let slow_delay = if is_unchanged {
-        UNCHANGED_REFRESH_DELAY
-    } else {
-        later
-    };
-    let kept_slow = state
-        .slow
-        .take()
-        .filter(|(due, _)| monotonic_now() < *due + slow_delay);
+    let kept_slow = state.take_slow_panels(checksum.as_deref(), delay);
+
+    // Whatever was not kept is prefetched in one round trip, and the reads below take the results.
     let slow_queries = SlowPanelQueries::new(options, db_now);
-    let mut due = Vec::new();
-    if current.is_none() {
-        due.extend(query.statement_requests(asking.bound));
+    let mut requests = Vec::new();
+    if kept_lists.is_none() {
+        requests.extend(list_query.statement_requests(asking.bound));
     }
-    due.extend(rates::next_request_rate_query(
+    requests.extend(rates::next_request_rate_query(
         asking.bound,
         shared_state,
         options.rates_back,
     ));
     if kept_slow.is_none() {
         state.slow_checksum = checksum;
-        due.extend(slow_queries.statement_requests(asking.bound));
+        requests.extend(slow_queries.statement_requests(asking.bound));
     }
     asking
-        .prefetch(due, TransactionAfterPrefetch::Continue)
+        .prefetch(requests, TransactionAfterPrefetch::Continue)
         .await;
-    let lists = match current {
+
+    let lists = match kept_lists {
         Some(lists) => lists,
-        None => query.read_stuck_and_unknown(asking).await,
+        None => list_query.read_stuck_and_unknown(asking).await,
     };
     state.lists = Some(lists.clone());
     let late = options.policy.stuck_after.before(db_now);
@@ -272,8 +291,8 @@ pub(crate) async fn run_poll_queries(
     let mut rates =
         rates::read_newest_request_counts(asking, shared_state, options.rates_back).await;
     let is_slow_due = kept_slow.is_none();
-    let (due, mut slow) = match kept_slow {
-        Some(known) => known,
+    let (slow_due_at, mut slow) = match kept_slow {
+        Some(kept) => kept,
         None => (
             monotonic_now() + SLOW_PANEL_INTERVAL,
             slow_queries
@@ -287,14 +306,15 @@ pub(crate) async fn run_poll_queries(
         }
         // A command has no background work, but a cause and the rates of a quiet service need the whole hour.
         if options.lifetime == StoreClientKind::Command
-            && let Ok(counted) = &mut rates
-            && (!unresolved.is_empty() || rates::is_too_short_to_judge(counted, db_now))
+            && let Ok(request_counts) = &mut rates
+            && (!unresolved.is_empty() || rates::is_too_short_to_judge(request_counts, db_now))
         {
-            *counted = Box::pin(rates::back_fill_at_once(asking, shared_state)).await;
+            *request_counts = Box::pin(rates::back_fill_at_once(asking, shared_state)).await;
         }
     }
     let rates = asking.query_result_to_panel_value(rates);
-    state.slow = Some((due, slow.clone()));
+    state.slow = Some((slow_due_at, slow.clone()));
+
     let shared = lock_ignoring_poison(shared_state);
     let mut checking = BTreeSet::new();
     if awaits_scan {
@@ -306,19 +326,16 @@ pub(crate) async fn run_poll_queries(
     let rules = unchecked_reports(profile, &options.policy.rules);
     let spent = asking.reading.spent.saturating_sub(spent_before);
     let millis = u64::try_from(spent.as_millis()).unwrap_or(u64::MAX);
-    let (cost, signals_off) = (
-        PollCost {
-            queries: asking.reading.asked,
-            millis,
-        },
-        profile.signals_off.clone(),
-    );
+    let cost = PollCost {
+        queries: asking.reading.asked,
+        millis,
+    };
     Snapshot {
         db_now,
         behind,
         warnings,
-        signals: pulse,
-        signals_off,
+        signals,
+        signals_off: profile.signals_off.clone(),
         order_model: profile.terms.orders,
         stuck_after: options.policy.stuck_after,
         at_risk,

@@ -12,15 +12,18 @@ use crate::shell::{document, refund_sheet};
 use console::WriteMode;
 use engine::support::refunds;
 use engine::support::refunds::AffectedCustomerSearchResult;
+use payments::cause::DoubleChargeCause;
 use payments::ids::RecordId;
+use payments::time::Instant;
 use triage::refunds::RefundExclusionReason;
 use triage::verdict::DoubleChargeVerdict;
 
+/// Awaiting `finding_records` runs live reconciliation, and gives the records of the double charges that it finds.
 pub(super) async fn write_refunds_file(
     args: &TriageArgs,
     file: &Path,
     gathered: &TriagedSupportCase,
-    known: impl Future<Output = Result<Vec<RecordId>, Failure>>,
+    finding_records: impl Future<Output = Result<Vec<RecordId>, Failure>>,
     acting: WriteMode,
     out: &mut Out<'_>,
 ) -> CommandResult {
@@ -38,14 +41,14 @@ pub(super) async fn write_refunds_file(
     let since = args
         .since
         .resolve_start_time(others::database_time_of_support_case(gathered)?);
-    let covered = AffectedCustomerSearchResult::search(&gathered.store, cause, since)
+    let search = AffectedCustomerSearchResult::search(&gathered.store, cause, since)
         .await
         .map_err(Failure::for_undetermined_result)?;
-    let others = covered.affected_customers();
-    if others.len() > 1 {
+    let affected = search.affected_customers();
+    if affected.len() > 1 {
         out.print_error(&format!(
             "Asking the provider about {} purchases …",
-            others.len()
+            affected.len()
         ));
     }
     let TriagedSupportCase {
@@ -55,46 +58,29 @@ pub(super) async fn write_refunds_file(
         id,
         ..
     } = gathered;
-    let mut asked = known.await?;
-    let covers_findings = asked.iter().any(|other| other != id);
+    let mut asked = finding_records.await?;
+    let includes_findings = asked.iter().any(|other| other != id);
     asked.push(id.clone());
-    let found = refunds::find_due_refunds(store, providers, context, others, &asked)
+    let found = refunds::find_due_refunds(store, providers, context, affected, &asked)
         .await
         .map_err(Failure::for_undetermined_result)?;
     write_new_file(
         file,
         &refund_sheet::build_refund_export_table(&found).masked_csv(),
     )?;
-    out.print_line(&refund_sheet::refund_summary_sentence(&found, &covered));
+    out.print_line(&refund_sheet::refund_summary_sentence(&found, &search));
     if acting == WriteMode::On
         && let Err(why) = document::log(store, &context.operator, &document::of_sheet(&found)).await
     {
         out.print_error(&why);
     }
-    let covers = match (cause, &covered) {
-        (Some(cause), AffectedCustomerSearchResult::Searched(_)) => {
-            format!(
-                "{}, since {}",
-                cause.as_str(),
-                since.format("%Y-%m-%d %H:%MZ")
-            )
-        }
-        (None, _) | (_, AffectedCustomerSearchResult::NotSearched(_)) => {
-            let only = if covers_findings { "" } else { "only " };
-            format!("{only}the order that you searched for")
-        }
-    };
-    let more = if covers_findings {
-        ", and the double charges in unstuck findings"
-    } else {
-        ""
-    };
-    out.print_line(&format!("{} covers: {covers}{more}.", file.display()));
+    let coverage = describe_coverage(cause, &search, since, includes_findings);
+    out.print_line(&format!("{} covers: {coverage}.", file.display()));
     for line in refund_file::left_out_lines(&found) {
         out.print_line(&line);
     }
     Ok(
-        if matches!(covered, AffectedCustomerSearchResult::NotSearched(_)) {
+        if matches!(search, AffectedCustomerSearchResult::NotSearched(_)) {
             ExitCode::NotKnown
         } else if found
             .excluded_orders(RefundExclusionReason::InDoubt)
@@ -105,4 +91,27 @@ pub(super) async fn write_refunds_file(
             ExitCode::Finding
         },
     )
+}
+
+fn describe_coverage(
+    cause: Option<DoubleChargeCause>,
+    search: &AffectedCustomerSearchResult,
+    since: Instant,
+    includes_findings: bool,
+) -> String {
+    let orders = match (cause, search) {
+        (Some(cause), AffectedCustomerSearchResult::Searched(_)) => {
+            let since = since.format("%Y-%m-%d %H:%MZ");
+            format!("{}, since {since}", cause.as_str())
+        }
+        (None, _) | (_, AffectedCustomerSearchResult::NotSearched(_)) => {
+            let only = if includes_findings { "" } else { "only " };
+            format!("{only}the order that you searched for")
+        }
+    };
+    if includes_findings {
+        format!("{orders}, and the double charges in unstuck findings")
+    } else {
+        orders
+    }
 }

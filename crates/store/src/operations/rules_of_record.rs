@@ -59,7 +59,8 @@ impl PgStore {
             });
             checks.push((&file.rule, requests.collect()));
         }
-        let requests: Vec<StatementRequest> = checks
+        // All requests are prefetched in one round trip, and `work` then takes the results rule by rule.
+        let prefetched: Vec<StatementRequest> = checks
             .iter()
             .flat_map(|(_, requests)| requests.clone())
             .collect();
@@ -73,15 +74,16 @@ impl PgStore {
             }
             Ok(results)
         };
-        let mut ahead = PrefetchRequests::new(requests, TransactionAfterPrefetch::Commit);
+        let mut prefetch = PrefetchRequests::new(prefetched, TransactionAfterPrefetch::Commit);
+        // Where no index finds a rule's rows, it reads this operation's rows by key instead of the whole table.
         if let Some(statement) = &bound.profile.keys.operation {
             let keys = Box::pin(self.keys_of(record, statement)).await?;
-            ahead = ahead.by_key(Some(Arc::new(WorkingSet::Operation(keys))));
+            prefetch = prefetch.by_key(Some(Arc::new(WorkingSet::Operation(keys))));
         }
         self.read_interactive_with_prefetch(
             self.options.read_within,
             "checking the rules",
-            ahead,
+            prefetch,
             work,
         )
         .await
@@ -92,11 +94,10 @@ impl PgStore {
         record: &Record,
         statement: &Checked,
     ) -> Result<OperationKeys, StoreError> {
-        let [scope, key, _] = SqlParameter::for_record_id_and_row_limit(&record.id, 0);
         let payment = record.payment.as_ref().map(ToString::to_string);
         let given = [
-            scope,
-            key,
+            SqlParameter::Text(record.id.scope.as_str().to_owned()),
+            SqlParameter::Text(record.id.key.as_str().to_owned()),
             payment.map_or(SqlParameter::Null, SqlParameter::Text),
         ];
         let work =

@@ -20,13 +20,13 @@ rows! {
 }
 
 impl PgStore {
-    /// Whether a comparison has said which open payments put no money at risk, so that the lists leave those out.
+    /// Whether live reconciliation has said which open payments put no money at risk, so that the lists leave those out.
     pub fn sets_payments_aside(&self) -> bool {
         let state = lock_ignoring_poison(&self.shared_state);
         state.no_risk_payment_criteria().is_some()
     }
 
-    /// Removes the payments for which the comparison has seen no decline.
+    /// Removes the payments for which live reconciliation has seen no decline.
     pub fn keep_possible_declines(&self, set_aside: &mut Vec<&Record>) {
         let criteria = lock_ignoring_poison(&self.shared_state).no_risk_payment_criteria();
         if let Some(criteria) = criteria {
@@ -37,20 +37,21 @@ impl PgStore {
     /// Reads the payments that were left open without a provider id, oldest first.
     pub async fn chargeless_rows(
         &self,
-        compared: Option<&HarmlessOpenPaymentCriteria>,
+        criteria: Option<&HarmlessOpenPaymentCriteria>,
     ) -> Result<Vec<ChargelessRow>, StoreError> {
         let given = [
             SqlParameter::int(MAX_CHARGELESS_ROWS),
             SqlParameter::int(self.options.policy.stuck_after.0),
-            SqlParameter::json(&compared),
+            SqlParameter::json(&criteria),
         ];
         match Box::pin(self.run_interactive_query(NamedQuery::ChargelessRows, &given)).await {
+            // The search for failed calls is optional, so a mapping that lacks its columns is not an error.
             Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
             read => Ok(read?.0),
         }
     }
 
-    /// Returns the failed calls that the comparison has found. Without one, it returns those that the rows alone suggest.
+    /// Returns the failed calls that live reconciliation has found. Until it has a result, the rows alone suggest them.
     pub async fn failed_calls(&self) -> Result<BTreeSet<PaymentId>, StoreError> {
         let criteria = lock_ignoring_poison(&self.shared_state).no_risk_payment_criteria();
         if let Some(criteria) = criteria {
@@ -63,11 +64,11 @@ impl PgStore {
 
     /// Reads the most recent of the open payments that put no money at risk, and returns them sorted oldest first.
     pub async fn open_payments_not_at_risk(&self) -> Result<Vec<Record>, StoreError> {
-        let open_payments = lock_ignoring_poison(&self.shared_state).no_risk_payment_criteria();
+        let criteria = lock_ignoring_poison(&self.shared_state).no_risk_payment_criteria();
         let given = [
             SqlParameter::Int(self.options.page),
             SqlParameter::int(self.options.policy.stuck_after.0),
-            SqlParameter::json(&open_payments),
+            SqlParameter::json(&criteria),
         ];
         Ok(self
             .run_interactive_query(NamedQuery::SetAside, &given)

@@ -3,6 +3,7 @@
 use super::IdempotencyKeyEvidence;
 use crate::case::SupportCase;
 use payments::evidence::{Evidence, LookupOutcome};
+use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
 
@@ -13,25 +14,40 @@ pub(super) fn drop_outdated_lookups(
     keys: &[IdempotencyKeyEvidence<'_>],
     now: Instant,
 ) -> Vec<Vec<Evidence>> {
-    let mut of_keys = Vec::new();
-    for key in keys {
-        // A time in the future comes from a wrong clock or time zone, and outdates nothing.
-        let paid_at = paid_at(case, key).filter(|at| *at <= now);
-        let mut lookups = key.evidence.to_vec();
-        lookups.retain(|lookup| {
-            let is_empty = matches!(lookup.outcome, LookupOutcome::NotFound { .. });
-            !is_empty || paid_at.is_none_or(|at| lookup.started_at >= at)
-        });
+    let of_keys: Vec<_> = keys
+        .iter()
+        .map(|key| current_lookups(case, key, now))
+        .collect();
+    for (key, lookups) in keys.iter().zip(&of_keys) {
         if lookups.len() < key.evidence.len() {
-            case.charges.take_if(|charges| charges.is_empty());
-            if !case.not_asked.contains(key.id) {
-                case.not_asked.push(key.id.clone());
-            }
+            mark_as_not_asked(case, key.id);
         }
-        lookups.sort_by_key(|lookup| (lookup.started_at, lookup.id));
-        of_keys.push(lookups);
     }
     of_keys
+}
+
+fn current_lookups(
+    case: &SupportCase,
+    key: &IdempotencyKeyEvidence<'_>,
+    now: Instant,
+) -> Vec<Evidence> {
+    // A time in the future comes from a wrong clock or time zone, and outdates nothing.
+    let paid_at = paid_at(case, key).filter(|at| *at <= now);
+    let mut lookups = key.evidence.to_vec();
+    lookups.retain(|lookup| {
+        let is_empty = matches!(lookup.outcome, LookupOutcome::NotFound { .. });
+        !is_empty || paid_at.is_none_or(|at| lookup.started_at >= at)
+    });
+    lookups.sort_by_key(|lookup| (lookup.started_at, lookup.id));
+    lookups
+}
+
+/// An outdated empty answer must no longer mean "no charge", so an empty list of charges becomes not known.
+fn mark_as_not_asked(case: &mut SupportCase, id: &RecordId) {
+    case.charges.take_if(|charges| charges.is_empty());
+    if !case.not_asked.contains(id) {
+        case.not_asked.push(id.clone());
+    }
 }
 
 /// Returns when a paid payment last changed. The record and the case are read apart, so either may be the newer one.

@@ -20,6 +20,9 @@ use reconcile::is_live_reconciliation_rule;
 /// The maximum length of a title, so that it can be read at a glance and leaves room for its time.
 const MAX_TITLE_CHARS: usize = 44;
 
+/// The columns beside a title and its note: three for the level's marker, and six that `Panel` needs between its corners.
+const TITLE_AND_NOTE_MARGIN: usize = 9;
+
 #[derive(Debug)]
 pub struct Headline<'d> {
     /// The alarm that the headline tells, if any does.
@@ -46,6 +49,8 @@ pub fn ranked_alarms<'a>(assessment: &'a AlarmAssessment, list: &Incident) -> Ve
 }
 
 impl<'d> Headline<'d> {
+    /// Chooses the first that applies: there is no data; current data has no alarm except about first reads; the first
+    /// of `ranked_alarms`; the data is stale. Open payments take the place of an alarm about unchecked rules.
     pub fn new(data: &'d ConsoleData, list: &Incident, now: Now) -> Self {
         let Some((snapshot, assessment)) = data.snapshot_with_alarms() else {
             let title = if data.awaits_first_poll() {
@@ -154,41 +159,14 @@ impl<'d> Headline<'d> {
         let is_current = !data.data_freshness(now).is_outdated();
         let is_about_open = assessment.waiting.is_some();
         let mut told = alarm.clone();
-        let is_confirmed = is_about_open && list.has_state(PaymentState::is_charged);
-        if is_confirmed {
+        if is_about_open && list.has_state(PaymentState::is_charged) {
             told.consequence = told.consequence.map(Consequence::with_confirmed_charge);
         }
-        let mut headline = if is_current && is_about_open && is_asking_first(data, list) {
-            Self::plain(
-                Level::NotKnown,
-                format!("Asking {}", provider_of_open_payments(data)),
-                format!("{}.", told.what),
-            )
-        } else if counts_only_a_part(data, alarm, list) {
-            Self::plain(
-                told.level,
-                describe_attention(list.needing_attention()),
-                told.summary_and_consequence(),
-            )
-        } else if told.level == Level::NotKnown || told.what.chars().count() > MAX_TITLE_CHARS {
-            Self::plain(
-                told.level,
-                told.level.as_str(),
-                told.summary_and_consequence(),
-            )
-        } else {
-            let consequence = told.consequence.as_ref().map(ToString::to_string);
-            Self::plain(told.level, told.what, consequence.unwrap_or_default())
-        };
-        let money = if is_confirmed {
-            charged_money(list)
-        } else if is_about_open {
-            assessment.at_risk.to_string()
-        } else {
-            alarm.money.to_string()
-        };
+        let is_asking = is_current && is_about_open && is_asking_first(data, list);
+        let mut headline = Self::worded(data, told, list, is_asking);
+        // A consequence that names the money makes a second amount needless.
         if !matches!(alarm.consequence, Some(Consequence::Money(_))) {
-            headline.money = money.replace(" + ", " · ");
+            headline.money = describe_money(assessment, alarm, list).replace(" + ", " · ");
         }
         let at = data.database_time_for_ages(now);
         headline.alarm = Some(alarm);
@@ -197,6 +175,24 @@ impl<'d> Headline<'d> {
             headline.trend = describe_trend(data, alarm, at);
         }
         headline
+    }
+
+    /// The title is the alarm's own words, unless the provider's first answer is awaited or the alarm's count differs
+    /// from the checklist's. The level stands in for words that are too long or that report something NOT KNOWN.
+    fn worded(data: &ConsoleData, told: Alarm, list: &Incident, is_asking: bool) -> Self {
+        if is_asking {
+            let title = format!("Asking {}", provider_of_open_payments(data));
+            Self::plain(Level::NotKnown, title, format!("{}.", told.what))
+        } else if count_differs_from_checklist(data, &told, list) {
+            let title = describe_attention(list.needing_attention());
+            Self::plain(told.level, title, told.summary_and_consequence())
+        } else if told.level == Level::NotKnown || told.what.chars().count() > MAX_TITLE_CHARS {
+            let title = told.level.as_str();
+            Self::plain(told.level, title, told.summary_and_consequence())
+        } else {
+            let consequence = told.consequence.as_ref().map(ToString::to_string);
+            Self::plain(told.level, told.what, consequence.unwrap_or_default())
+        }
     }
 
     pub fn title_line(&self) -> Line {
@@ -218,7 +214,7 @@ impl<'d> Headline<'d> {
             .map(String::as_str)
             .collect();
         let both = parts.join(", ");
-        if self.title.chars().count() + both.len() + 9 <= width {
+        if self.title.chars().count() + both.len() + TITLE_AND_NOTE_MARGIN <= width {
             return Line::new(StyleRole::Dim, both);
         }
         Line::new(StyleRole::Dim, self.since.clone().unwrap_or_default())
@@ -232,8 +228,8 @@ impl<'d> Headline<'d> {
     }
 }
 
-/// Whether the alarm counts purchases of the checklist, but not those that need attention.
-fn counts_only_a_part(data: &ConsoleData, alarm: &Alarm, list: &Incident) -> bool {
+/// Whether the alarm counts purchases of the checklist, and has more or fewer of them than need attention.
+fn count_differs_from_checklist(data: &ConsoleData, alarm: &Alarm, list: &Incident) -> bool {
     let Some(snapshot) = data.snapshot() else {
         return false;
     };
@@ -250,6 +246,17 @@ fn counts_only_a_part(data: &ConsoleData, alarm: &Alarm, list: &Incident) -> boo
         return false;
     };
     counted != list.needing_attention()
+}
+
+/// While payments are open, their money replaces the alarm's own sum: what was charged if any was, else all that is at risk.
+fn describe_money(assessment: &AlarmAssessment, alarm: &Alarm, list: &Incident) -> String {
+    if assessment.waiting.is_none() {
+        alarm.money.to_string()
+    } else if list.has_state(PaymentState::is_charged) {
+        charged_money(list)
+    } else {
+        assessment.at_risk.to_string()
+    }
 }
 
 /// Sums the lines whose customers were charged. Those that are not checked yet may add to it.
