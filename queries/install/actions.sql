@@ -453,7 +453,7 @@ BEGIN
   IF outcome IS NULL THEN
     SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_correction(o, t, p_action) c;
   END IF;
-  IF outcome IS NULL AND t.worker_life_s > 0 AND pg_catalog.clock_timestamp() <= t.workers_gone_at THEN
+  IF outcome IS NULL AND t.worker_life_s > 0 AND pg_catalog.clock_timestamp() <= t.workers_gone_at AND NOT unstuck.is_failed_on_statement(t) THEN
     outcome := 'refused';
     why := pg_catalog.format('A worker may still be running until %s, and could overwrite this change. Wait until then, and look the payment up again.',
       unstuck.shown_time(t.workers_gone_at));
@@ -473,9 +473,14 @@ BEGIN
   e := unstuck.lookup_of(o);
   -- A stated charge is checked as if the rows stored its id.
   tied.stored_ref := coalesce(t.stored_ref, stated ->> 'charge');
-  IF outcome IS NULL AND e.provider IS DISTINCT FROM t.provider THEN
+  IF outcome IS NULL AND e.provider IS DISTINCT FROM t.provider AND (stated IS NULL OR t.provider IS NOT NULL) THEN
     outcome := 'refused';
     why := pg_catalog.format('The lookup was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
+  END IF;
+  -- A request may wait for the pairs of its plan, but the write may not.
+  IF outcome IS NULL AND stated IS NOT NULL AND wanted <> 'succeeded' THEN
+    why := unstuck.pool_obstacle(o, t, e);
+    outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
   END IF;
   IF outcome IS NULL AND wanted IN ('succeeded', 'failed') THEN
     SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_charges(tied,
@@ -509,7 +514,8 @@ BEGIN
   END IF;
   IF stated IS NOT NULL THEN
     said := pg_catalog.format('stated by %s, not proven: %s', o ->> 'operator',
-      CASE wanted WHEN 'succeeded' THEN 'charge ' || ref || ' belongs to this payment' ELSE 'the provider made no charge' END);
+      CASE wanted WHEN 'succeeded' THEN 'charge ' || ref || ' belongs to this payment' ELSE 'the provider made no charge' END)
+      || coalesce(', ignoring ' || (stated ->> 'no_charge_ignoring'), '');
   END IF;
   words := CASE
     WHEN wanted = 'failed' THEN o ->> 'failure_reason'
@@ -655,7 +661,8 @@ BEGIN
         AND NOT EXISTS (SELECT 1 FROM unstuck.approval_decision d WHERE d.request = r.id)
         AND NOT EXISTS (SELECT 1 FROM unstuck.approval_use u WHERE u.request = r.id)
       ORDER BY r.id DESC LIMIT 1;
-    IF NOT (CASE WHEN word IN ('hand_back', 'not_charged') THEN unstuck.shows_no_charge(t, e, word) ELSE e.outcome = 'found' END) THEN
+    IF NOT (CASE WHEN word = 'not_charged' AND unstuck.statement(o) IS NOT NULL THEN true
+        WHEN word IN ('hand_back', 'not_charged') THEN unstuck.shows_no_charge(t, e, word) ELSE e.outcome = 'found' END) THEN
       outcome := 'refused';
       why := pg_catalog.format('Lookup %s (%s) does not support this plan. Look the payment up again and make a new plan.', e.id, e.outcome);
     ELSIF waits IS NOT NULL THEN
@@ -738,8 +745,8 @@ BEGIN
     SELECT n.id INTO other FROM unstuck.evidence n
       WHERE n.scope = r.scope AND n.key = r.key AND n.id > a.id AND n.outcome <> 'unreachable' AND NOT unstuck.agrees(n, a)
         AND NOT (r.action = 'adopt' AND unstuck.disputed(n.id))
-        -- An empty lookup that may have missed a charge says nothing about a statement.
-        AND NOT (unstuck.statement(r.plan) IS NOT NULL AND n.outcome = 'not_found' AND NOT n.definitive)
+        -- A statement is compared with all of the record's lookups when it is written.
+        AND unstuck.statement(r.plan) IS NULL
       ORDER BY n.id DESC LIMIT 1;
     IF NOT unstuck.agrees(e, a) OR unstuck.checked_statement(e) -> 'statement' IS DISTINCT FROM unstuck.statement(r.plan) THEN
       outcome := 'conflict';

@@ -75,7 +75,7 @@ BEGIN
     why := pg_catalog.format('Charge %s was acknowledged in row %s of the audit log, so somebody has dealt with it in another way. Escalate it.',
       charge ->> 'ref', acknowledged);
   ELSE
-    why := unstuck.service_correction(t, wanted);
+    why := unstuck.service_correction(t, CASE WHEN unstuck.is_failed_on_statement(t) THEN 'stated ' || wanted ELSE wanted END);
   END IF;
   outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
 END

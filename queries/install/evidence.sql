@@ -212,14 +212,17 @@ AS $body$
 $body$;
 
 -- Whether two lookups have the same result. One that could not reach the provider agrees with no
--- other. Two that carry the same statement are compared as they read with it.
+-- other. Two that carry the same statement agree if both support it with the same charge.
 CREATE OR REPLACE FUNCTION unstuck.agrees(a unstuck.evidence, b unstuck.evidence) RETURNS boolean
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
+DECLARE
+  one   jsonb := unstuck.checked_statement(a);
+  other jsonb := unstuck.checked_statement(b);
 BEGIN
-  IF unstuck.checked_statement(a) -> 'statement' = unstuck.checked_statement(b) -> 'statement' THEN
-    a := unstuck.as_stated(a);
-    b := unstuck.as_stated(b);
+  IF one -> 'statement' = other -> 'statement' THEN
+    RETURN (a.scope, a.key, a.provider) = (b.scope, b.key, b.provider) AND unstuck.supports_statement(a) AND unstuck.supports_statement(b)
+      AND unstuck.charges(pg_catalog.jsonb_build_array(one -> 'charge')) = unstuck.charges(pg_catalog.jsonb_build_array(other -> 'charge'));
   END IF;
   RETURN coalesce(CASE
     WHEN a.scope <> b.scope OR a.key <> b.key OR a.provider <> b.provider OR a.outcome <> b.outcome THEN false
@@ -615,6 +618,9 @@ BEGIN
           coalesce(nullif(v -> 'observed', 'null'::jsonb), '[]'::jsonb), coalesce(nullif(v -> 'steps', 'null'::jsonb), '[]'::jsonb),
           unstuck.number(o ->> 'intent'))
         RETURNING id INTO given;
+      IF v @? '$.steps[*].statement.charge' THEN
+        PERFORM unstuck.keep_stated_charge(given);
+      END IF;
       outcome := 'done';
       why := v ->> 'why';
       read_back := pg_catalog.jsonb_build_object('evidence_id', given);

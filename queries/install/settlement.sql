@@ -59,6 +59,8 @@ COMMENT ON TABLE unstuck.settlement_report IS 'Settlement reports that were load
 -- The row of the audit log that withdrew the report. A withdrawn report is kept but counts nowhere,
 -- and its file can be loaded again.
 ALTER TABLE unstuck.settlement_report ADD COLUMN IF NOT EXISTS withdrawal bigint;
+-- Whether every line has a time of day and a time zone. That is not known of a report from before version 9.
+ALTER TABLE unstuck.settlement_report ADD COLUMN IF NOT EXISTS has_exact_times boolean NOT NULL DEFAULT false;
 ALTER TABLE unstuck.settlement_report DROP CONSTRAINT IF EXISTS settlement_report_hash_key;
 CREATE UNIQUE INDEX IF NOT EXISTS uq_settlement_report_file ON unstuck.settlement_report (hash, pg_catalog.lower(provider)) WHERE withdrawal IS NULL;
 
@@ -212,12 +214,12 @@ BEGIN
       outcome := 'done';
       -- If one file is loaded twice at once, the second load waits here for the first to commit,
       -- and then finds its report.
-      INSERT INTO unstuck.settlement_report (load_id, provider, name, hash, lines, matched, from_at, to_at, ours, theirs, stated)
+      INSERT INTO unstuck.settlement_report (load_id, provider, name, hash, lines, matched, from_at, to_at, ours, theirs, stated, has_exact_times)
       SELECT l.id, l.provider, l.name, l.hash, staged, 0,
         pg_catalog.min(x.at),
         -- A report that gives only days covers the whole of its last day.
         pg_catalog.max(x.at) + CASE WHEN pg_catalog.bool_and((x.at AT TIME ZONE 'UTC')::time = '00:00') THEN interval '23:59:59.999999' ELSE interval '0' END,
-        '{}'::jsonb, '{}'::jsonb, nullif(o -> 'stated', 'null'::jsonb)
+        '{}'::jsonb, '{}'::jsonb, nullif(o -> 'stated', 'null'::jsonb), o @> '{"has_exact_times": true}'
       FROM unstuck.settlement_row x WHERE x.load_id = l.id AND x.kind = 'charge'
       ON CONFLICT (hash, pg_catalog.lower(provider)) WHERE withdrawal IS NULL DO NOTHING;
       IF FOUND THEN

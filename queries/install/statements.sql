@@ -23,40 +23,46 @@ BEGIN
 END
 $body$;
 
--- A lookup as it reads once its statement is believed. One whose request failed stays as it is.
-CREATE OR REPLACE FUNCTION unstuck.as_stated(e unstuck.evidence) RETURNS unstuck.evidence
+-- Whether a lookup carries a statement against which it has found nothing, and none of its requests has failed.
+CREATE OR REPLACE FUNCTION unstuck.supports_statement(e unstuck.evidence) RETURNS boolean
 LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-DECLARE
-  s jsonb := unstuck.checked_statement(e);
 BEGIN
-  IF s IS NULL OR s ?| ARRAY['failure', 'objection'] OR (e.outcome = 'unreachable' AND NOT e.steps @> '[{"asked": "nothing to ask"}]') THEN
-    RETURN e;
-  ELSIF s -> 'statement' ->> 'charge' = ANY (unstuck.refs(s -> 'charge')) THEN
-    SELECT coalesce(pg_catalog.jsonb_agg(h.one), '[]'::jsonb) || pg_catalog.jsonb_build_array(s -> 'charge') INTO e.observed
-      FROM pg_catalog.jsonb_array_elements(e.observed) AS h(one) WHERE NOT unstuck.refs(h.one) && unstuck.refs(s -> 'charge');
-    e.why := CASE WHEN e.outcome = 'found' THEN e.why END;
-    e.outcome := 'found';
-  ELSIF s -> 'statement' = '"no_charge"' AND e.outcome <> 'found' THEN
-    e.outcome := 'not_found';
-    e.definitive := true;
-  END IF;
-  RETURN e;
+  RETURN (NOT unstuck.checked_statement(e) ?| ARRAY['failure', 'objection']
+    AND (e.outcome <> 'unreachable' OR e.steps @> '[{"asked": "nothing to ask"}]')) IS TRUE;
 END
 $body$;
 
--- The lookup that a call names. Its statement counts only if the call names a statement too, and then it needs an approver.
+-- The lookup that a call names. If the call states a charge, and so needs an approver, that charge is among those of the lookup.
 CREATE OR REPLACE FUNCTION unstuck.lookup_of(o jsonb) RETURNS unstuck.evidence
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
-  e unstuck.evidence;
+  e      unstuck.evidence;
+  charge jsonb;
 BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
-  IF unstuck.statement(o) IS NOT NULL THEN
-    e := unstuck.as_stated(e);
+  IF unstuck.statement(o) ->> 'charge' IS NULL OR NOT unstuck.supports_statement(e) THEN
+    RETURN e;
   END IF;
+  charge := unstuck.checked_statement(e) -> 'charge';
+  SELECT coalesce(pg_catalog.jsonb_agg(h.one), '[]'::jsonb) || pg_catalog.jsonb_build_array(charge) INTO e.observed
+    FROM pg_catalog.jsonb_array_elements(e.observed) AS h(one) WHERE NOT unstuck.refs(h.one) && unstuck.refs(charge);
+  e.why := CASE WHEN e.outcome = 'found' THEN e.why END;
+  e.outcome := 'found';
   RETURN e;
+END
+$body$;
+
+-- Whether an operation's rows are as a resume left them that rested on a stated `none`. get_record.sql applies the same conditions.
+CREATE OR REPLACE FUNCTION unstuck.is_failed_on_statement(t unstuck.target) RETURNS boolean
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+BEGIN
+  RETURN EXISTS (
+    SELECT 1 FROM unstuck.action_log a
+    WHERE a.scope = t.scope AND a.key = t.key AND a.entry = 'outcome' AND a.result = 'done' AND a.action IN ('fail', 'not_charged')
+      AND a.data -> 'expect' ? 'statement' AND a.data ->> 'version' = t.version);
 END
 $body$;
 
@@ -87,38 +93,37 @@ BEGIN
     WHEN p_charge ->> 'provider_key' <> '' AND p_charge ->> 'provider_key' <> t.provider_key
       THEN pg_catalog.format('Charge %s was made with another provider key.', ref)
     -- A charge without a time may name its payment instead.
-    WHEN coalesce(coalesce(p_charge ->> 'created_at', p_charge ->> 'paid_at')::timestamptz >= t.first_use - interval '5 minutes',
+    WHEN coalesce(coalesce(p_charge ->> 'created_at', p_charge ->> 'paid_at')::timestamptz >= t.first_use - unstuck.time_margin(p_charge),
         p_charge ->> 'reference' = t.payment_id) IS NOT TRUE
       THEN pg_catalog.format('Charge %s is not known to have been made after this payment began.', ref)
   END;
 END
 $body$;
 
--- Why it cannot be stated that an operation has no charge, or NULL. `e` is the lookup as it is stored.
--- The action `fail` ends a payment that has only declines. It checks those itself, so the stored id and the lookups are not judged here.
-CREATE OR REPLACE FUNCTION unstuck.stated_absence_obstacle(o jsonb, t unstuck.target, e unstuck.evidence, p_action text) RETURNS text
+-- Why the rows or the stored lookups forbid to state that an operation has no charge, or NULL. `e` is the call's lookup.
+CREATE OR REPLACE FUNCTION unstuck.stated_absence_obstacle(o jsonb, t unstuck.target, e unstuck.evidence) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
-  l       unstuck.limits;
-  sent    timestamptz;
-  settled timestamptz;
+  sent    timestamptz := unstuck.last_possible_send(t);
+  settled timestamptz := unstuck.settled_at(o, t, sent);
   other   bigint;
 BEGIN
-  SELECT v.* INTO l FROM unstuck.limits v;
-  sent := coalesce(t.last_attempt, t.first_use + interval '1 second' * l.last_send_after_s);
-  settled := unstuck.settled_at(o, t, sent);
-  SELECT n.id INTO other FROM unstuck.evidence n WHERE n.scope = t.scope AND n.key = t.key AND n.outcome = 'found'
-    AND NOT unstuck.shows_no_charge(t, n, 'not_charged') ORDER BY n.id DESC LIMIT 1;
+  -- Only the newest reading of a charge counts, because a pending one may have failed since.
+  SELECT pg_catalog.max(c.id) INTO other FROM (
+    SELECT DISTINCT ON (h.one ->> 'ref') n.id, h.one FROM unstuck.evidence n, pg_catalog.jsonb_array_elements(n.observed) AS h(one)
+    WHERE n.scope = t.scope AND n.key = t.key
+    ORDER BY h.one ->> 'ref', n.id DESC
+  ) c WHERE unstuck.is_own_charge(t, c.one) AND coalesce(c.one ->> 'class', '') NOT IN ('failed', 'open');
   RETURN CASE
-    WHEN p_action <> 'fail' AND t.stored_ref IS NOT NULL
-      THEN pg_catalog.format('The record stores charge %s, so it cannot be stated that there is none.', t.stored_ref)
-    WHEN p_action <> 'fail' AND other IS NOT NULL
+    WHEN other IS NOT NULL
       THEN pg_catalog.format('Lookup %s found a charge for this record, and a statement does not overrule that.', other)
-    WHEN p_action <> 'fail' AND NOT unstuck.shows_no_charge(t, unstuck.as_stated(e), 'not_charged')
-      THEN pg_catalog.format('Lookup %s failed, so the provider may have a charge. Look the payment up again.', e.id)
+    WHEN unstuck.service_read_back(t.scope, t.key, t.payment_id) ->> 'recovery_point' = 'charged'
+      THEN 'The record says that the payment was charged, and a statement does not overrule that.'
     WHEN unstuck.any_disputed(t.scope, t.key) IS NOT NULL
       THEN pg_catalog.format('Lookup %s is disputed. Escalate it.', unstuck.any_disputed(t.scope, t.key))
+    WHEN e.steps @> '[{"order_search": {"state": "incomplete"}}]'
+      THEN pg_catalog.format('Lookup %s is incomplete, so the provider may have a charge. Look the payment up again.', e.id)
     WHEN sent IS NULL
       THEN 'It is not known how late the service may still send this charge. Set last_send_after in [policy], and run unstuck install --apply.'
     WHEN least(e.started_at, e.at) <= settled
@@ -147,10 +152,10 @@ BEGIN
   END IF;
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
   s := unstuck.checked_statement(e);
-  IF s -> 'statement' IS DISTINCT FROM named OR s ?| ARRAY['failure', 'objection'] THEN
+  IF s -> 'statement' IS DISTINCT FROM named OR NOT unstuck.supports_statement(e) THEN
     why := pg_catalog.format('Lookup %s does not support the statement. Make a new plan.', e.id);
-  ELSIF p_action IN ('not_charged', 'fail') AND named = '"no_charge"' THEN
-    why := unstuck.stated_absence_obstacle(o, t, e, p_action);
+  ELSIF p_action IN ('not_charged', 'fail') AND named ?| ARRAY['no_charge', 'no_charge_ignoring'] THEN
+    why := unstuck.stated_absence_obstacle(o, t, e);
   ELSIF p_action = 'adopt' AND named ->> 'charge' = ANY (unstuck.refs(s -> 'charge')) AND s -> 'charge' ->> 'ref' = o -> 'expect' ->> 'provider_ref' THEN
     why := unstuck.stated_charge_obstacle(t, e, s -> 'charge');
   ELSE

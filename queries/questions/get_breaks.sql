@@ -3,6 +3,7 @@
 -- A break that is in two reports counts once. Acknowledged breaks are left out, and so are those
 -- that were resolved later: our payment arrived, a later report has it, or the charge was reversed
 -- before the money was received.
+-- A charge without a row is given to the payment of its amount that was marked as not charged on a statement at about its time.
 -- roles: payments.succeeded, payments.amount, payments.currency
 -- if distributed
 WITH broken AS MATERIALIZED (
@@ -17,7 +18,7 @@ near_payments_by_ref AS MATERIALIZED (
   SELECT p.* FROM payments p WHERE p.provider_ref_raw IN (SELECT {b.ref as payments.provider_ref} FROM broken b)
 )
 -- end
-SELECT b.id, b.kind, b.provider, b.ref, b.scope, b.key, b.order_id, b.payment_id, b.ours_amount, b.ours_currency, b.theirs_amount, b.theirs_currency,
+SELECT b.id, b.kind, b.provider, b.ref, b.scope, b.key, b.order_id, coalesce(b.payment_id, denied.payment_id) AS payment_id, b.ours_amount, b.ours_currency, b.theirs_amount, b.theirs_currency,
   b.at, b.first_seen, n.owner, b.report, b.line
 FROM (
   SELECT u.id, u.kind, u.provider, u.ref, u.scope, u.key, u.order_id, u.payment_id, u.ours_amount, u.ours_currency, u.theirs_amount, u.theirs_currency,
@@ -35,6 +36,18 @@ FROM (
 LEFT JOIN LATERAL (
   SELECT left(w.owner, 500) AS owner FROM unstuck.note w WHERE w.scope = b.scope AND w.key = b.key AND w.owner IS NOT NULL ORDER BY w.id DESC LIMIT 1
 ) n ON true
+LEFT JOIN LATERAL (
+  SELECT d.payment_id FROM unstuck.approval_request a
+  JOIN unstuck.approval_use u ON u.request = a.id
+  JOIN unstuck.decision d ON d.scope = a.scope AND d.key = a.key AND d.approval = a.id AND d.state = 'finished'
+  CROSS JOIN LATERAL (SELECT (a.plan -> 'record' ->> 'created_at')::timestamptz AS at) began
+  WHERE b.kind = 'orphan' AND b.key IS NULL AND a.plan -> 'expect' ? 'statement' AND a.action <> 'adopt'
+    AND a.amount = b.theirs_amount AND a.currency = b.theirs_currency
+    AND (b.at NOT BETWEEN began.at - interval '1 day' AND d.at + interval '2 days') IS NOT TRUE
+    AND NOT EXISTS (SELECT 1 FROM unstuck.decision x WHERE x.scope = d.scope AND x.key = d.key AND x.id > d.id AND x.state = 'finished')
+  ORDER BY abs(extract(epoch FROM b.at - began.at))
+  LIMIT 1
+) denied ON true
 -- The charge's current total, with each movement counted once, as in service_compare.sql.
 LEFT JOIN LATERAL (
   SELECT sum(m.amount) AS amount, bool_or(m.is_part) AS partly

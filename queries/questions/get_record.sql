@@ -164,7 +164,14 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
     'purchase_version', (SELECT v.version FROM purchase_version v),
 -- end
     'final_payment', (
-      SELECT jsonb_build_object('failure_reason', f.failure_reason, 'obstacle', f.obstacle, 'has_record', l.has_record) FROM correction_facts f),
+      SELECT jsonb_build_object('failure_reason', f.failure_reason, 'obstacle', f.obstacle, 'has_record', l.has_record
+-- if installed
+        , 'is_failed_on_statement', EXISTS (
+          SELECT 1 FROM unstuck.action_log a
+          WHERE a.scope = $1::text AND a.key = $2::text AND a.entry = 'outcome' AND a.result = 'done' AND a.action IN ('fail', 'not_charged')
+            AND a.data -> 'expect' ? 'statement' AND a.data ->> 'version' = l.version)
+-- end
+      ) FROM correction_facts f),
     'is_charge_only_decided', l.provider_ref IS NULL AND i.provider_ref IS NOT NULL,
 -- if installed
     'approval_limit', jsonb_build_object('minor', (SELECT v.amount FROM unstuck.approval_limit v WHERE v.currency = upper(l.currency))),

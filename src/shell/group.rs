@@ -78,6 +78,7 @@ impl GroupTasks {
             | BulkPaymentTask::PlanAll(_)
             | BulkPaymentTask::PlanUncharged(_)
             | BulkPaymentTask::PlanStated(_)
+            | BulkPaymentTask::ReadTable(_)
             | BulkPaymentTask::PlanOne(_) => TaskKind::Planning,
             BulkPaymentTask::Apply(_) | BulkPaymentTask::Decide(_) => TaskKind::Run,
             BulkPaymentTask::Review(_) | BulkPaymentTask::Stop => return stop,
@@ -144,6 +145,7 @@ impl BulkPaymentTaskRunner {
             BulkPaymentTask::PlanStated(statements) => {
                 Ok(self.plan_stated(&session, &statements).await)
             }
+            BulkPaymentTask::ReadTable(ids) => self.read_table(&session, &ids).await,
             BulkPaymentTask::Review(subject) => load_approval_requests(&session, &subject).await,
             BulkPaymentTask::Apply(plan) => self.apply_plan(&session, &plan).await,
             BulkPaymentTask::Decide(ruling) => {
@@ -202,6 +204,19 @@ impl BulkPaymentTaskRunner {
             return BulkTaskResponse::Ended;
         }
         planned(session, planning.into_stated_proposals())
+    }
+
+    async fn read_table(
+        &self,
+        session: &OperatorSession,
+        ids: &[RecordId],
+    ) -> Result<BulkTaskResponse, StoreError> {
+        let mut planning = PlanningJob::for_table(session, ids);
+        if self.look_up_all(&mut planning, ids.len()).await.is_break() {
+            return Ok(BulkTaskResponse::Ended);
+        }
+        let table = Box::pin(planning.into_table()).await?;
+        Ok(BulkTaskResponse::Table(Box::new(table)))
     }
 
     async fn plan_all(

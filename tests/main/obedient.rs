@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::support::acquirer::{AcquirerService, BY_ID};
+use crate::support::acquirer::{AcquirerService, BY_ID, WITH_ZONE};
 use crate::support::example_services::example;
 use crate::support::keyed_service::{FENCED, KeyedService, Mishap, RETRIED, SENT, UNSENT};
 use crate::support::obedient::{ObedientOperator, Outside, obey_commands, service_rows};
@@ -53,12 +53,22 @@ async fn the_console_ends_an_incident_of_a_simulated_shop() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_console_ends_an_incident_at_an_acquirer_that_knows_only_its_own_ids() {
-    let service = AcquirerService::start(BY_ID).await;
+    end_incident_at_acquirer(AcquirerService::start(BY_ID).await, |_| {}).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_ends_an_incident_at_an_acquirer_without_an_adapter() {
+    let service = AcquirerService::without_adapter().await;
+    end_incident_at_acquirer(service, |service| service.load_export(WITH_ZONE, 0)).await;
+}
+
+async fn end_incident_at_acquirer(service: AcquirerService, prepare: fn(&AcquirerService)) {
     for payment in 4..=6 {
         service.strand(payment, payment * 1000).await;
     }
     service.charge(4, 4000, &json!({}));
     service.charge(6, 6000, &json!({}));
+    prepare(&service);
     let portal = [("40.00", "tx_4"), ("50.00", "none"), ("60.00", "tx_6")];
     let owner = service.connect_as_owner().await;
     let mut operator = ObedientOperator::sit_down(&service.place, owner).with_portal(&portal);

@@ -1,5 +1,8 @@
 //! `unstuck resume --stated`, at an acquirer that can be asked only by its own ids.
 
+mod at_stripe;
+mod careless;
+mod pool;
 mod properties;
 mod status_only;
 mod tenants;
@@ -161,7 +164,7 @@ async fn the_approver_sees_the_other_payments_that_a_charge_would_fit() {
     let plan = plan_of(&service.state("4,tx_4")).unwrap();
     service.apply(&plan);
     let shown = service.approver.run(&["resume", "--approve", &plan]);
-    assert_says(&shown, "also fits payment/6");
+    assert_says(&shown, "also fits 6");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -175,7 +178,11 @@ async fn none_is_refused_for_a_stored_charge_and_waits_for_the_last_attempt() {
         .await;
     let planned = service.state("4,none\n5,none");
     assert_eq!(plan_of(&planned), None);
-    assert_step(&steps(&planned)[&4], "refuse", "stores charge tx_4");
+    assert_step(
+        &steps(&planned)[&4],
+        "refuse",
+        "tx_4 (CAPTURED) names this payment",
+    );
     assert_eq!(steps(&planned)[&5]["step"], "wait");
 }
 

@@ -3,14 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use chrono::TimeDelta;
+use chrono::{SubsecRound as _, TimeDelta};
 use engine::clock;
+use payments::time::Instant;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection};
 
 use super::cluster::{WatchedDatabase, fresh_database};
 use super::command::{Place, Ran};
 use super::http::{MockServer, Request, Response};
+
+/// The format of an export whose times are exact.
+pub const WITH_ZONE: &str = "%FT%TZ";
 
 /// How long ago the payments were made.
 const AGE: TimeDelta = TimeDelta::hours(2);
@@ -86,6 +90,8 @@ pub struct AcquirerService {
     /// The machine of the approver, lee.
     pub approver: Place,
     charges: Charges,
+    /// The time at which the payments were made.
+    began: Instant,
     _acquirer: MockServer,
     database: WatchedDatabase,
 }
@@ -93,17 +99,29 @@ pub struct AcquirerService {
 impl AcquirerService {
     /// Starts a service whose payments 1 to 3 are paid with the charges `tx_1` to `tx_3`, of 10.00 EUR each.
     pub async fn start(lookups: &str) -> Self {
+        Self::start_with(Some(lookups)).await
+    }
+
+    /// Like [`Self::start`], with a configuration that names no provider.
+    pub async fn without_adapter() -> Self {
+        Self::start_with(None).await
+    }
+
+    async fn start_with(lookups: Option<&str>) -> Self {
         let mut database = fresh_database("acquirer").await;
         let mut owner = database.admin_options().connect().await.unwrap();
         demo::sql::execute_script(&mut owner, TABLE).await.unwrap();
-        let staff = super::staging::install_for("acquirer", &mut database, MAPPING).await;
+        let provider = lookups.and(Some("acquirer"));
+        let staff = super::staging::install_for(provider, &mut database, MAPPING).await;
         let charges = Charges::default();
         let shown = Arc::clone(&charges);
         let acquirer = MockServer::start(move |request: &Request| answer(&shown, request)).await;
-        let config = format!(
-            "[providers.acquirer]\nfile = 'acquirer.toml'\nbase_url = '{}'\nrequests_per_second = 1000\n{MAPPING}",
+        let section = format!(
+            "[providers.acquirer]\nfile = 'acquirer.toml'\nbase_url = '{}'\nrequests_per_second = 1000\n",
             acquirer.url()
         );
+        let config = format!("{}{MAPPING}", provider.map_or("", |_| &section));
+        let lookups = lookups.unwrap_or_default();
         let machine = |name, url| {
             Place::new()
                 .with("UNSTUCK_DATABASE_URL", url)
@@ -115,6 +133,7 @@ impl AcquirerService {
             place: machine("kim", &staff.operator_url),
             approver: machine("lee", &staff.approver_url),
             charges,
+            began: (clock::now().0 - AGE).trunc_subsecs(0),
             _acquirer: acquirer,
             database,
         };
@@ -133,9 +152,9 @@ impl AcquirerService {
 
     /// Adds a payment whose worker died before it could store anything.
     pub async fn strand(&self, payment: u32, cents: u32) {
-        let seconds = AGE.num_seconds();
+        let began = self.began;
         self.sql(&format!(
-            "INSERT INTO payments VALUES ({payment}, {cents}, 'EUR', 'processing', NULL, now() - interval '{seconds} s')"
+            "INSERT INTO payments VALUES ({payment}, {cents}, 'EUR', 'processing', NULL, '{began}')"
         ))
         .await;
     }
@@ -143,10 +162,43 @@ impl AcquirerService {
     /// Makes the charge `tx_PAYMENT`, with some of its fields replaced.
     pub fn charge(&self, payment: u32, cents: u32, fields: &Value) {
         let id = format!("tx_{payment}");
-        let time = clock::now().0 - AGE + TimeDelta::seconds(1);
+        let time = self.began + TimeDelta::seconds(1);
         let charge = json!({ "id": id, "state": "APPROVED", "cents": cents, "time": time });
         let charge = super::stripe::with_fields(charge, fields);
         self.charges.lock().unwrap().insert(id, charge);
+    }
+
+    /// Moves a payment by this many seconds, so that it began after the others.
+    pub async fn delay(&self, payment: u32, seconds: i64) -> Instant {
+        let began = self.began + TimeDelta::seconds(seconds);
+        self.sql(&format!(
+            "UPDATE payments SET created_at = '{began}' WHERE id = {payment}"
+        ))
+        .await;
+        began
+    }
+
+    /// Loads an export of all charges, whose times are written in this format and shifted by this many hours.
+    pub fn load_export(&self, format: &str, hours: i64) {
+        let line = |charge: &Value| {
+            let time: Instant = charge["time"].as_str().unwrap().parse().unwrap();
+            let time = (time + TimeDelta::hours(hours)).format(format);
+            let id = charge["id"].as_str().unwrap();
+            format!("{id},charge,{},EUR,{time}\n", charge["cents"])
+        };
+        let lines: String = self.charges.lock().unwrap().values().map(line).collect();
+        let text = format!("ref,type,amount_minor,currency,at\n{lines}");
+        std::fs::write(self.place.path().join("export.csv"), text).unwrap();
+        let words = [
+            "reconcile",
+            "--provider",
+            "generic",
+            "--name",
+            "acquirer",
+            "export.csv",
+        ];
+        let ran = self.place.run(&words);
+        assert!(ran.code < 3, "{ran:?}");
     }
 
     /// Plans from a file with these lines under the header `payment,charge`.

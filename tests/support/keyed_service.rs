@@ -279,6 +279,20 @@ impl KeyedService {
         self.backend.charge(name, name, order, 2_398);
     }
 
+    pub fn stripe(&self) -> &Stripe {
+        &self.backend.stripe
+    }
+
+    /// Has a stranded key's row store an intent that nobody has tried to pay.
+    pub async fn leave_unpaid(&self, name: &str) {
+        self.backend
+            .add_intent(name, name, name, 2_398, "requires_payment_method");
+        self.sql(&format!(
+            "UPDATE payments SET stripe_id = 'pi_{name}' WHERE id = 'pay_{name}'"
+        ))
+        .await;
+    }
+
     pub async fn pay(&self, order: &str, name: &str) {
         self.strand_in(order, name, SENT).await;
         self.charge(order, name);

@@ -43,7 +43,7 @@ pub struct ObedientOperator {
     followed: HashSet<(String, Vec<String>)>,
     /// The same advice in order, for the message of a failure.
     story: Vec<String>,
-    /// What the provider's portal shows for each amount: a charge's id, or `none`.
+    /// What the provider's portal shows for each amount or order: a charge's id, or `none`.
     portal: Vec<(&'static str, &'static str)>,
 }
 
@@ -100,10 +100,10 @@ impl ObedientOperator {
     pub async fn obey_until_closed(&mut self, approver: &Place) {
         let deadline = now() + PATIENCE;
         while !self.pty.screen().contains("says Closed") {
-            self.obey(approver).await;
             if now() > deadline {
                 self.fail("the report is not closed");
             }
+            self.obey(approver).await;
         }
     }
 

@@ -13,14 +13,20 @@ pub struct Staff {
 
 /// Installs the environment `staging` with the mapping in `config`, whose tables must exist.
 pub async fn install(database: &mut TemporaryDatabase, config: &str) -> Staff {
-    install_for("stripe", database, config).await
+    install_for(Some("stripe"), database, config).await
 }
 
-/// Like [`install`], for a shop with another provider.
-pub async fn install_for(provider: &str, database: &mut TemporaryDatabase, config: &str) -> Staff {
+/// Like [`install`], for a shop with another provider or with none.
+pub async fn install_for(
+    provider: Option<&str>,
+    database: &mut TemporaryDatabase,
+    config: &str,
+) -> Staff {
     let owner = store::options::StoreOptions::new(database.admin_options());
     let mut mapping = super::acting::described(config);
-    mapping.set_default_provider(provider);
+    if let Some(provider) = provider {
+        mapping.set_default_provider(provider);
+    }
     let script = Box::pin(generate_install_script(Some(&mapping), &owner))
         .await
         .unwrap();

@@ -44,7 +44,7 @@ pub enum Dialog {
     Reader(reader::ReadOnlyPage),
     Refunds(Box<refunds::RefundDialog>),
     Report(report::ReportDialog),
-    Statement(statement::StatementDialog),
+    Statement(Box<statement::StatementDialog>),
 }
 
 impl Dialog {
@@ -88,7 +88,7 @@ impl Dialog {
             Self::Reader(reader) => reader.handle_key_command(data, command),
             Self::Refunds(list) => list.on_command(data, command),
             Self::Report(report) => report.on_command(command),
-            Self::Statement(dialog) => dialog.on_command(data, command, now),
+            Self::Statement(dialog) => dialog.on_command(command, now),
         }
     }
 
@@ -101,7 +101,7 @@ impl Dialog {
             Self::Reader(reader) => reader.draw(canvas, area),
             Self::Refunds(list) => list.draw(data, canvas, area),
             Self::Report(report) => report.draw(data, canvas, area),
-            Self::Statement(dialog) => dialog.draw(data, canvas, area, now),
+            Self::Statement(dialog) => dialog.draw(data, canvas, area),
         }
     }
 }

@@ -94,6 +94,8 @@ pub enum BulkPaymentTask {
     PlanOne(RecordId),
     /// Make the plan of `unstuck resume --stated`.
     PlanStated(BTreeMap<RecordId, Statement>),
+    /// Look up these records, and read the table in which they are stated.
+    ReadTable(Vec<RecordId>),
     /// Read approval requests.
     Review(ReviewSubject),
     Apply(Box<ConfirmedPlan>),
@@ -231,6 +233,7 @@ impl Effect {
                 | BulkPaymentTask::PlanUncharged(_)
                 | BulkPaymentTask::PlanOne(_)
                 | BulkPaymentTask::PlanStated(_)
+                | BulkPaymentTask::ReadTable(_)
                 | BulkPaymentTask::Review(_)
                 | BulkPaymentTask::Stop,
             )

@@ -18,6 +18,7 @@ use monitor::traffic::TrafficReading;
 use payments::cause::DoubleChargeCause;
 use payments::evidence::Evidence;
 use payments::ids::{LogId, RecordId};
+use payments::pool::StatementTable;
 use payments::time::Instant;
 use triage::candidates::PaymentSearchMatch;
 use triage::case::SupportCase;
@@ -104,6 +105,7 @@ pub enum BulkTaskResponse {
         until: Instant,
     },
     Planned(Box<DraftPlan>),
+    Table(Box<StatementTable>),
     Requests(ApprovalReview),
     /// The bulk run has ended, because every plan step has a result or because the run was stopped.
     Ended,

@@ -314,6 +314,12 @@ fn on_action_or_look_up_response(
     }
     let plan = match (&mut model.dialog, &msg) {
         (Some(Dialog::Plan(plan)), _) if plan.steps.run == run => plan,
+        (Some(Dialog::Statement(dialog)), PlanDialogResponse::Group(response))
+            if dialog.run == run =>
+        {
+            dialog.on_response(response.clone());
+            return UiRequests::none();
+        }
         // Report the outcome even though its dialog was closed.
         (_, PlanDialogResponse::Acted(acted)) => {
             return UiRequests::info_notice(

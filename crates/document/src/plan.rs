@@ -3,6 +3,7 @@
 pub mod approval;
 mod left_out;
 pub mod result;
+pub mod stated;
 pub mod steps;
 
 use std::fmt::Display;

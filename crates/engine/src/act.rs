@@ -2,6 +2,7 @@
 
 pub mod executor;
 pub(crate) mod finish_command;
+pub(crate) mod pool;
 pub mod resend;
 pub mod session;
 mod statement;

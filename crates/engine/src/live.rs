@@ -24,7 +24,7 @@ use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
 pub(crate) use listing::{list_accounts_for_lookup, list_charges_for_lookup};
 use monitor::snapshot::OperatorAttentionLevel;
-use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::evidence::{AppliedStatement, ChargeStatusClass, ObservedCharge};
 use payments::finding::{FindingAcknowledgementKey, FindingKind};
 use payments::time::{self, Instant, Seconds};
 pub(crate) use recheck::OpenPaymentsWithFindings;
@@ -129,6 +129,8 @@ pub struct Reconciler {
     databases: SharedDatabases,
     state: ReconciliationState,
     acknowledged: BTreeSet<FindingAcknowledgementKey>,
+    /// The statements on which each database has finished payments.
+    statements: Vec<Vec<AppliedStatement>>,
     published: watch::Sender<PublishedSummaries>,
     /// The violations of the rules about money that each database offers, and those that were last taken.
     candidates: watch::Sender<Vec<Vec<RuleCandidate>>>,
@@ -151,6 +153,7 @@ impl Reconciler {
             scope: account.scope.clone(),
             account,
             acknowledged: BTreeSet::new(),
+            statements: Vec::new(),
             published: watch::Sender::default(),
         }
     }
@@ -567,6 +570,10 @@ impl Reconciler {
             let found = self.databases.acknowledged_findings(open).await;
             self.acknowledged.extend(found);
         }
+        let mut findings = self.state.findings();
+        if findings.any(ReconciliationFinding::may_be_foreign) {
+            self.statements = self.databases.applied_statements().await;
+        }
     }
 
     /// A job that gets an empty state directory for each run cannot notice that, but its reader can.
@@ -612,10 +619,11 @@ impl Reconciler {
                 now,
             );
             store.set_criteria_for_payments_not_at_risk(&scope.provider, open);
-            summaries.push(
-                self.state
-                    .summary(scope, index, acknowledged, problem.as_ref()),
-            );
+            let mut summary = (self.state).summary(scope, index, acknowledged, problem.as_ref());
+            if let Some(statements) = self.statements.get(index) {
+                summary.name_denied_payments(statements, index);
+            }
+            summaries.push(summary);
         }
         let waiting = match progress {
             Progress::CatchingUp => (0..summaries.len()).collect(),

@@ -42,7 +42,10 @@ pub enum LookupError {
     Store(#[from] StoreError),
     #[error("the record does not exist.")]
     NoRecord,
-    #[error("the payment's provider is not known. Escalate the record.")]
+    #[error(
+        "the payment's provider is not known. Set it in unstuck.toml (see docs/providers/your-provider.md), or \
+         escalate the record."
+    )]
     ProviderNotKnown,
     #[error(
         "no adapter is configured for provider {0}, and no loaded settlement report contains \

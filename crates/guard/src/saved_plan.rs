@@ -203,6 +203,11 @@ impl SavedPlanStep {
         planned_statement(&self.promises)
     }
 
+    /// Whether the step rests on a stated `none`.
+    pub fn denies_charge(&self) -> bool {
+        self.statement().is_some_and(Statement::denies_charge)
+    }
+
     pub fn retries_by_command(&self) -> bool {
         crate::plan_line::retries_by_command(&self.promises)
     }

@@ -77,6 +77,26 @@ impl RecordWithHistory {
         None
     }
 
+    /// Whether a statement is the way to end this record today. `next` is its step, and no group can end it.
+    pub fn is_left_to_statement(
+        &self,
+        next: NextStep,
+        context: &OperatorContext,
+        at: Instant,
+    ) -> bool {
+        let is_blocked = matches!(next, NextStep::Wait | NextStep::Escalate)
+            || next == NextStep::Resume(ResumeKind::LetRetry);
+        if !is_blocked || self.checked_statement().is_some() || self.open_resume_request().is_some()
+        {
+            return false;
+        }
+        let unattended = &self.detail.mapping.unattended;
+        let can_be_retried = unattended.setup_for(ResumeKind::LetRetry).is_none()
+            && (self.check_uncharged_step(UnchargedStep::LetRetry, Chosen::ByName, context, at))
+                .is_ok();
+        !can_be_retried && (self.case(&DecisionRequest::new(context, at), &[])).allows_statement()
+    }
+
     fn allows_in_group(&self, step: UnchargedStep, context: &OperatorContext, at: Instant) -> bool {
         self.check_uncharged_step(step, Chosen::InGroup, context, at)
             .is_ok()

@@ -114,8 +114,8 @@ pub enum NamedQuery {
     Applied,
     /// Lists the statements on which payments were finished.
     Statements,
-    /// Lists the charges that were read for statements, and that no decision has used.
-    StatedCharges,
+    /// Lists the charges that no row records.
+    Pool,
     /// Selects the logged changes whose result contradicted their plan.
     Contradictions,
     /// Lists the operator actions of a period or a ticket, for an incident report.
@@ -126,7 +126,7 @@ pub enum NamedQuery {
     Rights,
     HandedOver,
     Reports,
-    /// Finds the charges whose lines in a settlement report name the given payments.
+    /// Finds the charges of the pool that name the given payments.
     ReportedCharges,
     /// Lists the discrepancies (breaks) between settlement reports and our database.
     Breaks,
@@ -167,7 +167,7 @@ impl NamedQuery {
                 | Self::Owners
                 | Self::KeySenders
                 | Self::OtherPurchases
-                | Self::StatedCharges
+                | Self::Pool
         )
     }
 
@@ -182,7 +182,7 @@ impl NamedQuery {
                 | Self::AcceptedRights
                 | Self::OpenItems
                 | Self::Statements
-                | Self::StatedCharges
+                | Self::Pool
                 | Self::Contradictions
                 | Self::Reports
                 | Self::ReportedCharges

@@ -294,7 +294,7 @@ impl Schema {
                 );
             }
             "payments.once" => return Ok(()),
-            "payments.corrected" if self.allows_corrections() && self.can_check_corrections() => {
+            "payments.corrected" if self.may_correct() && self.can_check_corrections() => {
                 return Ok(());
             }
             "payments.corrected" => return Err("corrections are off".to_owned()),

@@ -53,6 +53,8 @@ impl PaymentLookupSummary {
         };
         if let Some(step) = in_group {
             (state, next) = (PaymentState::NoCharge, NextStep::Resume(step.kind()));
+        } else if history.is_left_to_statement(next, context, at) {
+            next = NextStep::State;
         }
         Some(Self {
             id: record.id.clone(),

@@ -9,18 +9,17 @@ use crate::snapshot::Snapshot;
 const NOT_CONFIRMED: &str = "stated, not confirmed";
 
 impl Snapshot {
-    /// Whether nothing would show that a stated "none" is wrong. Where the provider's charges are listed, a charge that
-    /// appears is a finding.
+    /// Whether only a person's word says that a payment has no charge. Where the provider's charges are listed, that
+    /// ends once the comparison has passed the time of the last possible charge.
     fn leaves_unconfirmed(&self, stated: &AppliedStatement) -> bool {
-        let is_listed = self.live.iter().any(|summary| {
+        let listing = self.live.iter().find(|summary| {
             stated.provider.as_ref() == Some(&summary.provider)
                 && summary.status == LiveReconciliationStatus::Compared
-                && summary.compared.is_some()
                 && !summary
                     .not_covered
                     .contains(&ReconciliationBlindSpot::NoList)
         });
-        stated.is_unconfirmed() && !is_listed
+        stated.is_unconfirmed(listing.and_then(|summary| Some(summary.compared?.to)))
     }
 
     /// Counts the payments that are marked as not charged on a person's word alone.
@@ -34,8 +33,8 @@ impl Snapshot {
             count => format!("{count} payments are"),
         };
         Some(Remark::Other(format!(
-            "{subject} marked as not charged on a person's word ({NOT_CONFIRMED}). To confirm that, load the provider's \
-             settlement report with unstuck reconcile"
+            "{subject} marked as not charged on a person's word ({NOT_CONFIRMED}). That ends when the provider's list or \
+             a report loaded with unstuck reconcile covers the time, and no checkout can be paid"
         )))
     }
 

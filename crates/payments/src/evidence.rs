@@ -39,7 +39,7 @@ pub use proof::AbsenceProofSource;
 pub use proof::{AbsenceProof, OrderChargeSearchCoverage, OrderTimeSpan};
 pub use serial_ids::{FirstRow, REUSED_ID, SerialIds};
 pub use serial_ids::{NamedRow, SAME_MOMENT};
-pub use statement::{AppliedStatement, CheckedStatement, Statement};
+pub use statement::{AppliedStatement, CheckedStatement, Statement, StatementDoubt};
 pub use subject::LookupSubject;
 pub use unknown_id::UnknownIdReason;
 

@@ -130,6 +130,13 @@ impl Holder {
     }
 }
 
+impl ProviderName {
+    /// Returns what a lookup calls the provider if the configuration names none.
+    pub fn unnamed() -> Self {
+        Self::new("the provider")
+    }
+}
+
 /// The identity of a record. It includes the scope, because a key is unique only within its scope.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RecordId {

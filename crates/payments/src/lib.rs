@@ -46,6 +46,8 @@ pub mod application;
 // The decisions
 pub mod balance;
 
+pub mod pool;
+
 pub mod recovery;
 
 pub mod next_step;

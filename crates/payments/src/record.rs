@@ -280,6 +280,14 @@ impl RecordDetail {
 }
 
 impl OperatorContext {
+    /// A payment whose provider is not known may be at any of the configured ones.
+    pub fn has_adapter_for(&self, record: &Record) -> bool {
+        match &record.provider {
+            Some(provider) => self.terms.contains_key(provider),
+            None => !self.terms.is_empty(),
+        }
+    }
+
     pub fn provider_guarantees_for_record(&self, record: &Record) -> ProviderGuarantees {
         record
             .provider

@@ -94,6 +94,11 @@ impl Case<'_> {
         table::decide(&Facts::new(self, &lookups, Proof::Assumed))
     }
 
+    /// Whether the provider shows no money of this payment or its order, and a statement could end it now.
+    pub fn allows_statement(self) -> bool {
+        table::allows_statement(&Facts::new(self, self.lookups, Proof::Required))
+    }
+
     /// Returns `None` while nothing is proven, or if the lookups of the proof are not stored.
     pub fn proof_of_no_charge(self) -> Option<NoChargeProof> {
         let facts = Facts::new(self, self.lookups, Proof::Required);

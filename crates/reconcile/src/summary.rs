@@ -10,7 +10,7 @@ use crate::finding::ReconciliationFinding;
 use crate::rule::{RuleCheckCoverage, RuleMetadata, RuleReport, RuleState, Severity};
 use crate::shared::Shared;
 use crate::webhooks::UndeliveredWebhooks;
-use payments::evidence::LookUpCalibrationResult;
+use payments::evidence::{AppliedStatement, LookUpCalibrationResult};
 use payments::finding::FindingKind;
 use payments::ids::ProviderName;
 use payments::query::TimeWindow;
@@ -67,6 +67,35 @@ pub struct LiveReconciliationSummary {
 impl LiveReconciliationSummary {
     pub fn open_findings(&self) -> impl Iterator<Item = &ReconciliationFinding> {
         self.findings.iter().map(Deref::deref)
+    }
+
+    /// Has each charge that names none of our rows name the payments whose stated `none` it may contradict.
+    pub fn name_denied_payments(&mut self, statements: &[AppliedStatement], database: usize) {
+        for finding in &mut self.findings {
+            let Some(money) = finding.money.as_ref().filter(|_| finding.may_be_foreign()) else {
+                continue;
+            };
+            let denied = statements.iter().filter(|stated| {
+                stated.provider.as_ref() == Some(&finding.provider)
+                    && stated.may_have_denied(money, finding.at)
+            });
+            let name = |stated: &AppliedStatement| match &stated.payment {
+                Some(payment) => format!("payment {payment}"),
+                None => stated.id.to_string(),
+            };
+            let names: Vec<String> = denied.map(name).collect();
+            if names.is_empty() {
+                continue;
+            }
+            *finding = Shared::from(ReconciliationFinding {
+                database: Some(database),
+                detail: format!(
+                    "no row records it, and it fits {}, which a person has stated to have no charge",
+                    names.join(" or ")
+                ),
+                ..ReconciliationFinding::clone(finding)
+            });
+        }
     }
 
     /// Returns the summary of a live reconciliation that has not taken place.

@@ -28,6 +28,8 @@ pub struct SettlementReportTotals {
     pub all: Totals,
     /// The total that the report states, if any.
     pub stated: Option<Totals>,
+    /// Whether every time has a time of day and a time zone.
+    pub has_exact_times: bool,
 }
 
 /// Returns the SHA-256 of a file, in hex. Files with the same hash count as the same report.
@@ -227,7 +229,10 @@ impl ReportLineReader<'_> {
         }
         check_stated_totals(&self.summary, self.stated_lines)?;
         self.batches.check_sums_to_zero()?;
-        Ok(self.summary)
+        Ok(SettlementReportTotals {
+            has_exact_times: !self.report.notation.dates.has_read_rough_time(),
+            ..self.summary
+        })
     }
 }
 

@@ -1,5 +1,7 @@
 //! Reads dates and times as reports, spreadsheets and people write them.
 
+use std::cell::Cell;
+
 use chrono::{DateTime, FixedOffset, NaiveDate, NaiveTime};
 
 use payments::time::Instant;
@@ -47,6 +49,8 @@ pub struct ReportDateParser {
     orders: Vec<DateOrder>,
     /// The time zone that is assumed for times that name no zone, or an unknown one.
     zone: Option<FixedOffset>,
+    /// Whether a time has been read that has only a date, or whose zone nobody has named.
+    has_rough_time: Cell<bool>,
 }
 
 impl Default for ReportDateParser {
@@ -93,7 +97,12 @@ impl ReportDateParser {
         Self {
             orders: order.map_or_else(all, |order| vec![order]),
             zone,
+            has_rough_time: Cell::new(false),
         }
+    }
+
+    pub(super) fn has_read_rough_time(&self) -> bool {
+        self.has_rough_time.get()
     }
 
     pub(super) fn has_default_time_zone(&self) -> bool {
@@ -133,7 +142,11 @@ impl ReportDateParser {
             }
             None => return Err(no_time()),
         };
+        let is_date_alone = clock.is_empty();
         let (clock, own_zone) = parse_time_of_day(clock).ok_or_else(no_time)?;
+        if is_date_alone || (own_zone.is_empty() && zone.is_empty() && self.zone.is_none()) {
+            self.has_rough_time.set(true);
+        }
         let offset = match if own_zone.is_empty() { zone } else { own_zone } {
             "" => self.zone.or(FixedOffset::east_opt(0)).ok_or_else(no_time)?,
             name => parse_zone_offset(name)

@@ -10,4 +10,4 @@ pub(crate) mod record_history;
 pub mod reported_charges;
 mod rules_of_record;
 pub(crate) mod search;
-mod statements;
+pub mod statements;

@@ -507,7 +507,8 @@ impl SupportCase {
             .steps
             .iter()
             .filter(|step| step.belongs_to_record(&stated.id));
-        stated.is_unconfirmed() && !steps.any(|step| step.not_charged == Some(true))
+        let is_proven = steps.any(|step| step.not_charged == Some(true));
+        stated.is_unconfirmed(self.now.filter(|_| is_proven))
     }
 
     /// Returns the time for which idempotency keys are kept.

@@ -1,6 +1,6 @@
 -- After an entry `shown_payment` with one payment: `correction_facts` has a row if that payment is final. `obstacle` says what shows
 -- that its state is meant, or that the customer has moved on. The plan and the installed function both read this part, so they agree.
--- Other rows are read only where corrections are turned on.
+-- Other rows are read only where a correction is possible.
 -- if distributed, payments.corrected
 near_refunds_by_correction AS MATERIALIZED (
   SELECT r.* FROM shown_payment c JOIN refunds r ON r.payment_id_raw = {c.id as refunds.payment_id} AND {refunds r in own tenant}

@@ -63,7 +63,7 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_changes" => "the list of recent changes",
         "get_log" | "get_log_page" | "get_documents" | "get_chain" | "get_outcome"
         | "get_applied" | "get_actions" => "the audit log",
-        "get_statements" | "get_stated_charges" => "the list of stated payments",
+        "get_statements" | "get_pool" => "the list of stated payments",
         "get_contradictions" => "the memory of contradicted canaries",
         "get_environment" => "the installed environment name",
         "get_rights" => "the check of the role's privileges",

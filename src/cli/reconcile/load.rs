@@ -140,7 +140,12 @@ impl SettlementReportLoader {
         let summary = reading.await??;
         progress.send_replace(ReportLoadProgress::Comparing { lines });
         let settled = settling
-            .finish_load(load, summary.lines, summary.stated.as_ref())
+            .finish_load(
+                load,
+                summary.lines,
+                summary.stated.as_ref(),
+                summary.has_exact_times,
+            )
             .await?;
         settling.close().await;
         Ok(settled)

@@ -7,8 +7,7 @@ use crate::shell::report::money_json;
 use guard::approval::ApprovalRequirement;
 use guard::saved_plan::{ChargedLeftOut, PlanSummary, ProposedRecoveryStep, Subtotal};
 use payments::application::FinishViaAppInstruction;
-use payments::evidence::ChargeEvents;
-use payments::next_step::NextStep;
+use payments::evidence::{ChargeEvents, Statement};
 
 pub fn plan_json(
     proposals: &[ProposedRecoveryStep],
@@ -29,7 +28,8 @@ pub fn plan_json(
             "key": record.id.key,
             "step": proposal.step.in_plan().as_str(),
             "correction": proposal.step.correction(),
-            "needs_statement": proposal.step == NextStep::State,
+            "needs_statement": proposal.needs_statement,
+            "proposed_statement": proposal.proposed_statement.as_ref().map(Statement::as_typed),
             "stated": proposal.statement().is_some(),
             "planned": id.is_some() && proposal.planned.is_some(),
             "needs_approval": proposal.approval != ApprovalRequirement::No,

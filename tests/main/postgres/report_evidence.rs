@@ -44,7 +44,7 @@ async fn load(store: &ServiceStore, name: char, rows: Vec<serde_json::Value>) {
     };
     let lines = u64::try_from(rows.len()).unwrap();
     settling.stage_report_lines(load, rows).await.unwrap();
-    settling.finish_load(load, lines, None).await.unwrap();
+    settling.finish_load(load, lines, None, true).await.unwrap();
     settling.close().await;
 }
 

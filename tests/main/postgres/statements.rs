@@ -132,3 +132,42 @@ async fn a_statement_does_not_overrule_a_charge_that_was_found() {
     let asked = asker.go("ask", "do_ask", &order).await;
     asked.is("refused", "a statement does not overrule");
 }
+
+/// Gets a statement approved, lets `meanwhile` happen, and returns the result of the write.
+async fn write_none_after(meanwhile: impl AsyncFnOnce(&mut Person)) -> (String, String) {
+    let (mut ground, mut asker, mut approver) = with_two_people().await;
+    let stated = Stated::none();
+    let order = stated.plan(&mut ground, &mut asker).await;
+    let request = asker.go("ask", "do_ask", &order).await.done()["request_id"].clone();
+    let decision = with(&without_statement(&order), "request", request.clone());
+    let decision = with(&decision, "verdict", "approved");
+    let decision = with(
+        &decision,
+        "evidence_id",
+        stated.look_up(&mut approver).await,
+    );
+    approver.go("approve", "do_decide", &decision).await.done();
+    meanwhile(&mut approver).await;
+    let order = with(&order, "approval", request);
+    let order = with(&order, "evidence_id", stated.look_up(&mut asker).await);
+    let called = asker.go(stated.action, stated.function, &order).await;
+    (format!("{called:?}"), ground.text(PAYMENT).await)
+}
+
+#[tokio::test]
+async fn none_is_not_written_beside_a_charge_that_was_read_for_any_statement() {
+    let (said, row) = write_none_after(async |person| {
+        Stated::charge().look_up(person).await;
+    })
+    .await;
+    assert!(said.contains("ch_102 fits this payment"), "{said}");
+    assert_eq!(row, "unknown -");
+
+    let (said, row) = write_none_after(async |person| {
+        let mut other_amount = Stated::charge();
+        other_amount.checked["charge"]["amount"] = json!(1);
+        other_amount.look_up(person).await;
+    })
+    .await;
+    assert_eq!(row, "failed -", "{said}");
+}

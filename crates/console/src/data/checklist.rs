@@ -2,8 +2,9 @@
 //! console shows the same.
 
 use super::ConsoleData;
-use guard::action::LoggedAction;
+use guard::action::{LoggedAction, RequestedAction};
 use guard::payment_state::PaymentState;
+use guard::server::DatabaseServerInfo;
 use monitor::incident::{Incident, LineKey, NextSteps, PurchaseFindings, Subject};
 use monitor::lookup_summary::PaymentLookupSummary;
 use monitor::snapshot::Snapshot;
@@ -31,6 +32,7 @@ impl NextSteps for ConsoleData {
             Some(step) if step.fits_bulk_plan() => step,
             _ if self.is_escalated(&record.id) => return LineKey::escalated(subject),
             Some(step) if known.is_some_and(|known| known.in_group.is_some()) => step,
+            None | Some(NextStep::LookUp) if self.can_only_be_stated(record) => NextStep::State,
             None => NextStep::LookUp,
             Some(NextStep::Refund) => NextStep::Refund,
             // Only the finding is known so far, and the lookup that names the step is on its way.
@@ -39,11 +41,6 @@ impl NextSteps for ConsoleData {
             }
             Some(_) if self.is_leased_to_another(record) => NextStep::Wait,
             Some(NextStep::State) => NextStep::State,
-            Some(retry @ NextStep::Resume(ResumeKind::LetRetry))
-                if self.missing_setup(retry).is_some() =>
-            {
-                NextStep::State
-            }
             Some(_) if self.needs_manual_attention(record) => NextStep::Escalate,
             Some(_) => NextStep::Wait,
         };
@@ -129,6 +126,16 @@ impl ConsoleData {
         self.latest_poll
             .find_listed_record(id)
             .or_else(|| Some(self.findings_of_unlisted(id)?.row()))
+    }
+
+    /// Whether the payment's provider has no adapter, while the rows can be written.
+    pub(crate) fn can_only_be_stated(&self, record: &Record) -> bool {
+        let can_resume =
+            |server: &DatabaseServerInfo| !server.closed.contains_key(&RequestedAction::Resume);
+        !self.setup.context.has_adapter_for(record)
+            && self.server.as_ref().is_some_and(can_resume)
+            && self.missing_setup(NextStep::State).is_none()
+            && !self.is_leased_to_another(record)
     }
 
     /// Whether a worker or a colleague holds a payment's lease, so that every step would be refused.

@@ -24,6 +24,7 @@ use guard::plan::plan_requested_action;
 use payments::evidence::Statement;
 use payments::ids::RecordId;
 use payments::next_step::NextStep;
+use payments::record::Record;
 use payments::recovery::RecoveryStep;
 use payments::terms::OperatorHoldKind;
 use payments::time::Now;
@@ -78,8 +79,20 @@ impl ActionMenu {
     }
 
     fn listed_statements(&self, data: &ConsoleData, now: Now) -> &'static [StatementEntry] {
-        let advice = self.id.as_ref().and_then(|id| data.advice(id, now));
-        if advice.is_some_and(|advice| advice.step == NextStep::State) {
+        let Some(id) = &self.id else {
+            return &[];
+        };
+        let is_stated = |record: &Record| {
+            let known = data.state_and_step(record);
+            known.is_some_and(|known| known.next == NextStep::State)
+                || data.can_only_be_stated(record)
+        };
+        let advice = data.advice(id, now);
+        let history = data.records.get(id);
+        if advice.is_some_and(|advice| advice.step == NextStep::State)
+            || data.row_of(id).is_some_and(is_stated)
+            || history.is_some_and(|history| history.detail.is_failed_on_statement())
+        {
             return &STATEMENT_ENTRIES;
         }
         &[]

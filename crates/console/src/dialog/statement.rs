@@ -1,84 +1,136 @@
-//! The dialog in which a person says what the provider's portal shows: each payment's charge, or that there is none.
+//! The table in which a person says what the provider's portal shows: each payment's charge, or that there is none.
 //!
-//! It only collects the statements. They get their plan in the dialog of a resume.
+//! It only collects the statements, and checks them against the pool as it was read. They get their plan in the dialog of
+//! a resume, which reads everything again.
+
+mod view;
 
 use std::collections::BTreeMap;
 
-use ratatui::layout::Rect;
-
-use crate::data::ConsoleData;
-use crate::effect::{Effect, ExportFile, STATED_SHEET};
+use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect, ExportFile, STATED_SHEET};
 use crate::keys::field::TextInputField;
 use crate::keys::keymap::{Command, PlanDialogCommand, RowCommand, SupportCaseCommand};
+use crate::msg::BulkTaskResponse;
 use crate::notice::NoticeTopic;
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
-use crate::ui::widgets::panel::draw_dialog_box;
-use crate::ui::widgets::table::selection_marker;
-use crate::ui::{Canvas, Line, StyleRole};
+use guard::saved_plan::BulkTaskProgress;
 use payments::evidence::Statement;
 use payments::ids::RecordId;
-use payments::record::Record;
-use payments::time::{Now, format_time_dated_unless_today, format_timestamp};
+use payments::pool::{Pool, StatementTable, Suggestion, TableLine};
+use payments::time::{Now, format_timestamp};
 
-const MAX_CHARGE_ID_CHARS: usize = 200;
-
-/// Each payment takes two rows, and this many fit below the explanation at 80x24.
-const PAYMENTS_PER_PAGE: usize = 5;
+const MAX_STATEMENT_CHARS: usize = 400;
 
 #[derive(Debug)]
 pub struct StatementDialog {
+    pub(crate) run: DialogRunNumber,
+    /// What the operator has stated before, so that she can correct it.
+    earlier: BTreeMap<RecordId, Statement>,
+    stage: Stage,
     entries: Vec<Entry>,
     cursor: usize,
 }
 
 #[derive(Debug)]
+enum Stage {
+    Reading(BulkTaskProgress),
+    Failed(String),
+    Ready { pool: Pool, fitting_charges: usize },
+}
+
+#[derive(Debug)]
 struct Entry {
-    record: Record,
+    line: TableLine,
     field: TextInputField,
 }
 
+impl Entry {
+    fn statement(&self) -> Option<Statement> {
+        Statement::parse(self.field.text())
+    }
+
+    fn proposal(&self) -> Option<&Statement> {
+        self.line.suggestion.as_ref().and_then(Suggestion::proposal)
+    }
+}
+
 impl StatementDialog {
-    /// Lists the payments, oldest first. `earlier` is what the operator has stated before, so that she can correct it.
-    pub fn new(mut records: Vec<Record>, earlier: &BTreeMap<RecordId, Statement>) -> Self {
-        records.sort_by_key(|record| record.created_at);
-        let mut entries = Vec::new();
-        for record in records {
-            let mut field = TextInputField::new(MAX_CHARGE_ID_CHARS);
-            match earlier.get(&record.id) {
-                Some(Statement::Charge(id)) => field.suggest(id.as_str()),
-                Some(Statement::NoCharge) => field.suggest(Statement::NO_CHARGE),
-                None => {}
-            }
-            entries.push(Entry { record, field });
+    /// Returns the dialog, and the effect that reads its table.
+    pub fn open(
+        run: DialogRunNumber,
+        ids: Vec<RecordId>,
+        earlier: BTreeMap<RecordId, Statement>,
+    ) -> (Self, Effect) {
+        let dialog = Self {
+            run,
+            earlier,
+            stage: Stage::Reading(BulkTaskProgress::with_total(ids.len())),
+            entries: Vec::new(),
+            cursor: 0,
+        };
+        (dialog, Effect::Group(run, BulkPaymentTask::ReadTable(ids)))
+    }
+
+    pub(crate) fn on_response(&mut self, response: BulkTaskResponse) {
+        if let BulkTaskResponse::Batch(progress, _) = response {
+            self.stage = Stage::Reading(progress);
+        } else if let BulkTaskResponse::Failed(why) = response {
+            self.stage = Stage::Failed(why);
+        } else if let BulkTaskResponse::Table(table) = response {
+            self.show(*table);
         }
-        Self { entries, cursor: 0 }
+    }
+
+    fn show(&mut self, table: StatementTable) {
+        for line in table.lines {
+            let mut field = TextInputField::new(MAX_STATEMENT_CHARS);
+            if let Some(statement) = self.earlier.remove(&line.payment.record.id) {
+                field.suggest(&statement.as_typed());
+            }
+            self.entries.push(Entry { line, field });
+        }
+        self.stage = Stage::Ready {
+            pool: table.pool,
+            fitting_charges: table.fitting_charges,
+        };
     }
 
     pub(crate) fn focused_field(&mut self) -> Option<&mut TextInputField> {
         Some(&mut self.entries.get_mut(self.cursor)?.field)
     }
 
-    pub(crate) fn on_command(
-        &mut self,
-        data: &ConsoleData,
-        command: Command,
-        now: Now,
-    ) -> UiRequests {
-        let last = self.entries.len().saturating_sub(1);
+    /// Fills the column from the cursor downwards. An empty line leaves its payment without a statement.
+    pub(crate) fn paste_column(&mut self, text: &str, now: Now) -> UiRequests {
+        let text = safetext::convert_cr_line_endings(text);
+        let entries = self.entries.get_mut(self.cursor..).unwrap_or_default();
+        let (pasted, room) = (text.lines().count(), entries.len());
+        if pasted > room {
+            let why =
+                format!("Nothing was pasted: {pasted} lines do not fit the {room} from here on.");
+            return UiRequests::show_caution_notice(why, now);
+        }
+        for (entry, line) in entries.iter_mut().zip(text.lines()) {
+            entry.field.set_text(line.trim());
+        }
+        UiRequests::none()
+    }
+
+    pub(crate) fn on_command(&mut self, command: Command, now: Now) -> UiRequests {
         match command {
             Command::Row(RowCommand::Back) => {
-                return UiRequests::info_notice("Cancelled. Nothing was sent.", now)
+                return UiRequests::info_notice("Nothing was sent. What you typed is kept.", now)
                     .with_notice_topic(NoticeTopic::Cancelled)
-                    .with_close_dialog_request();
+                    .with_close_dialog_request()
+                    .with_effects([Effect::Group(self.run, BulkPaymentTask::Stop)]);
             }
             Command::Row(RowCommand::Enter) => return self.plan(now),
             Command::Ticket(SupportCaseCommand::Export) => {
-                return Effect::Export(vec![self.file(data, now)]).into();
+                return Effect::Export(vec![self.file(now)]).into();
             }
-            Command::Guard(PlanDialogCommand::NextField) => {
-                self.cursor = (self.cursor + 1).min(last);
-            }
+            Command::Guard(PlanDialogCommand::AcceptProposals) => self.accept_proposals(),
+            Command::Guard(PlanDialogCommand::TakeSuggestion) => self.take_suggestion(),
+            Command::Guard(PlanDialogCommand::NextField) => self.move_down(),
             Command::Guard(PlanDialogCommand::PreviousField) => {
                 self.cursor = self.cursor.saturating_sub(1);
             }
@@ -87,110 +139,86 @@ impl StatementDialog {
         UiRequests::none()
     }
 
+    fn move_down(&mut self) {
+        self.cursor = (self.cursor + 1).min(self.entries.len().saturating_sub(1));
+    }
+
+    fn accept_proposals(&mut self) {
+        for entry in &mut self.entries {
+            if let (None, Some(proposal)) = (entry.statement(), entry.proposal()) {
+                entry.field.suggest(&proposal.as_typed());
+            }
+        }
+        let first_empty = (self.entries.iter()).position(|entry| entry.statement().is_none());
+        self.cursor = first_empty.unwrap_or(self.cursor);
+    }
+
+    /// Takes what stands beside the cursor's line, and goes to the next line without a statement.
+    fn take_suggestion(&mut self) {
+        let Some(Entry { line, field }) = self.entries.get_mut(self.cursor) else {
+            return;
+        };
+        let Some(suggestion) = &line.suggestion else {
+            return;
+        };
+        field.set_text("");
+        field.suggest(&suggestion.statement().as_typed());
+        let mut later = self.entries.iter().enumerate().skip(self.cursor);
+        let next = later.find(|(_, entry)| entry.statement().is_none());
+        self.cursor = next.map_or(self.cursor, |(place, _)| place);
+    }
+
     fn statements(&self) -> BTreeMap<RecordId, Statement> {
-        self.entries
-            .iter()
-            .filter_map(|entry| {
-                Some((
-                    entry.record.id.clone(),
-                    Statement::parse(entry.field.text())?,
-                ))
-            })
-            .collect()
+        let stated =
+            |entry: &Entry| Some((entry.line.payment.record.id.clone(), entry.statement()?));
+        self.entries.iter().filter_map(stated).collect()
+    }
+
+    /// Returns everything that has been typed, also for payments that this table does not list.
+    pub(crate) fn typed(&self) -> BTreeMap<RecordId, Statement> {
+        let mut all = self.earlier.clone();
+        all.extend(self.statements());
+        all
     }
 
     fn plan(&self, now: Now) -> UiRequests {
         let statements = self.statements();
         if statements.is_empty() {
             return UiRequests::show_caution_notice(
-                "Type a charge's id, or none, for at least one payment.",
+                "Accept a proposal, or type a charge's id or none, for at least one payment.",
                 now,
             );
         }
         DialogToOpen::Stated(statements).into()
     }
 
-    /// Returns the list as the file of `unstuck resume --stated`, with what has been typed so far.
-    fn file(&self, data: &ConsoleData, now: Now) -> ExportFile {
-        let rows = self.entries.iter().map(|Entry { record, field }| {
+    /// Returns the table as the file of `unstuck resume --stated`, with what has been typed so far.
+    fn file(&self, now: Now) -> ExportFile {
+        let rows = self.entries.iter().map(|entry| {
+            let payment = &entry.line.payment;
+            let record = &payment.record;
             let [amount, currency] = amount_and_currency_cells(record.money.clone());
             vec![
                 record.id.scope.to_string(),
                 record.id.key.to_string(),
                 cell_text_or_empty(record.payment.as_ref()),
-                cell_text_or_empty(data.order_number_of_record(record)),
+                cell_text_or_empty(payment.names.order_code.as_ref().or(record.order.as_ref())),
                 format_timestamp(record.created_at),
                 amount,
                 currency,
-                field.text().to_owned(),
+                entry
+                    .proposal()
+                    .map(Statement::as_typed)
+                    .unwrap_or_default(),
+                entry.field.text().to_owned(),
             ]
         });
-        let heads = "scope,key,payment,order,created,amount,currency,charge";
+        let heads = "scope,key,payment,order,created,amount,currency,proposed,charge";
         // A masked key would name no record when the file is read.
         let sheet = ExportSheet::new(STATED_SHEET, heads, rows);
         ExportFile {
             name: format!("{}-{}.csv", sheet.name, now.0.format("%Y%m%dT%H%M%SZ")),
             text: sheet.unmasked_csv(),
         }
-    }
-
-    pub fn draw(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-        let mut lines = vec![
-            Line::plain("Find each payment in the provider's portal, and type its charge's id."),
-            Line::plain("Type ")
-                .append_styled(StyleRole::Key, Statement::NO_CHARGE)
-                .append_plain(" only if the provider confirms that it took no money."),
-            Line::new(
-                StyleRole::Dim,
-                "Leave the others empty. Each statement is checked, and needs an approver.",
-            ),
-            Line::empty(),
-        ];
-        let first = self.cursor - self.cursor % PAYMENTS_PER_PAGE;
-        let page = self.entries.iter().enumerate().skip(first);
-        for (place, Entry { record, field }) in page.take(PAYMENTS_PER_PAGE) {
-            let has_cursor = place == self.cursor;
-            let money = record
-                .money
-                .as_ref()
-                .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
-            let began =
-                format_time_dated_unless_today(record.created_at, data.database_time_for_ages(now));
-            lines.push(
-                selection_marker(has_cursor)
-                    .append_styled(StyleRole::Heading, money)
-                    .append_plain(format!(
-                        "  {began}  {}",
-                        data.payment_display_label(&record.id)
-                    )),
-            );
-            let text = if has_cursor {
-                field.text_with_cursor()
-            } else {
-                format!("{:<1}", field.text())
-            };
-            lines.push(
-                Line::new(StyleRole::Dim, "     charge: ").append_styled(StyleRole::Field, text),
-            );
-        }
-        lines.push(Line::empty());
-        let (position, all, stated) =
-            (self.cursor + 1, self.entries.len(), self.statements().len());
-        lines.push(Line::new(
-            StyleRole::Dim,
-            format!("Payment {position} of {all}; {stated} stated."),
-        ));
-        let title = format!(
-            "State the charges on {}",
-            data.setup.context.environment.banner_text()
-        );
-        draw_dialog_box(
-            canvas,
-            area,
-            &Line::new(StyleRole::Heading, title),
-            StyleRole::Dialog,
-            &lines,
-            0,
-        );
     }
 }

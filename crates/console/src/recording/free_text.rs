@@ -93,6 +93,15 @@ pub(super) fn mask_plan_dialog_response(response: &mut PlanDialogResponse) {
                 .iter_mut()
                 .for_each(mask_approval_request);
         }
+        PlanDialogResponse::Group(BulkTaskResponse::Table(table)) => {
+            for pooled in &mut table.pool.charges {
+                pooled.charge.details.extras.card_last4 = None;
+            }
+            let lines = table.lines.iter_mut().map(|line| &mut line.payment);
+            for payment in lines.chain(&mut table.pool.payments) {
+                payment.record.service_error = None;
+            }
+        }
         // The result of a refused request quotes the approver's reason.
         PlanDialogResponse::Group(BulkTaskResponse::Batch(_, reports)) => {
             for report in reports.iter_mut().filter(|report| {

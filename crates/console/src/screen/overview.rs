@@ -253,7 +253,12 @@ fn open_line(data: &ConsoleData, key: LineKey, now: Now) -> UiRequests {
             cause: None,
         })
         .into(),
-        [_, ..] if key.step == NextStep::State => DialogToOpen::Statement(all.ids).into(),
+        // One table has them all, because a charge may belong to any of them.
+        [_, ..] if key.step == NextStep::State => {
+            let list = data.checklist();
+            let lines = list.with_step(|step| step == NextStep::State);
+            DialogToOpen::Statement(lines.flat_map(|(_, line)| line.ids.clone()).collect()).into()
+        }
         _ if let Some(step) = key.step.uncharged() => {
             DialogToOpen::Uncharged(ProofAttempt::first(step)).into()
         }

@@ -44,6 +44,9 @@ impl Model {
             say,
             mark,
         } = out;
+        if let Some(Dialog::Statement(table)) = &self.dialog {
+            self.last_statements = table.typed();
+        }
         let marked =
             mark.and_then(|change| records::mark_or_unmark_records(&mut self.data, change, now));
         // A notice belongs to the page on which it was given.
@@ -258,16 +261,12 @@ impl Model {
                 self.refresh_visible_screen(KeepRowsInPlace::Yes);
             }
             DialogToOpen::Statement(ids) => {
-                let data = &self.data;
-                let records = ids
-                    .iter()
-                    .filter_map(|id| data.newest_known_record(id).or_else(|| data.row_of(id)));
-                let dialog =
-                    StatementDialog::new(records.cloned().collect(), &self.last_statements);
-                self.dialog = Some(Dialog::Statement(dialog));
+                let (run, earlier) = (self.last_run.increment(), self.last_statements.clone());
+                let (dialog, read) = StatementDialog::open(run, ids, earlier);
+                self.dialog = Some(Dialog::Statement(Box::new(dialog)));
+                return read.into();
             }
             DialogToOpen::Stated(statements) => {
-                self.last_statements.extend(statements.clone());
                 return self.open_resume(Selection::Stated(statements), now);
             }
             DialogToOpen::All => return self.open_resume(Selection::All, now),

@@ -41,6 +41,11 @@ pub(super) fn handle_paste(model: &mut Model, text: &str, now: Now) -> UiRequest
     } else {
         Vec::new()
     };
+    if let Some(Dialog::Statement(dialog)) = &mut model.dialog
+        && text.contains(['\n', '\r'])
+    {
+        return dialog.paste_column(text, now);
+    }
     match model.active_key_scopes(now).first() {
         Some(KeyBindingScope::Phrase) => {
             return UiRequests::show_caution_notice(PASTE_DISABLED_NOTICE, now);

@@ -47,7 +47,8 @@ pub fn add_review(
         left_out::add(page, stated);
     }
     if (2..=MAX_PAYMENTS_DESCRIBED).contains(&review.requests.len()) {
-        for request in review.waiting_requests() {
+        // The table has all there is to a statement.
+        for request in (review.waiting_requests()).filter(|request| request.statement().is_none()) {
             page.details(|page| add_request(page, request));
         }
     }
@@ -74,11 +75,11 @@ pub fn add_request(page: &mut Document, request: &ApprovalRequest) {
     }
 }
 
-/// A step without a charge has a plan to itself, but any request can name another plan in its reason.
+/// A proven step without a charge has a plan to itself, but any request can name another plan in its reason.
 fn add_strangers(page: &mut Document, review: &ApprovalReview) {
     for request in review.waiting_requests() {
         let step = request.action.parse();
-        if !step.is_ok_and(ResumeKind::records_a_charge) {
+        if !step.is_ok_and(ResumeKind::records_a_charge) && request.statement().is_none() {
             let number = request.number;
             let warning = format!("{number} does not belong in a plan with other steps.");
             page.add_paragraph(Text::signed(Tone::Critical, &warning));

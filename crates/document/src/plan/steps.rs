@@ -1,5 +1,6 @@
 //! What the steps of a plan do. Its operator and its approver read the same words.
 
+use super::stated;
 use crate::{Count, Document, Text, Tone};
 use guard::plan::{PlanAssumptions, planned_external_command};
 use guard::plan_line::PlanLine;
@@ -82,7 +83,7 @@ pub fn add_step(
 
 /// Adds one step's statement, its writes and its warnings.
 pub(super) fn add_effects(page: &mut Document, step: &PlanAssumptions) {
-    page.add_note("Not proven", &step.statement);
+    stated::add_table(page, step.stated.as_deref().cloned().as_slice());
     let writes = step.writes.iter().map(ToString::to_string);
     page.add_note(
         "Writes",
@@ -108,7 +109,7 @@ pub(super) fn add_group<'p>(
     let warnings = effects.warning.iter().cloned().chain(risk);
     add_warnings(page, warnings, &effects.unusual_values);
     page.add_note("Corrections", &plan.corrections);
-    page.add_note("Not proven", &effects.statements);
+    stated::add_table(page, &effects.stated);
     page.add_note("Writes", &effects.writes);
     if moves_no_money {
         page.add_remark(Text::faint(NO_CHARGE));

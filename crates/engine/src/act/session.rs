@@ -1,9 +1,9 @@
 //! Reads records, looks them up and stores the results, on behalf of one operator.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use super::statement::Answer;
+use super::pool::OpenPayments;
+use super::statement::{Answer, SessionStatements};
 use crate::act::executor::{LookupStorage, find_stored_lookup};
 use crate::batches::{Batches, Remedy};
 use crate::clock;
@@ -21,12 +21,12 @@ use guard::saved_plan::{PlanOrigin, PlanStepResult, PlanStepStatus};
 use guard::server::DatabaseServerInfo;
 use monitor::store_error::StoreError;
 use payments::balance::is_offline_payment_method;
-use payments::evidence::{Evidence, ObservedCharge, Statement};
-use payments::ids::{ProviderName, RecordId};
+use payments::evidence::Evidence;
+use payments::ids::RecordId;
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use store::RecordUse;
-use tokio::sync::watch;
+use tokio::sync::{OnceCell, watch};
 use triage::search_term::SearchTerm;
 
 /// The number of provider lookups that are stored in one database round trip.
@@ -40,10 +40,8 @@ pub struct OperatorSession {
     /// Whether the operator has asked to stop the work in progress.
     interrupted: watch::Sender<bool>,
     pub providers: Vec<Arc<ProviderAccountContext>>,
-    /// The statements of the plan that is being made, approved or carried out.
-    pub(super) statements: Mutex<BTreeMap<RecordId, Statement>>,
-    /// The charges that were read for those statements. A plan without `--act` stores no lookup that would have them.
-    pub(super) stated_charges: Mutex<Vec<(ProviderName, ObservedCharge)>>,
+    pub(super) statements: Mutex<SessionStatements>,
+    pub(super) open_payments: OnceCell<OpenPayments>,
 }
 
 /// An error that stopped the work on one idempotency record before anything was changed.
@@ -102,7 +100,7 @@ impl OperatorSession {
             interrupted: watch::Sender::new(false),
             providers,
             statements: Mutex::default(),
-            stated_charges: Mutex::default(),
+            open_payments: OnceCell::new(),
         })
     }
 

@@ -1,11 +1,11 @@
-//! Adds a person's statement to a lookup, with the stated charge and with whatever else bears on it.
+//! Adds a person's statement to a lookup: it reads the stated charge into the pool, and notes what the pool says.
 //!
-//! This only reads. The recovery table judges the result.
+//! This only reads, and a whole batch shares its queries. The recovery table judges the result.
 
-mod surroundings;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use std::sync::{MutexGuard, PoisonError};
-
+use super::pool::{LookedUp, PoolReading};
 use super::session::OperatorSession;
 use crate::clock;
 use crate::lookup::LookupError;
@@ -13,12 +13,16 @@ use crate::lookup::account::ProviderAccountContext;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::{
-    CheckedStatement, Evidence, LookupOutcome, LookupTraceEntry, ObservedCharge, Statement,
+    ChargeMatchBasis, CheckedStatement, Evidence, LookupOutcome, LookupTraceEntry, ObservedCharge,
+    Statement,
 };
 use payments::ids::{ProviderName, ProviderRef, RecordId};
-use payments::links::ChargeFieldLinks;
+use payments::pool::{OpenPayment, Pairing};
 use payments::query::ProviderLookUpQuery;
-use surroundings::Surroundings;
+use payments::time::Seconds;
+
+/// A late request is watched for this long at a provider that is not known to forget its keys sooner or later.
+const DEFAULT_WATCH: Seconds = Seconds(86_400);
 
 /// A lookup that was just made, with its record.
 pub(super) struct Answer<'a> {
@@ -32,26 +36,27 @@ struct StatedLookup<'a> {
     checked: CheckedStatement,
 }
 
+/// The statements of the plan that a session makes, approves or carries out.
+#[derive(Debug, Default)]
+pub(super) struct SessionStatements {
+    given: BTreeMap<RecordId, Statement>,
+    /// The charges that were read for them, oldest reading first. A plan stores no lookup without `--act`.
+    charges: Vec<(ProviderName, ObservedCharge)>,
+}
+
+fn lock(statements: &Mutex<SessionStatements>) -> MutexGuard<'_, SessionStatements> {
+    statements.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 impl OperatorSession {
     /// Has every lookup of this payment in this session carry the statement.
     pub(crate) fn set_statement(&self, id: &RecordId, statement: &Statement) {
-        let mut statements = self
-            .statements
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        statements.insert(id.clone(), statement.clone());
+        let given = &mut lock(&self.statements).given;
+        given.insert(id.clone(), statement.clone());
     }
 
-    /// An open request keeps its statement, so that its author can draw the plan again once it is approved.
-    fn statement_about(&self, record: &RecordWithHistory) -> Option<Statement> {
-        let statements = self
-            .statements
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        let given = statements.get(&record.detail.record.id);
-        given
-            .or_else(|| record.requested_statement(&self.context))
-            .cloned()
+    pub(super) fn stated_charges(&self) -> Vec<(ProviderName, ObservedCharge)> {
+        lock(&self.statements).charges.clone()
     }
 
     pub(super) async fn add_statements(&self, answers: Vec<Answer<'_>>) {
@@ -62,32 +67,12 @@ impl OperatorSession {
         if lookups.is_empty() {
             return;
         }
-        for account in &self.providers {
-            Box::pin(self.read_stated_charges(account, &mut lookups)).await;
-        }
-        let surroundings = Box::pin(Surroundings::read(self)).await;
-        let (mut denials, mut pairs): (Vec<_>, Vec<_>) = lookups
-            .into_iter()
-            .partition(|lookup| lookup.checked.statement == Statement::NoCharge);
-        for lookup in &mut pairs {
-            let examined = match &surroundings {
-                Ok(surroundings) => Box::pin(self.examine_pair(lookup, surroundings)).await,
-                Err(error) => Err(error.clone()),
-            };
-            if let Err(error) = examined {
+        if let Err(error) = Box::pin(self.check_statements(&mut lookups)).await {
+            for lookup in &mut lookups {
                 lookup.checked.failure.get_or_insert(error.to_string());
             }
         }
-        let examined = match &surroundings {
-            Ok(surroundings) => Box::pin(self.examine_denials(&mut denials, surroundings)).await,
-            Err(error) => Err(error.clone()),
-        };
-        if let Err(error) = examined {
-            for lookup in &mut denials {
-                lookup.checked.failure = Some(error.to_string());
-            }
-        }
-        for lookup in pairs.into_iter().chain(denials) {
+        for lookup in lookups {
             lookup.evidence.add_statement(lookup.checked);
         }
     }
@@ -96,18 +81,30 @@ impl OperatorSession {
         &self,
         Answer { record, evidence }: Answer<'a>,
     ) -> Option<StatedLookup<'a>> {
-        let mut checked = CheckedStatement::new(self.statement_about(record)?);
-        let detail = &record.detail;
-        let guarantees = self.context.provider_guarantees_for_record(&detail.record);
-        checked.period = Some(detail.charge_period(&self.context.policy, &guarantees));
-        if let Err(LookupError::NoAdapter(provider)) = evidence {
-            *evidence = Ok(self.lookup_without_adapter(provider.clone()));
+        let given = &lock(&self.statements).given;
+        // An open request keeps its statement, so that its author can draw the plan again once it is approved.
+        let statement = (given.get(&record.detail.record.id))
+            .or_else(|| record.requested_statement(&self.context))?;
+        if let Err(error) = evidence
+            && let Some(provider) = self.provider_without_adapter(error)
+        {
+            *evidence = Ok(self.lookup_without_adapter(provider));
         }
         Some(StatedLookup {
             record,
             evidence: evidence.as_mut().ok()?,
-            checked,
+            checked: CheckedStatement::new(statement.clone()),
         })
+    }
+
+    /// A payment whose provider is not known could be at any of the configured ones, which would have to be asked.
+    fn provider_without_adapter(&self, error: &LookupError) -> Option<ProviderName> {
+        if let LookupError::NoAdapter(provider) = error {
+            return Some(provider.clone());
+        }
+        let is_unnamed =
+            matches!(error, LookupError::ProviderNotKnown) && self.providers.is_empty();
+        is_unnamed.then(ProviderName::unnamed)
     }
 
     fn lookup_without_adapter(&self, provider: ProviderName) -> Evidence {
@@ -126,162 +123,155 @@ impl OperatorSession {
         }
     }
 
+    async fn check_statements(&self, lookups: &mut [StatedLookup<'_>]) -> Result<(), StoreError> {
+        let accounts = self.providers.iter();
+        let accounts: Vec<_> = accounts
+            .filter(|account| account.provider().can_fetch_charge_by_id())
+            .collect();
+        for account in &accounts {
+            Box::pin(self.read_stated_charges(account, lookups)).await?;
+        }
+        let mut looked_up = LookedUp::default();
+        for lookup in &*lookups {
+            looked_up.add(self.unnamed_payment(lookup.record), Some(lookup.evidence));
+        }
+        let PoolReading { pool, payments } = Box::pin(self.read_pool(looked_up)).await?;
+        let statements = lock(&self.statements).given.clone();
+        let pairing = Pairing::new(&pool, &statements);
+        for (lookup, (payment, _)) in lookups.iter_mut().zip(&payments) {
+            lookup.checked.period = Some(payment.period);
+            let Some(id) = lookup.checked.statement.charge().cloned() else {
+                self.check_none(&mut lookup.checked, payment, &pairing);
+                continue;
+            };
+            let provider = &lookup.evidence.provider;
+            if !accounts.iter().any(|account| account.name() == provider) {
+                lookup.take_from_pool(&id, &pairing);
+            }
+            lookup.check_pair(payment, &pairing);
+        }
+        Ok(())
+    }
+
     /// Reads the stated charges of one provider by their ids.
     async fn read_stated_charges(
         &self,
         account: &ProviderAccountContext,
         lookups: &mut [StatedLookup<'_>],
-    ) {
+    ) -> Result<(), StoreError> {
         let provider = account.provider();
-        if !provider.can_fetch_charge_by_id() {
-            return;
-        }
-        let mut own = Vec::new();
-        let mut queries = Vec::new();
+        let (mut own, mut queries) = (Vec::new(), Vec::new());
         for lookup in lookups {
             if let Some(id) = lookup.checked.statement.charge()
                 && lookup.evidence.provider == *account.name()
             {
-                queries.push(self.query_by_id(lookup.record, id));
+                let (detail, operator) = (&lookup.record.detail, self.context.operator.clone());
+                queries.push(ProviderLookUpQuery {
+                    provider_ref: Some(id.clone()),
+                    ..ProviderLookUpQuery::for_idempotency_record(detail, operator)
+                });
                 own.push(lookup);
             }
         }
+        if own.is_empty() {
+            return Ok(());
+        }
         let links = provider.charge_fields_holding_our_ids();
         // Only the rows know in which of the provider's accounts the payment was made.
-        let queries = match self.store.translate_to_provider_ids(&queries, &links).await {
-            Ok(queries) => queries.into_iter().map(without_our_ids).collect::<Vec<_>>(),
-            Err(error) => {
-                for lookup in own {
-                    lookup.checked.failure = Some(error.to_string());
-                }
-                return;
-            }
-        };
-        let readings = Box::pin(provider.fetch_current_charge_states(&queries)).await;
-        for (lookup, reading) in own.into_iter().zip(readings) {
-            lookup.checked.charge = lookup.stated_charge_among(reading.charges());
-            lookup.checked.failure = reading.failure();
-            lookup.evidence.steps.extend(reading.steps);
-        }
-    }
-
-    fn query_by_id(&self, record: &RecordWithHistory, id: &ProviderRef) -> ProviderLookUpQuery {
-        ProviderLookUpQuery {
-            provider_ref: Some(id.clone()),
-            ..ProviderLookUpQuery::for_idempotency_record(
-                &record.detail,
-                self.context.operator.clone(),
-            )
-        }
-    }
-
-    /// Objects to each `none` beside which a charge that no row records has been seen.
-    async fn examine_denials(
-        &self,
-        denials: &mut [StatedLookup<'_>],
-        surroundings: &Surroundings,
-    ) -> Result<(), StoreError> {
-        let periods = denials.iter().filter_map(|lookup| lookup.checked.period);
-        let Some(since) = periods.map(|period| period.from).min() else {
-            return Ok(());
-        };
-        let mut stated = self.store.stated_charges(since).await?;
-        stated.extend(self.lock_stated_charges().iter().cloned());
-        let mut charges: Vec<_> = stated.iter().map(|(_, charge)| charge.clone()).collect();
-        self.store
-            .attribute_charges_to_rows(&mut charges, &ChargeFieldLinks::default())
-            .await?;
-        let mut is_recorded = charges
-            .iter()
-            .map(|charge| !charge.details.stored_by.is_empty());
-        stated.retain(|_| is_recorded.next() == Some(false));
-        for lookup in denials {
-            let (detail, provider) = (&lookup.record.detail, &lookup.evidence.provider);
-            let mut own_provider = stated.iter().filter(|(name, _)| name == provider);
-            lookup.checked.objection = own_provider
-                .find_map(|(_, charge)| surroundings.unpaired_charge(detail, charge, &self.context))
-                .or_else(|| surroundings.unclaimed_line(detail, &self.context));
-        }
-        Ok(())
-    }
-
-    fn lock_stated_charges(&self) -> MutexGuard<'_, Vec<(ProviderName, ObservedCharge)>> {
-        self.stated_charges
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Completes the stated charge, and finds what speaks against the statement outside the payment's own purchase.
-    async fn examine_pair(
-        &self,
-        lookup: &mut StatedLookup<'_>,
-        surroundings: &Surroundings,
-    ) -> Result<(), StoreError> {
-        let (record, context) = (lookup.record, &self.context);
-        let Some(id) = lookup.checked.statement.charge().cloned() else {
-            return Ok(());
-        };
-        let mut accounts = self.providers.iter();
-        let account = accounts.find(|account| *account.name() == lookup.evidence.provider);
-        if !account.is_some_and(|account| account.provider().can_fetch_charge_by_id()) {
-            lookup.checked.charge = Box::pin(self.find_without_asking(lookup, &id)).await?;
-            if lookup.checked.charge.is_none() {
-                let provider = &lookup.evidence.provider;
-                lookup.checked.objection = Some(format!(
-                    "{provider} cannot be asked for {id}, and no loaded report has it. Load one with unstuck reconcile."
-                ));
-            }
-        }
-        let Some(charge) = &mut lookup.checked.charge else {
-            return Ok(());
-        };
-        let links = account.map(|account| account.provider().charge_fields_holding_our_ids());
-        self.store
-            .attribute_charges_to_rows(std::slice::from_mut(charge), &links.unwrap_or_default())
-            .await?;
-        self.lock_stated_charges()
-            .push((lookup.evidence.provider.clone(), charge.clone()));
-        let own = &record.detail.record;
-        let names = self.store.customer_details_of_records(&[own]).await?;
-        lookup.checked.objection = surroundings
-            .other_claim(own, charge)
-            .or_else(|| surroundings.other_payer(names.first()?, charge));
-        lookup.checked.also_fits = surroundings.payments_that_fit(own, charge, context);
-        Ok(())
-    }
-
-    /// Finds a stated charge among those that the provider has listed, or else in the loaded reports.
-    async fn find_without_asking(
-        &self,
-        lookup: &StatedLookup<'_>,
-        id: &ProviderRef,
-    ) -> Result<Option<ObservedCharge>, StoreError> {
-        if let Some(listed) = lookup.stated_charge_among(lookup.evidence.charges()) {
-            return Ok(Some(listed));
-        }
-        let provider = &lookup.evidence.provider;
-        // A case knows a charge without a row under its provider and its id.
-        let query = ProviderLookUpQuery {
-            id: RecordId::new(provider.as_str(), id.as_str()),
-            ..self.query_by_id(lookup.record, id)
-        };
-        let reported = self
+        let queries = self
             .store
-            .look_up_in_settlement_reports(&query, provider)
+            .translate_to_provider_ids(&queries, &links)
             .await?;
-        Ok(reported.and_then(|reported| lookup.stated_charge_among(reported.charges())))
+        let queries: Vec<_> = queries.into_iter().map(without_our_ids).collect();
+        let readings = Box::pin(provider.fetch_current_charge_states(&queries)).await;
+        let (mut found, mut charges) = (Vec::new(), Vec::new());
+        for (lookup, reading) in own.into_iter().zip(readings) {
+            lookup.checked.failure = reading.failure();
+            let charge = lookup.stated_charge_in(&reading);
+            lookup.evidence.steps.extend(reading.steps);
+            if let Some(charge) = charge {
+                charges.push(charge);
+                found.push(lookup);
+            }
+        }
+        self.store
+            .attribute_charges_to_rows(&mut charges, &links)
+            .await?;
+        let kept = &mut lock(&self.statements).charges;
+        for (lookup, charge) in found.into_iter().zip(charges) {
+            kept.push((account.name().clone(), charge.clone()));
+            lookup.set_charge(charge);
+        }
+        Ok(())
+    }
+
+    fn check_none(
+        &self,
+        checked: &mut CheckedStatement,
+        payment: &OpenPayment,
+        pairing: &Pairing<'_>,
+    ) {
+        let ignored = checked.statement.ignored();
+        match pairing.check_none(payment, ignored) {
+            Ok(after) => checked.after = after,
+            Err(refusal) => checked.objection = Some(refusal.to_string()),
+        }
+        checked.doubt = pairing.doubt_about_none(payment, ignored);
+        let record = &payment.record;
+        let guarantees = self.context.provider_guarantees_for_record(record);
+        let retention = guarantees.key_retention.unwrap_or(DEFAULT_WATCH);
+        let forgotten_at = retention.after(record.first_key_use.unwrap_or(record.created_at));
+        checked.late_until = Some(guarantees.settle.after(forgotten_at).max(payment.period.to));
     }
 }
 
 impl StatedLookup<'_> {
-    fn stated_charge_among(&self, charges: &[ObservedCharge]) -> Option<ObservedCharge> {
+    /// Some providers answer for an id in any case. The rows have to store it as the provider writes it.
+    fn stated_charge_in(&mut self, reading: &Evidence) -> Option<ObservedCharge> {
         let id = self.checked.statement.charge()?;
-        let mut charge = charges
-            .iter()
-            .find(|charge| charge.is_known_by_id(id))?
-            .clone();
-        charge.details.found_by = payments::evidence::ChargeMatchBasis::Id;
-        Some(charge)
+        let mut shown = reading.charges().iter();
+        if let Some(charge) = shown.clone().find(|charge| charge.is_known_by_id(id)) {
+            return Some(charge.clone());
+        }
+        let charge = shown.find(|charge| {
+            charge
+                .provider_ref
+                .as_str()
+                .eq_ignore_ascii_case(id.as_str())
+        })?;
+        let name = &charge.provider_ref;
+        self.checked.objection = Some(format!("The provider writes {id} as {name}. State it so."));
+        Some(charge.clone())
+    }
+
+    fn set_charge(&mut self, mut charge: ObservedCharge) {
+        charge.details.found_by = ChargeMatchBasis::Id;
+        self.checked.charge = Some(charge);
+    }
+
+    /// Takes the stated charge from the provider's list or from a report, where it cannot be read by its id.
+    fn take_from_pool(&mut self, id: &ProviderRef, pairing: &Pairing<'_>) {
+        match pairing.find(id) {
+            Some(pooled) => self.set_charge(pooled.charge.clone()),
+            None => {
+                self.checked.objection = Some(format!(
+                    "{} cannot be asked for {id}, and no loaded report has such a charge without a row. Check the id, \
+                     or load a report with unstuck reconcile.",
+                    self.evidence.provider
+                ));
+            }
+        }
+    }
+
+    fn check_pair(&mut self, payment: &OpenPayment, pairing: &Pairing<'_>) {
+        let charge = self.checked.charge.as_ref();
+        let Some(pooled) = charge.and_then(|charge| pairing.find(&charge.provider_ref)) else {
+            return;
+        };
+        match pairing.check_pair(payment, pooled) {
+            Ok(doubt) => self.checked.doubt = doubt,
+            Err(refusal) => self.checked.objection = Some(refusal.to_string()),
+        }
     }
 }
 

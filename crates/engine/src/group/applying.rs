@@ -203,7 +203,10 @@ impl<'a> ApplyPlanJob<'a> {
         if self.session.is_interrupted() {
             self.halt(INTERRUPTED_MESSAGE);
         }
-        let size = self.next_batch_size(first).await;
+        // A `none` is looked up and written only after the pairs that it may depend on.
+        let alike = self.rest.iter();
+        let alike = alike.take_while(|step| step.denies_charge() == first.denies_charge());
+        let size = self.next_batch_size(first).await.min(alike.count());
         let (steps, rest) = self.rest.split_at(size.min(self.rest.len()));
         self.rest = rest;
         let mut slots: Vec<PlanStepWithResult<'a>> =
@@ -299,9 +302,11 @@ impl<'a> ApplyPlanJob<'a> {
     /// Returns the batches to read ahead, after the first `queued` of the remaining ones.
     fn later_batches(&self, queued: usize) -> Vec<LaterBatch<'a>> {
         let may_only_ask = self.plan.only_requests_approval(&[]) && self.verified.is_empty();
-        // A step with a command or a webhook has batches of another size.
-        let has_command = |step: &SavedPlanStep| planned_external_command(&step.promises).is_some();
-        if self.objection.is_some() || may_only_ask || self.rest.iter().any(has_command) {
+        // A step with a command, a webhook or a `none` has batches of another size.
+        let has_own_size = |step: &SavedPlanStep| {
+            planned_external_command(&step.promises).is_some() || step.denies_charge()
+        };
+        if self.objection.is_some() || may_only_ask || self.rest.iter().any(has_own_size) {
             return Vec::new();
         }
         let shares_readings = self.lookup_mode().is_for_large_plan();

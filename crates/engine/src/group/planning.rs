@@ -9,13 +9,16 @@ use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{KnownFinding, LeftOut, ProposedRecoveryStep, select_bulk_steps};
 use guard::uncharged::{Chosen, ProofWait};
+use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, Statement};
 use payments::ids::{ProviderName, RecordId};
+use payments::pool::StatementTable;
 use payments::resume::{NamedStep, UnchargedStep};
 use payments::time::Seconds;
 
 use super::BATCH_SIZE;
 use crate::act::executor::LookupStorage;
+use crate::act::pool::LookedUp;
 use crate::act::session::{OperatorSession, RecordLookupResult};
 use crate::clock;
 use crate::lookup::mode::{LookupMode, LookupPurpose};
@@ -66,6 +69,10 @@ pub struct PlanningJob<'a> {
     proving: Option<Proving>,
     at_once: usize,
     proposals: Vec<ProposedRecoveryStep>,
+    /// The payments that only a statement can end.
+    unstated: LookedUp,
+    /// Whether all payments count as such, because a person wants to state them.
+    is_for_table: bool,
     /// A sentence for each payment that could not be read or looked up.
     gaps: Vec<String>,
 }
@@ -81,6 +88,8 @@ impl<'a> PlanningJob<'a> {
             proving: None,
             at_once: LOOK_UP_BATCH_SIZE,
             proposals: Vec::new(),
+            unstated: LookedUp::default(),
+            is_for_table: false,
             gaps: Vec::new(),
         }
     }
@@ -108,8 +117,40 @@ impl<'a> PlanningJob<'a> {
         }
         let mut ids: Vec<RecordId> = statements.keys().cloned().collect();
         // A `none` is checked against every stated charge, so those are read first.
-        ids.sort_by_key(|id| statements.get(id) == Some(&Statement::NoCharge));
+        ids.sort_by_key(|id| statements.get(id).is_some_and(Statement::denies_charge));
         Self::new(session, &ids, storage)
+    }
+
+    /// Looks these payments up for [`Self::into_table`].
+    pub fn for_table(session: &'a OperatorSession, ids: &[RecordId]) -> Self {
+        Self {
+            is_for_table: true,
+            ..Self::new(session, ids, LookupStorage::Memory)
+        }
+    }
+
+    pub async fn into_table(self) -> Result<StatementTable, StoreError> {
+        self.session.statement_table(self.unstated).await
+    }
+
+    /// Names what the pool proposes for the payments that need a statement. Without the pool, they only lack that hint.
+    async fn add_proposed_statements(&mut self) {
+        if self.unstated.is_empty() {
+            return;
+        }
+        let unstated = std::mem::take(&mut self.unstated);
+        let Ok(table) = self.session.statement_table(unstated).await else {
+            return;
+        };
+        let lines = table.lines.into_iter();
+        let mut by_id: BTreeMap<_, _> = lines
+            .filter_map(|line| Some((line.payment.record.id, line.suggestion?)))
+            .collect();
+        for proposal in &mut self.proposals {
+            if let Some(suggestion) = by_id.remove(&proposal.record.id) {
+                proposal.suggest(suggestion);
+            }
+        }
     }
 
     /// Sets how many payments are looked up in one batch. With smaller batches a progress bar moves sooner, but the
@@ -278,6 +319,7 @@ impl<'a> PlanningJob<'a> {
         for (before, answer) in records.into_iter().zip(answers) {
             let id = &before.detail.record.id;
             results.push((id.clone(), answer.clone()));
+            let payment = self.session.unnamed_payment(&before);
             let proposal = match answer {
                 Ok((record, evidence)) => {
                     if evidence.is_unanswered() {
@@ -295,8 +337,13 @@ impl<'a> PlanningJob<'a> {
                     )
                 }
             };
+            if self.is_for_table || proposal.needs_statement {
+                let answer = results.last().and_then(|(_, answer)| answer.as_ref().ok());
+                self.unstated.add(payment, answer.map(|(_, lookup)| lookup));
+            }
             self.proposals.push(proposal);
         }
+        self.unstated.drop_repeats();
         Some(results)
     }
 
@@ -360,6 +407,7 @@ impl<'a> PlanningJob<'a> {
     /// of a comparison that was made for this plan.
     pub async fn into_proposals(mut self, compared: Option<Vec<KnownFinding>>) -> BulkProposals {
         self.drop_charges_with_rows();
+        Box::pin(self.add_proposed_statements()).await;
         let selection = select_bulk_steps(self.proposals, self.proving.map(|proving| proving.step));
         let mut rowless = Vec::new();
         let counting = async {

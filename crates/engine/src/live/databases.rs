@@ -16,7 +16,7 @@ use crate::batches::{Batches, Remedy};
 use crate::clock;
 use crate::service_store::ServiceStore;
 use monitor::store_error::StoreError;
-use payments::evidence::{FirstRow, ObservedCharge, SerialIds};
+use payments::evidence::{AppliedStatement, FirstRow, ObservedCharge, SerialIds};
 use payments::finding::FindingAcknowledgementKey;
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use payments::time::{Seconds, age, format_duration};
@@ -231,6 +231,15 @@ impl SharedDatabases {
             async move { Ok(store.acknowledged_findings(&keys).await.unwrap_or_default()) }
         });
         found.await.into_iter().flatten().flatten().collect()
+    }
+
+    /// Returns each database's statements. They only add names to findings, so a failed read counts as empty.
+    pub async fn applied_statements(&mut self) -> Vec<Vec<AppliedStatement>> {
+        let found = self.run_query_on_each(|store| async move {
+            Ok(store.applied_statements().await.unwrap_or_default())
+        });
+        let found = found.await.into_iter();
+        found.map(Option::unwrap_or_default).collect()
     }
 }
 

@@ -133,6 +133,7 @@ impl BatchLookup<'_> {
             evidence.record_order_search(coverage);
         }
         evidence.mark_incomplete_if_stored_id_not_found(subject.own);
+        evidence.mark_foreign_charges(&self.account.scope.filter);
         evidence.with_calibration_result(self.calibration.clone())
     }
 }

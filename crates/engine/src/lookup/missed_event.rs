@@ -80,7 +80,7 @@ pub async fn add_events(
 }
 
 pub(super) fn may_be_finished(detail: &RecordDetail) -> bool {
-    let may_be_corrected = !detail.mapping.corrections.is_off()
+    let may_be_corrected = detail.allows_corrections()
         && !RecordedPaidState::from_record_detail(detail).is_recorded_as_paid();
     detail.record.status == RecordStatus::Processing || may_be_corrected
 }

@@ -36,7 +36,7 @@ impl ApprovalAction {
             let group = plan.group.insert(summary.clone());
             // Each request has its own values, so storing all of them with each would only take space.
             group.effects.unusual_values.clear();
-            group.effects.statements.clear();
+            group.effects.stated.clear();
         }
         self
     }

@@ -43,6 +43,7 @@ impl StoredPlan {
             && self.expect.correction == self.change.correction()
             && self.expect.statement.as_ref() == self.change.statement()
             && planned_statement(&self.promises) == self.change.statement()
+            && self.wording.stated.as_ref().map(|row| &row.statement) == self.change.statement()
             && self.binds_table_mapping_and_order()
             && self.is_shown_command_the_hashed_one()
             && self.description_matches_planned_change(detail)

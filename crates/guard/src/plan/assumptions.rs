@@ -7,6 +7,7 @@ use crate::plan_line::{PlanLine, retries_by_command};
 use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use payments::application::{Redelivery, ResumeCommand};
 use payments::evidence::{ObservedCharge, RepeatedPurchase};
+use payments::pool::StatementRow;
 use payments::record::OtherPurchases;
 use payments::terms::SecondDelivery;
 use payments::time;
@@ -51,34 +52,23 @@ pub(super) fn describe_assumptions(
         retried: retries_by_command(promises).then(|| retried_purchase(history)),
         unusual_values: unusual_values(change, promises, history),
         warning: warning(change, promises, history),
-        statement: change.statement().and_then(|_| describe_statement(history)),
+        stated: change.statement().and_then(|_| statement_row(history)),
     }
 }
 
-fn describe_statement(history: &RecordWithHistory) -> Option<String> {
+fn statement_row(history: &RecordWithHistory) -> Option<Box<StatementRow>> {
     let (record, checked) = (&history.detail.record, history.checked_statement()?);
-    let money = record
-        .money
-        .as_ref()
-        .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
-    let began = time::format_time_dated_unless_today(record.created_at, history.at);
-    let payment = format!("{} ({money}, {began})", record.id);
-    let Some(charge) = &checked.charge else {
-        return Some(format!("{payment} was not charged."));
-    };
-    let made = charge.created_at.or(charge.details.paid_at)?;
-    let made = time::format_time_dated_unless_today(made, history.at);
-    let tie = format!(
-        "{payment} was charged with {} ({made}).",
-        charge.provider_ref
-    );
-    if checked.also_fits.is_empty() {
-        return Some(tie);
-    }
-    Some(format!(
-        "{tie} That charge also fits {}.",
-        checked.also_fits.join(", ")
-    ))
+    let code = history.detail.rows.step_facts.order_code.as_deref();
+    let charge = checked.charge.as_ref();
+    Some(Box::new(StatementRow {
+        began: record.created_at,
+        label: record.label(code),
+        money: record.money.clone(),
+        statement: checked.statement.clone(),
+        delay: charge.and_then(|charge| StatementRow::delay_of(charge, record.created_at)),
+        doubt: checked.doubt.clone(),
+        late_until: checked.late_until,
+    }))
 }
 
 fn warning(

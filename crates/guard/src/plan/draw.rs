@@ -11,6 +11,7 @@ use crate::advice::DecisionRequest;
 use crate::approval::request::approval_needed;
 use crate::plan_line::PlanLine;
 use crate::record_history::RecordWithHistory;
+use payments::ids::ProviderName;
 use payments::policy::OperatorContext;
 use payments::refusal::StepRefusal;
 use payments::resume::NamedStep;
@@ -41,7 +42,7 @@ pub(crate) fn plan_action(
     now: Now,
 ) -> Result<Plan, StepRefusal> {
     let draft = match action {
-        RequestedAction::LookUp => plan_lookup(history)?,
+        RequestedAction::LookUp => plan_lookup(history, context)?,
         RequestedAction::Resume => plan_resume(
             history,
             &DecisionRequest::new(context, history.at).naming(named),
@@ -83,8 +84,13 @@ pub(crate) fn plan_action(
     })
 }
 
-fn plan_lookup(history: &RecordWithHistory) -> Result<Draft, StepRefusal> {
-    let Some(provider) = &history.detail.record.provider else {
+fn plan_lookup(
+    history: &RecordWithHistory,
+    context: &OperatorContext,
+) -> Result<Draft, StepRefusal> {
+    // Where no provider is configured at all, a lookup can still carry a statement.
+    let unnamed = context.terms.is_empty().then(ProviderName::unnamed);
+    let Some(provider) = history.detail.record.provider.clone().or(unnamed) else {
         return Err(StepRefusal::new(
             "The provider of this payment is not known.",
             "Set it in unstuck.toml (see docs/providers/your-provider.md), or escalate the record.",

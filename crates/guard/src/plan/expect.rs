@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::PlannedWrite;
 use payments::evidence::Statement;
 use payments::ids::{OrderId, PaymentId, ProviderRef, Version};
+use payments::pool::StatementRow;
 use payments::resume::Correction;
 use payments::time::Seconds;
 
@@ -30,7 +31,7 @@ pub struct PlanAssumptions {
     pub retried: Option<RetriedPurchase>,
     /// The statement on which the step rests, with what helps an approver to judge it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub statement: Option<String>,
+    pub stated: Option<Box<StatementRow>>,
 }
 
 /// What helps to judge whether a customer still expects the charge of a retry.

@@ -59,7 +59,14 @@ impl Finishing<'_> {
         };
         let mut lines = Vec::from_iter(self.lease_line(writes));
         if writes.payment == PaymentRowWriteOnResume::Update {
-            lines.push(PlanLine::EndsUncharged);
+            // A stated `none` leaves the row the id of its unpaid checkout.
+            lines.push(match self.record.provider_ref.clone() {
+                Some(provider_ref) => PlanLine::PaymentEnds {
+                    status: PaymentStatus::Failed,
+                    provider_ref,
+                },
+                None => PlanLine::EndsUncharged,
+            });
         }
         lines.extend(self.order_line(ResumeEffectOnOrder::for_marking_failed(self.rows, writes)));
         lines.extend(record_line(writes));

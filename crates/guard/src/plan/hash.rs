@@ -69,11 +69,15 @@ fn other_purchase_hash_input(record: &RecordWithHistory) -> Result<Option<String
 
 /// Leaves out the details that vary between equal results.
 pub(super) fn lookup_hash_input(lookup: &Evidence) -> String {
-    let mut parts = vec![outcome_hash_input(lookup)];
-    if let Some(checked) = lookup.statement() {
-        parts.push(format!("stated that {}", checked.statement));
-        parts.extend(checked.charge.as_ref().map(charge_hash_input));
-        parts.extend(checked.failure.iter().chain(&checked.objection).cloned());
+    let Some(checked) = lookup.statement() else {
+        return outcome_hash_input(lookup);
+    };
+    // The other charges change as the plan's own pairs are recorded. One that matters leads to an objection.
+    let mut parts = vec![format!("stated that {}", checked.statement)];
+    parts.extend(checked.charge.as_ref().map(charge_hash_input));
+    parts.extend(checked.failure.iter().chain(&checked.objection).cloned());
+    if !lookup.had_nothing_to_ask() && lookup.failure().is_some() {
+        parts.push("incomplete".to_owned());
     }
     parts.join("; ")
 }

@@ -17,6 +17,18 @@ impl Armed {
         let Some(before) = &self.rests_on else {
             return false;
         };
+        if let Some(checked) = before.statement() {
+            // A `none` has had every charge of the final lookup checked. A pair has not, so it allows no new one with our ids.
+            let is_expected = |charge: &ObservedCharge| {
+                checked.charge.as_ref().is_none_or(|stated| {
+                    charge.is_same_charge_as(stated)
+                        || charge.is_matched_only_by_amount_and_time()
+                        || has_charge(before, charge)
+                })
+            };
+            return lookup_hash_input(before) == lookup_hash_input(last_look)
+                && last_look.charges().iter().all(is_expected);
+        }
         // Beside another payment's charge, one without ids would be overlooked. It ends a proof of absence.
         let counted = if self.change.charge_id().is_none() {
             last_look.charges().iter().collect()

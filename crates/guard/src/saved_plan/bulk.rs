@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{MAX_PLAN_STEPS, ProposedRecoveryStep};
 use payments::command_line::CommandLine;
+use payments::evidence::{Statement, StatementDoubt};
 use payments::ids::{OrderId, ProviderRef, Tenant};
 use payments::next_step::NextStep;
 use payments::resume::UnchargedStep;
@@ -26,6 +27,7 @@ pub fn select_bulk_steps(
         proposals.into_iter().partition(|proposal| {
             proposal.step.correction().is_some() && proposal.statement().is_none()
         });
+    others.sort_by_key(|proposal| proposal.statement().is_some_and(Statement::denies_charge));
     if requested == Some(UnchargedStep::LetRetry) {
         // The provider has stored no error for their keys, so they show best whether the command works.
         others.sort_by_key(|proposal| !proposal.record.seems_unsent());
@@ -133,11 +135,42 @@ pub fn exclude_unbatchable_steps(
         }
     }
     exclude_unattended_steps(proposals);
+    exclude_unfit_statements(proposals);
     let planned = proposals.iter_mut().filter(|step| step.planned.is_some());
     for proposal in planned.skip(MAX_PLAN_STEPS) {
         proposal.planned = None;
         proposal.why =
             format!("A plan has at most {MAX_PLAN_STEPS} steps. Plan again when it is done.");
+    }
+}
+
+/// Leaves out the unusual statements of a group, and then each `none` that depends on a pair which is not in the plan.
+fn exclude_unfit_statements(proposals: &mut [ProposedRecoveryStep]) {
+    let is_group = proposals.len() > 1;
+    for proposal in &mut *proposals {
+        let row = proposal
+            .assumptions
+            .as_ref()
+            .and_then(|step| step.stated.as_ref());
+        // An open request shows that it was planned alone.
+        if let Some(row) = row.filter(|_| is_group && !proposal.has_open_request())
+            && let Some(doubt @ StatementDoubt::Unusual(_)) = &row.doubt
+        {
+            let typed = row.statement.as_typed();
+            proposal.exclude(format!(
+                "{typed} is {doubt}. Check it in the provider's portal. If it is right, state this payment alone."
+            ));
+        }
+    }
+    let planned = proposals.iter().filter(|step| step.planned.is_some());
+    let paired: BTreeSet<ProviderRef> = planned.filter_map(|step| step.charge.clone()).collect();
+    for proposal in proposals.iter_mut().filter(|step| step.planned.is_some()) {
+        if let Some(charge) = proposal.after.iter().find(|id| !paired.contains(id)) {
+            proposal.exclude(format!(
+                "The charge {charge} fits this payment, and this plan does not record it. State none again once it is \
+                 recorded for the payment that it was stated for."
+            ));
+        }
     }
 }
 

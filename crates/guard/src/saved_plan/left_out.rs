@@ -192,7 +192,7 @@ impl KnownFinding {
         let Some(done) = detail.filter(|detail| detail.record.status == RecordStatus::Done) else {
             return Some(LeftOutReason::NotLookedUp);
         };
-        if done.mapping.corrections.is_off() {
+        if !done.allows_corrections() {
             return Some(LeftOutReason::CorrectionsOff);
         }
         Some(LeftOutReason::Deferred)

@@ -15,6 +15,7 @@ use payments::ids::{ProviderRef, Tenant};
 use payments::money::Money;
 use payments::next_step::NextStep;
 use payments::policy::OperatorContext;
+use payments::pool::Suggestion;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{ClientRetry, RecoveryStep};
 use payments::resume::{Correction, NamedStep, ResumeKind};
@@ -23,6 +24,9 @@ use payments::time::{self, Instant, Now};
 
 const PROOF_ADVICE: &str = "This lookup is not stored, so it does not count as proof. With --act and --step hand_back or \
     --step not_charged, unstuck resume makes both lookups by itself.";
+
+const STATEMENT_ADVICE: &str =
+    "To end it now, state what the provider's portal shows with unstuck resume --stated FILE.";
 
 const LEFT_TO_RUN: &str = "The run will check for a second charge, a refund and a dispute. A second charge from the hour \
     before the run may be left for check to find.";
@@ -71,6 +75,12 @@ pub struct ProposedRecoveryStep {
     pub(super) depth: LookupDepth,
     pub assumptions: Option<PlanAssumptions>,
     pub unwanted_retry: Option<UnwantedRetry>,
+    /// The charges that have to be recorded for other payments before this one's `none` is written.
+    pub(super) after: Vec<ProviderRef>,
+    /// Whether only a statement can end the payment today.
+    pub needs_statement: bool,
+    /// What the pool proposes to state about a payment that needs a statement.
+    pub proposed_statement: Option<Statement>,
 }
 
 impl ProposedRecoveryStep {
@@ -97,6 +107,13 @@ impl ProposedRecoveryStep {
         } else {
             balance.as_ref().map(PaymentState::from_balance)
         };
+        let is_left_to_statement = is_unasked
+            && !can_end_in_group
+            && record.is_left_to_statement(
+                record.next_step(context, record.at),
+                context,
+                record.at,
+            );
         let rows = &record.detail.rows;
         let mut proposal = Self {
             order_code: rows.step_facts.order_code.clone(),
@@ -106,10 +123,17 @@ impl ProposedRecoveryStep {
             too_much: balance.and_then(|balance| balance.too_much()),
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
+            after: (record.checked_statement())
+                .map(|checked| checked.after.clone())
+                .unwrap_or_default(),
             ..Self::from_record_with_history(record, named, context, now)
         };
         if depth == LookupDepth::SearchIndex && proposal.planned.is_some() {
             proposal.why = format!("{} {LEFT_TO_RUN}", proposal.why);
+        }
+        if is_left_to_statement && proposal.planned.is_none() {
+            proposal.why = format!("{} {STATEMENT_ADVICE}", proposal.why);
+            proposal.needs_statement = true;
         }
         proposal
     }
@@ -191,7 +215,16 @@ impl ProposedRecoveryStep {
         } else {
             (NextStep::Escalate, why.to_owned())
         };
+        let own = &record.detail.record;
+        let needs_statement =
+            own.status == RecordStatus::Processing && !context.has_adapter_for(own);
+        let why = if needs_statement {
+            format!("{why} {STATEMENT_ADVICE}")
+        } else {
+            why
+        };
         Self {
+            needs_statement,
             order_code: record.detail.rows.step_facts.order_code,
             ..Self::unplanned(record.detail.record, step, why)
         }
@@ -220,6 +253,9 @@ impl ProposedRecoveryStep {
             depth: LookupDepth::Usual,
             unwanted_retry: None,
             assumptions: None,
+            after: Vec::new(),
+            needs_statement: step == NextStep::State,
+            proposed_statement: None,
         }
     }
 
@@ -250,10 +286,19 @@ impl ProposedRecoveryStep {
         }
     }
 
+    /// Names what the pool proposes. The nearest charge is no proposal, and is shown only in the table.
+    pub fn suggest(&mut self, suggestion: Suggestion) {
+        if let Suggestion::Proposed { statement, why } = suggestion {
+            self.why = format!("Proposed: {} ({why}). {}", statement.as_typed(), self.why);
+            self.proposed_statement = Some(statement);
+        }
+    }
+
     /// Takes a record out of a plan for a step that it cannot have.
     pub fn leave_out(&mut self, obstacle: Obstacle) {
         self.exclude(obstacle.why);
         self.step = obstacle.next;
+        self.needs_statement = obstacle.next == NextStep::State;
         self.has_other_step = obstacle.has_other_step;
     }
 

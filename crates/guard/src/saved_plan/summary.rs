@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use payments::next_step::StepInPlan;
+use payments::pool::StatementRow;
 use payments::resume::ResumeKind;
 use serde::{Deserialize, Serialize};
 
@@ -89,7 +90,7 @@ pub struct PlanEffects {
     pub ages: Option<String>,
     /// Every statement on which a step rests. An approver has to check each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub statements: Vec<String>,
+    pub stated: Vec<StatementRow>,
 }
 
 impl PlanEffects {
@@ -98,9 +99,9 @@ impl PlanEffects {
         let mut warnings: BTreeMap<Vec<&str>, (usize, &str)> = BTreeMap::new();
         let mut unusual_values = Vec::new();
         let mut retried = Vec::new();
-        let mut statements = Vec::new();
+        let mut stated = Vec::new();
         for step in steps {
-            statements.extend(step.statement.clone());
+            stated.extend(step.stated.as_deref().cloned());
             retried.extend(&step.retried);
             unusual_values.extend(step.unusual_values.iter().cloned());
             for write in &step.writes {
@@ -116,7 +117,7 @@ impl PlanEffects {
         }
         Self {
             unusual_values,
-            statements,
+            stated,
             unknown_payers: describe_unknown_payers(&retried),
             ages: describe_ages(&retried),
             writes: counts

@@ -19,30 +19,51 @@ impl Schema {
         finish.is_some_and(|finish| finish.corrections)
     }
 
+    /// Whether any correction is possible. Where `[finish]` writes failures, that of a wrong `none` always is.
+    pub(crate) fn may_correct(&self) -> bool {
+        let writes = |step| !direct_write_statements(self, step).is_empty();
+        self.allows_corrections()
+            || (writes(DirectWriteAction::Adopt) && writes(DirectWriteAction::Fail))
+    }
+
     pub(crate) fn corrections(&self) -> Corrections {
-        if !self.allows_corrections() {
+        if !self.may_correct() {
             return Corrections::Off;
         }
         let gaps = Correction::VARIANTS.iter();
-        Corrections::On(Box::new(CorrectionTerms {
+        let terms = Box::new(CorrectionTerms {
             gaps: gaps
                 .filter_map(|correction| Some((*correction, gap(self, *correction)?)))
                 .collect(),
             failure_events: failure_events(self),
-        }))
+        });
+        if self.allows_corrections() {
+            return Corrections::On(terms);
+        }
+        Corrections::OnlyOfStatements(terms)
     }
 }
 
 /// Returns the body of `service_correction(target, correction)`, which says why the mapping or the rows forbid a correction.
+/// The name of a correction that puts a wrong `none` right begins with `stated `.
 pub(crate) fn correction_function_body(schema: &Schema, templates: &QueryTemplates<'_>) -> String {
-    let Corrections::On(terms) = schema.corrections() else {
-        return format!("SELECT {}::text", quote_literal(Corrections::TURNED_OFF));
+    let (corrections, turned_off) = (schema.corrections(), quote_literal(Corrections::TURNED_OFF));
+    let Some(terms) = corrections.terms() else {
+        return format!("SELECT {turned_off}::text");
     };
     let mut body = "SELECT CASE".to_owned();
+    if corrections.is_off() {
+        write!(body, "\n  WHEN $2 NOT LIKE 'stated %' THEN {turned_off}").ok();
+    }
     for correction in Correction::VARIANTS {
         let gap = terms.gaps.get(correction);
         let gap = gap.map_or_else(|| "NULL".to_owned(), |gap| quote_literal(&gap.to_string()));
-        write!(body, "\n  WHEN $2 = '{}' THEN {gap}", correction.as_str()).ok();
+        let name = correction.as_str();
+        write!(
+            body,
+            "\n  WHEN $2 IN ('{name}', 'stated {name}') THEN {gap}"
+        )
+        .ok();
     }
     body.push_str("\nEND");
     match templates.render_file("install/service/service_correction.sql") {

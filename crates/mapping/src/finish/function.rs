@@ -228,7 +228,7 @@ pub(crate) fn target_row_condition(schema: &Schema, relation: Relation) -> Strin
 
 /// Whether a step may write a payment that has failed, and its finished record.
 fn corrects_failures(schema: &Schema, step: DirectWriteAction) -> bool {
-    step == DirectWriteAction::Adopt && schema.allows_corrections()
+    step == DirectWriteAction::Adopt && schema.may_correct()
 }
 
 /// Returns the SQL condition under which the installed function runs one write statement of `[finish]`.

@@ -28,6 +28,17 @@ pub(super) fn open_breaks_alarm(snapshot: &Snapshot) -> Option<Alarm> {
         1 => "1 settlement break is open".to_owned(),
         _ => format!("{} settlement breaks are open", all.break_count_label()),
     };
+    let denied: Vec<String> = (open.iter())
+        .filter(|one| one.kind == BreakKind::Orphan)
+        .filter_map(|one| Some(format!("payment {}", one.payment.as_ref()?)))
+        .collect();
+    let what = match denied.as_slice() {
+        [] => what,
+        all => format!(
+            "{what}, and a stated none may be wrong for {}",
+            all.join(", ")
+        ),
+    };
     let next = "See tab 6. Correct the payment, or acknowledge the break with :acknowledge.";
     let money = |one: &SettlementBreak| one.theirs.clone().or_else(|| one.ours.clone());
     let money: Totals = open.iter().filter_map(money).collect();

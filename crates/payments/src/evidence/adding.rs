@@ -3,6 +3,7 @@
 use super::{
     AbsenceCertainty, Evidence, LookupOutcome, LookupSubject, LookupTraceEntry, ObservedCharge,
 };
+use crate::policy::ChargeFilter;
 
 impl ObservedCharge {
     /// Returns true if either charge has the other's main id among its ids. Two charge attempts that share only a
@@ -58,6 +59,18 @@ impl Evidence {
             unanswered,
             others,
         };
+    }
+
+    /// Marks the charges that the team's filter gives to other applications.
+    pub fn mark_foreign_charges(&mut self, filter: &ChargeFilter) {
+        let LookupOutcome::Found { observed, .. } = &mut self.outcome else {
+            return;
+        };
+        for charge in observed {
+            let fields = charge.details.fields.take();
+            charge.details.is_foreign = charge.is_matched_only_by_amount_and_time()
+                && fields.is_some_and(|fields| !filter.accepts(&fields));
+        }
     }
 
     /// Marks the provider lookup as incomplete. The charges that were found are kept, but there may be others.

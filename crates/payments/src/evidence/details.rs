@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::ObservedCharge;
 use crate::evidence::ChargeEvents;
 use crate::ids::{OrderId, PaymentId, ProviderRef};
-use crate::links::FurtherIds;
+use crate::links::{ChargeMetadataFields, FurtherIds};
 use crate::time::Instant;
 
 /// Optional details of a charge, such as its customer and card. They are empty in provider lookups that were stored
@@ -26,6 +26,12 @@ pub struct ChargeDetails {
     /// The payer's e-mail address. It is never stored.
     #[serde(skip)]
     pub email: Option<String>,
+    /// The fields of a listed charge that has none of the payment's ids. They are never stored.
+    #[serde(skip)]
+    pub fields: Option<ChargeMetadataFields>,
+    /// Whether `compare_only` or `compare_except` gives such a charge to another application. It then fits no payment.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_foreign: bool,
     /// Who made the charge. That is needed only while it is listed.
     #[serde(skip)]
     pub origin: ChargeOrigin,
@@ -55,6 +61,9 @@ pub struct ChargeDetails {
     /// Whether the provider shows only a status, so that the charge's amount is taken from our row.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_amount: bool,
+    /// Whether the time comes from a report that has only dates, or names no time zone.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_rough_time: bool,
     /// Whether the charge named the purchase only by serial ids of rows that are younger than it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_reused_id: bool,

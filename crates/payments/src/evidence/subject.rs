@@ -11,7 +11,7 @@ const SAVED_EVIDENCE: &str = "saved evidence";
 const SEARCH_INDEX: &str = "search index";
 const ID_OF_OTHER_KIND: &str = "stored id of another kind";
 const ID_NOT_SHOWN: &str = "stored id not shown";
-// `unstuck.as_stated` reads this one.
+// `unstuck.supports_statement` reads this one.
 const NOTHING_TO_ASK: &str = "nothing to ask";
 const NEVER_COMPLETE: &str = "limit of the lookups";
 

@@ -51,6 +51,16 @@ impl ProviderLookUpQuery {
 }
 
 impl Record {
+    /// Returns what a person calls the payment: its order's number, or else its own id.
+    pub fn label(&self, order_code: Option<&str>) -> String {
+        match (order_code, &self.order, &self.payment) {
+            (Some(code), _, _) => code.to_owned(),
+            (None, Some(order), _) => order.to_string(),
+            (None, None, Some(payment)) => payment.to_string(),
+            (None, None, None) => self.id.key.to_string(),
+        }
+    }
+
     /// Returns the period in which the provider may have dated a charge of this payment, as far as a list's row shows.
     pub fn charge_period(&self, policy: &Policy, guarantees: &ProviderGuarantees) -> TimeWindow {
         self.charge_period_until(self.lease.until, policy, guarantees)
@@ -82,6 +92,16 @@ impl RecordDetail {
         });
         self.record
             .charge_period_until(last_attempt, policy, guarantees)
+    }
+
+    /// Whether the last write was our own, and rested on a stated `none`. That can be corrected at once.
+    pub fn is_failed_on_statement(&self) -> bool {
+        let facts = self.rows.final_payment.as_ref();
+        facts.is_some_and(|facts| facts.is_failed_on_statement)
+    }
+
+    pub fn allows_corrections(&self) -> bool {
+        !self.mapping.corrections.is_off() || self.is_failed_on_statement()
     }
 
     /// Returns what the shop asked for. A charge without a row has that only from its order.

@@ -154,6 +154,9 @@ pub struct FinalPaymentFacts {
     pub obstacle: Option<String>,
     /// Whether the payment has an idempotency record, in any state.
     pub has_record: bool,
+    /// Whether the rows are as a resume left them that rested on a stated `none`.
+    #[serde(default)]
+    pub is_failed_on_statement: bool,
 }
 
 /// The payment operation that sends a given idempotency key to the provider.

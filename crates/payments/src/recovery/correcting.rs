@@ -185,7 +185,9 @@ impl Facts<'_> {
             return None;
         };
         let (mapping, situation) = (&self.detail.mapping, situation(*correction, charge));
-        if let Some(terms) = mapping.corrections.terms() {
+        if self.detail.allows_corrections()
+            && let Some(terms) = mapping.corrections.terms()
+        {
             let gap = terms.gaps.get(correction)?;
             let refusal = StepRefusal::new(format!("{situation} {}", gap.why), &gap.way_out);
             return Some(decision.row.refuse(refusal));

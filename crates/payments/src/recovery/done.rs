@@ -95,7 +95,7 @@ impl<'a> DoneRecord<'a> {
             decision.step,
             RecoveryStep::LookUpFirst { .. } | RecoveryStep::Wait { .. }
         );
-        if lacks_evidence && !self.facts.detail.mapping.corrections.is_off() {
+        if lacks_evidence && self.facts.detail.allows_corrections() {
             return decision;
         }
         match self.discrepancy() {

@@ -15,7 +15,7 @@ use crate::ids::Holder;
 use crate::policy::{Policy, ProviderGuarantees};
 use crate::record::{RecordDetail, RecordStatus};
 use crate::refusal::StepRefusal;
-use crate::resume::{NamedStep, UnchargedStep};
+use crate::resume::NamedStep;
 use crate::time::{self, Instant, Seconds};
 
 /// The pause before an unreachable provider is asked again, unless it names its own.
@@ -50,10 +50,9 @@ pub(super) struct Sighting<'a> {
 impl<'a> Facts<'a> {
     pub fn new(case: Case<'a>, lookups: &'a [Evidence], proof: Proof) -> Self {
         let stated = Stated::of(case);
-        let uncharged = match (stated, case.requested) {
-            (Some(stated), _) if stated.denies_charge() => Some(UnchargedStep::NotCharged),
-            (None, Some(NamedStep::Uncharged(step))) => Some(step),
-            (Some(_), _) | (None, Some(NamedStep::Resend) | None) => None,
+        let uncharged = match case.requested {
+            Some(NamedStep::Uncharged(step)) if stated.is_none() => Some(step),
+            Some(NamedStep::Uncharged(_) | NamedStep::Resend) | None => None,
         };
         Self {
             detail: case.detail,
@@ -110,7 +109,7 @@ impl<'a> Facts<'a> {
 
     pub fn late_worker(&self) -> Option<Wait> {
         let gone_at = self.detail.latest_time_worker_may_overwrite()?;
-        if self.now > gone_at {
+        if self.now > gone_at || self.detail.is_failed_on_statement() {
             return None;
         }
         let until = self.format_time(gone_at);

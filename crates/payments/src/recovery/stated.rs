@@ -1,17 +1,20 @@
 //! The conditions for a payment about which a person has made a statement, and the refusals that ask for one.
 //!
-//! Only the tie between a charge and its payment, or the absence of a charge, is taken on trust. A stated charge goes on
-//! through every other rule of the table.
+//! The [pool](crate::pool) has compared the statement with the charges that no row records. What is left is the payment's
+//! own rows and its own lookups. A stated charge then goes on through every other rule of the table.
 
 use std::borrow::Cow;
 
-use super::facts::{Facts, PROVIDER_RETRY_DELAY};
+use super::facts::{Facts, PROVIDER_RETRY_DELAY, failed_calibration};
 use super::not_found::is_strongly_consistent_not_found;
-use super::{Case, Decision, RecoveryStep, TableRow, Wait, escalate};
+use super::{Case, RecoveryStep, Wait, escalate};
 use crate::balance::ChargeOwner;
-use crate::evidence::{ChargeStatusClass, CheckedStatement, Evidence, ObservedCharge, Statement};
+use crate::evidence::{
+    AbsenceCertainty, ChargeStatusClass, CheckedStatement, Evidence, LookUpCalibrationResult,
+    LookupOutcome, ObservedCharge, OrderChargeSearchCoverage,
+};
 use crate::payment::PaymentStatus;
-use crate::record::{Record, RecordStatus};
+use crate::record::{Record, RecordStatus, RecoveryPoint};
 use crate::refusal::StepRefusal;
 use crate::time::{self, Instant};
 
@@ -43,7 +46,7 @@ impl<'a> Stated<'a> {
     }
 
     pub fn denies_charge(self) -> bool {
-        self.checked.statement == Statement::NoCharge
+        self.checked.statement.denies_charge()
     }
 
     pub fn unchecked(self) -> Option<Wait> {
@@ -55,7 +58,18 @@ impl<'a> Stated<'a> {
     }
 
     pub fn objection(self) -> Option<StepRefusal> {
-        self.checked.objection.as_ref().map(wrong_statement)
+        let objection = self.checked.objection.as_ref()?;
+        Some(StepRefusal::new("The statement cannot be used.", objection))
+    }
+
+    /// Refuses every end but "paid" for a stated charge, which is all that the approver is asked to believe.
+    pub fn other_end(self, step: &RecoveryStep) -> Option<StepRefusal> {
+        let id = self.checked.statement.charge()?;
+        (step.ends_payment() && !step.marks_paid()).then(|| {
+            escalate(format!(
+                "{id} does not hold this payment's money, so the payment is not marked as paid."
+            ))
+        })
     }
 }
 
@@ -64,10 +78,10 @@ fn is_recorded(checked: &CheckedStatement, record: &Record) -> bool {
         return false;
     }
     let has_failed = record.payment_status == Some(PaymentStatus::Failed);
-    match (&checked.statement, &record.provider_ref) {
-        (Statement::NoCharge, _) => record.payment_status != Some(PaymentStatus::Succeeded),
-        (Statement::Charge(_), None) => !has_failed,
-        (Statement::Charge(id), Some(stored)) => {
+    match (checked.statement.charge(), &record.provider_ref) {
+        (None, _) => record.payment_status != Some(PaymentStatus::Succeeded),
+        (Some(_), None) => !has_failed,
+        (Some(id), Some(stored)) => {
             let mut charge = checked.charge.iter();
             !has_failed && (id == stored || charge.any(|charge| charge.is_known_by_id(stored)))
         }
@@ -90,51 +104,38 @@ impl<'a> Case<'a> {
 }
 
 impl Facts<'_> {
-    /// Refuses a statement that our rows contradict.
-    pub(super) fn rows_against(&self, stated: Stated<'_>) -> Option<StepRefusal> {
-        let record = &self.detail.record;
-        let is_paid = record.payment_status == Some(PaymentStatus::Succeeded);
-        // A decline took no money, so it agrees with "none".
-        let agreeing = if stated.denies_charge() && self.has_only_declines(stated.own_answer) {
-            stated.own_answer.charges()
-        } else {
-            stated.checked.charge.as_slice()
-        };
-        match &record.provider_ref {
-            Some(stored) if !agreeing.iter().any(|charge| charge.is_known_by_id(stored)) => {
-                Some(wrong_statement(format!(
-                    "Our database stores charge {stored} for this payment."
-                )))
-            }
-            Some(_) | None if is_paid && stated.denies_charge() => {
-                Some(wrong_statement("Our database has this payment as paid."))
-            }
-            Some(_) | None => None,
-        }
+    fn is_own(&self, charge: &ObservedCharge) -> bool {
+        matches!(
+            charge.determine_charge_owner(self.detail),
+            ChargeOwner::ThisPayment | ChargeOwner::Contested { .. }
+        )
     }
 
-    /// Whether the provider shows charges, and each is this payment's own and was declined for good.
-    pub(super) fn has_only_declines(&self, lookup: &Evidence) -> bool {
-        let is_own_decline = |charge: &ObservedCharge| {
-            charge.class == ChargeStatusClass::Failed
-                && charge.determine_charge_owner(self.detail) == ChargeOwner::ThisPayment
-        };
-        !lookup.charges().is_empty() && lookup.charges().iter().all(is_own_decline)
-    }
-
-    /// Refuses a stated charge that the provider's own answer contradicts, or that cannot have been made for this payment.
+    /// Refuses a stated charge that our row or the provider's own answer contradicts.
     pub(super) fn unfit_stated_charge(&self, stated: Stated<'_>) -> Option<StepRefusal> {
         let id = stated.checked.statement.charge()?;
         let provider = &stated.own_answer.provider;
         let Some(charge) = &stated.checked.charge else {
             return Some(wrong_statement(format!("{provider} has no charge {id}.")));
         };
+        if let Some(stored) = &self.detail.record.provider_ref
+            && !charge.is_known_by_id(stored)
+        {
+            return Some(wrong_statement(format!(
+                "Our database stores charge {stored} for this payment."
+            )));
+        }
         if is_strongly_consistent_not_found(stated.own_answer) {
             return Some(wrong_statement(format!(
                 "{provider} was searched completely, and has no charge for this payment."
             )));
         }
-        if let Some(own) = self.other_charge_of_payment(stated, charge) {
+        let is_other = |shown: &&ObservedCharge| {
+            shown.class != ChargeStatusClass::Failed
+                && !shown.is_same_charge_as(charge)
+                && self.is_own(shown)
+        };
+        if let Some(own) = stated.own_answer.charges().iter().find(is_other) {
             let name = &own.provider_ref;
             return Some(wrong_statement(format!(
                 "{provider} shows {name} as this payment's charge, and not {id}."
@@ -156,99 +157,113 @@ impl Facts<'_> {
                 "If the provider confirms that it took no money for this payment, state none.",
             ));
         }
-        if charge.details.lacks_amount {
-            return Some(escalate(format!(
+        charge.details.lacks_amount.then(|| {
+            escalate(format!(
                 "{provider} does not show the amount of {id}, so nothing but the statement would tie it to this payment."
-            )));
-        }
-        self.made_at_another_time(charge)
-    }
-
-    fn other_charge_of_payment<'s>(
-        &self,
-        stated: Stated<'s>,
-        charge: &ObservedCharge,
-    ) -> Option<&'s ObservedCharge> {
-        stated.own_answer.charges().iter().find(|shown| {
-            shown.class != ChargeStatusClass::Failed
-                && !shown.is_same_charge_as(charge)
-                && shown.determine_charge_owner(self.detail) == ChargeOwner::ThisPayment
+            ))
         })
     }
 
-    fn made_at_another_time(&self, charge: &ObservedCharge) -> Option<StepRefusal> {
-        let name = &charge.provider_ref;
-        let Some(made_at) = charge.created_at.or(charge.details.paid_at) else {
-            // A charge that names this payment was made for no older one.
-            if charge.reference.is_some() && charge.reference == self.detail.record.payment {
-                return None;
-            }
-            return Some(StepRefusal::new(
-                format!("It is NOT KNOWN when {name} was made, so it may be an older purchase's."),
-                "Map `created` or `reference` under [fields] in the provider's adapter, or escalate the record.",
+    /// Refuses a `none` for a payment that has a charge with money, or whose rows say so.
+    pub(super) fn own_money(&self) -> Option<StepRefusal> {
+        let record = &self.detail.record;
+        if record.payment_status == Some(PaymentStatus::Succeeded) {
+            return Some(wrong_statement("Our database has this payment as paid."));
+        }
+        if record.recovery_point == Some(RecoveryPoint::Charged) {
+            return Some(wrong_statement(
+                "The record says that the payment was charged.",
             ));
+        }
+        let mut lookups = self.lookups.iter();
+        if let Some(objection) = lookups.find_map(Evidence::describe_operator_objection) {
+            return Some(escalate(objection));
+        }
+        // Only the newest reading of a charge counts, because a pending one may have failed since.
+        let mut ended: Vec<&ObservedCharge> = Vec::new();
+        for sighting in self.sightings() {
+            let charge = sighting.charge;
+            if charge.is_unpaid() {
+                ended.push(charge);
+            } else if self.is_own(charge) && !ended.iter().any(|one| one.is_same_charge_as(charge))
+            {
+                return Some(StepRefusal::new(
+                    format!(
+                        "The statement cannot be used. The lookup at {} found {} ({}, {}) for this payment.",
+                        self.format_time(sighting.lookup.started_at),
+                        charge.provider_ref,
+                        charge.class,
+                        charge.money()
+                    ),
+                    "Plan the payment again without a statement.",
+                ));
+            }
+        }
+        None
+    }
+
+    /// Refuses a `none` while the provider could show more than this lookup has read.
+    pub(super) fn unread_charges(&self, lookup: &Evidence) -> Option<StepRefusal> {
+        let refuse = |why: &str| {
+            Some(StepRefusal::new(
+                format!(
+                    "{} may have a charge that was not read: {}.",
+                    lookup.provider,
+                    why.trim_end_matches('.')
+                ),
+                "State it again once a lookup is complete.",
+            ))
         };
-        let period = self.detail.charge_period(self.policy, &self.guarantees);
-        if period.includes(made_at) {
+        let coverage = lookup.order_charge_search_coverage();
+        if let Some(OrderChargeSearchCoverage::Incomplete { why }) = coverage {
+            return refuse(why);
+        }
+        if lookup.had_nothing_to_ask() {
             return None;
         }
-        Some(wrong_statement(format!(
-            "{name} was made at {}, but this payment can only have been charged between {} and {}.",
-            self.format_time(made_at),
-            self.format_time(period.from),
-            self.format_time(period.to)
-        )))
-    }
-
-    /// Lets a stated charge do nothing but mark the payment as paid. Above all, no refund is advised on a person's word.
-    pub(super) fn limit_to_statement(&self, decision: Decision) -> Decision {
-        let Some(id) = self
-            .stated
-            .and_then(|stated| stated.checked.statement.charge())
-        else {
-            return decision;
-        };
-        let is_about_money = matches!(
-            decision.row,
-            TableRow::DoneButNotClear
-                | TableRow::OrderPaidByAnother
-                | TableRow::ChargeDiffers
-                | TableRow::OtherCharge
-        );
-        match &decision.step {
-            RecoveryStep::Refuse(refusal) if is_about_money => {
-                decision.row.refuse(wrong_statement(&refusal.why))
-            }
-            RecoveryStep::Refuse(_)
-            | RecoveryStep::Wait { .. }
-            | RecoveryStep::LookUpFirst { .. } => decision,
-            step if step.marks_paid() => decision,
-            RecoveryStep::NothingToDo
-            | RecoveryStep::Adopt { .. }
-            | RecoveryStep::FinishAsFailed { .. }
-            | RecoveryStep::FinishAsReversed { .. }
-            | RecoveryStep::LetRetry
-            | RecoveryStep::FinishAsNotCharged
-            | RecoveryStep::Correct { .. } => TableRow::ChargeDiffers.refuse(escalate(format!(
-                "{id} does not hold this payment's money, so the payment is not marked as paid."
-            ))),
+        // With the right key or account, the provider might show the charge.
+        if let Some(refusal) = failed_calibration(lookup, "The provider shows no charge") {
+            return Some(refusal);
+        }
+        if let Some(why) = lookup.failure() {
+            return refuse(&why);
+        }
+        let has_stored_id = self.detail.record.provider_ref.is_some();
+        if has_stored_id
+            && lookup.charges().is_empty()
+            && lookup.provider_calibration_result() == Some(LookUpCalibrationResult::NoPaidRows)
+        {
+            return refuse(LookUpCalibrationResult::NoPaidRows.describe());
+        }
+        let is_all_there_is = has_stored_id
+            || lookup.why_never_complete().is_some()
+            || self.guarantees.escalate_after.is_some()
+            || matches!(coverage, Some(OrderChargeSearchCoverage::Complete(_)));
+        match &lookup.outcome {
+            LookupOutcome::NotFound {
+                absence: AbsenceCertainty::MayHaveMissed,
+                why,
+            } if !is_all_there_is => refuse(why),
+            LookupOutcome::NotFound { .. }
+            | LookupOutcome::Found { .. }
+            | LookupOutcome::Unreachable { .. } => None,
         }
     }
 
-    /// Refuses a stated "none" for a payment that will end without it.
-    pub(super) fn provable_absence(&self, lookup: &Evidence) -> Option<StepRefusal> {
-        let is_provable = is_strongly_consistent_not_found(lookup)
-            && self.last_possible_attempt().is_some()
-            && self.key_forgotten_at().is_some();
-        is_provable.then(|| {
-            StepRefusal::new(
-                format!(
-                    "{} can prove that there is no charge, so no statement is needed.",
-                    lookup.provider
-                ),
-                "End the payment with unstuck resume --all --step not_charged --act.",
-            )
-        })
+    /// Returns a decline to fail the payment with, if the provider shows nothing but the payment's own final declines.
+    pub(super) fn only_decline<'l>(&self, lookup: &'l Evidence) -> Option<&'l ObservedCharge> {
+        let is_own_decline = |charge: &ObservedCharge| {
+            charge.class == ChargeStatusClass::Failed
+                && charge.determine_charge_owner(self.detail) == ChargeOwner::ThisPayment
+        };
+        let charges = lookup.charges();
+        if !charges.iter().all(is_own_decline) {
+            return None;
+        }
+        match &self.detail.record.provider_ref {
+            Some(stored) => charges.iter().find(|charge| charge.is_known_by_id(stored)),
+            None => charges.first(),
+        }
     }
 
     /// Like [`Self::last_possible_attempt`], but also without a provider key. That key makes a late call harmless to a
@@ -284,12 +299,6 @@ impl Facts<'_> {
 
     /// Refuses because only a person can find the answer, and names everything that her statement will need.
     pub(super) fn ask_for_statement(&self, why: impl Into<String>) -> StepRefusal {
-        if self.detail.record.provider_ref.is_some() {
-            return StepRefusal::new(
-                why,
-                "Check the payment in the provider's dashboard, and escalate the record.",
-            );
-        }
         let mut way_out = "Find the payment in the provider's portal, and state its charge, or that there is none, \
             with unstuck resume --stated FILE."
             .to_owned();
@@ -308,18 +317,6 @@ impl Facts<'_> {
             lookup.provider
         )))
     }
-}
-
-/// Refuses a stated "none" beside a charge that is, or may be, the payment's.
-pub(super) fn charge_against_none(lookup: &Evidence) -> Option<StepRefusal> {
-    let charge = lookup.charges().first()?;
-    Some(wrong_statement(format!(
-        "{} shows {} ({}, {}), which may be this payment's.",
-        lookup.provider,
-        charge.provider_ref,
-        charge.class,
-        charge.money()
-    )))
 }
 
 pub(super) fn last_attempt_not_known() -> StepRefusal {

@@ -10,6 +10,7 @@ use super::paid_order::SecondPayment;
 use super::stated::{self, Stated};
 use super::{Decision, RecoveryStep, TableRow as Row, declined};
 use crate::evidence::{Evidence, ObservedCharge};
+use crate::record::RecordStatus;
 use crate::resume::Correction;
 
 /// Finds the row of a case, and then applies the limits that hold for every row. A limit never grants a step.
@@ -24,6 +25,12 @@ pub(super) fn decide(facts: &Facts<'_>) -> Decision {
     }
     let row = decision.row;
 
+    if let Some(refusal) = facts
+        .stated
+        .and_then(|stated| stated.other_end(&decision.step))
+    {
+        return row.refuse(refusal);
+    }
     if let Some(refusal) = facts.change_without_row(&decision.step) {
         return row.refuse(refusal);
     }
@@ -67,14 +74,11 @@ fn first_matching_row(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decis
         if let Some(refusal) = stated.objection() {
             return Row::OtherCharge.refuse(refusal);
         }
-        if let Some(refusal) = facts.rows_against(stated) {
-            return Row::KnownChargeMissing.refuse(refusal);
-        }
         if let Some(refusal) = facts.unfit_stated_charge(stated) {
             return Row::ChargeDiffers.refuse(refusal);
         }
     }
-    facts.limit_to_statement(facts.limit_to_status(row_by_evidence(facts, done)))
+    facts.limit_to_status(row_by_evidence(facts, done))
 }
 
 fn row_by_evidence(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decision {
@@ -109,8 +113,7 @@ fn row_by_evidence(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decision
     if let Some(wait) = unreachable_provider(lookup) {
         return Row::ProviderUnreachable.wait(wait);
     }
-    // Beside the payment's own declines, "none" only rules out a further charge, and the rules for declines go on.
-    if facts.stated.is_some_and(Stated::denies_charge) && !facts.has_only_declines(lookup) {
+    if facts.stated.is_some_and(Stated::denies_charge) {
         return stated_without_charge(facts, lookup);
     }
     // No later lookup will have more to ask.
@@ -256,17 +259,12 @@ fn row_by_evidence(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decision
         }
         // Where no lookup will ever rule out another charge, only a person can.
         if let Some(refusal) = found.will_always_miss_another(declined) {
-            if facts.stated.is_none() {
-                return Row::Declined.refuse(refusal);
-            }
-        } else if let Some(wait) = found.may_have_missed_another(declined) {
+            return Row::Declined.refuse(refusal);
+        }
+        if let Some(wait) = found.may_have_missed_another(declined) {
             return Row::Declined.wait(wait);
         }
-        if let Some(refusal) = facts.rows_missing_to_fail(declined) {
-            return Row::PaidWithDoubt.refuse(refusal);
-        }
-        let (charge, reason) = (declined.clone(), declined.raw.clone());
-        return Row::Declined.take(RecoveryStep::FinishAsFailed { charge, reason });
+        return fail_as_declined(facts, declined);
     }
     // A lookup that found charges is no proof that this payment has none.
     if let Some(refusal) = found.only_charges_of_others() {
@@ -316,22 +314,12 @@ fn row_by_evidence(facts: &Facts<'_>, done: Option<&DoneRecord<'_>>) -> Decision
     Row::NotCharged.take(RecoveryStep::FinishAsNotCharged)
 }
 
-/// Decides about a payment for which a person has stated that the provider made no charge. It is never retried.
+/// Decides about a `none`, which is refused only where money may be, or a worker may still act. It is never retried.
 fn stated_without_charge(facts: &Facts<'_>, lookup: &Evidence) -> Decision {
-    if let Some(refusal) = stated::charge_against_none(lookup) {
-        return Row::OtherCharge.refuse(refusal);
-    }
-    if let Some(refusal) = facts.sign_of_a_charge(lookup) {
+    if let Some(refusal) = facts.own_money() {
         return Row::KnownChargeMissing.refuse(refusal);
     }
-    // With the right key or account, the provider might show the charge.
-    if !lookup.had_nothing_to_ask()
-        && let Some(refusal) = failed_calibration(lookup, "The provider shows no charge")
-    {
-        return Row::AbsenceUnproven.refuse(refusal);
-    }
-    // A statement is no way around the waits of a proof.
-    if let Some(refusal) = facts.provable_absence(lookup) {
+    if let Some(refusal) = facts.unread_charges(lookup) {
         return Row::AbsenceUnproven.refuse(refusal);
     }
     // The provider cannot speak for a request that is still on its way.
@@ -341,7 +329,31 @@ fn stated_without_charge(facts: &Facts<'_>, lookup: &Evidence) -> Decision {
     if let Some(wait) = facts.too_early_for_statement(lookup, last_attempt) {
         return Row::AbsenceUnproven.wait(wait);
     }
-    Row::NotCharged.take(RecoveryStep::FinishAsNotCharged)
+    match facts.only_decline(lookup) {
+        Some(declined) => fail_as_declined(facts, declined),
+        None => Row::NotCharged.take(RecoveryStep::FinishAsNotCharged),
+    }
+}
+
+pub(super) fn allows_statement(facts: &Facts<'_>) -> bool {
+    let Ok(lookup) = facts.usable_lookup() else {
+        return false;
+    };
+    let is_nobodys =
+        |charge: &ObservedCharge| charge.is_unpaid() || charge.is_matched_only_by_amount_and_time();
+    facts.detail.record.status == RecordStatus::Processing
+        && facts.lease_of_another().is_none()
+        && facts.late_worker().is_none()
+        && lookup.charges().iter().all(is_nobodys)
+        && stated_without_charge(facts, lookup).step.ends_payment()
+}
+
+fn fail_as_declined(facts: &Facts<'_>, declined: &ObservedCharge) -> Decision {
+    if let Some(refusal) = facts.rows_missing_to_fail(declined) {
+        return Row::PaidWithDoubt.refuse(refusal);
+    }
+    let (charge, reason) = (declined.clone(), declined.raw.clone());
+    Row::Declined.take(RecoveryStep::FinishAsFailed { charge, reason })
 }
 
 /// Stops a payment from ending with `charge` if the lookup may not show all of its charges.

@@ -13,6 +13,8 @@ use crate::resume::Correction;
 pub enum Corrections {
     #[default]
     Off,
+    /// They are off, but `[finish]` writes failures, and one that rests on a stated `none` can be put right.
+    OnlyOfStatements(Box<CorrectionTerms>),
     On(Box<CorrectionTerms>),
 }
 
@@ -21,13 +23,13 @@ impl Corrections {
         "Corrections are off. Set corrections = true in [finish], and run unstuck install --apply.";
 
     pub fn is_off(&self) -> bool {
-        *self == Self::Off
+        !matches!(self, Self::On(_))
     }
 
     pub fn terms(&self) -> Option<&CorrectionTerms> {
         match self {
             Self::Off => None,
-            Self::On(terms) => Some(terms),
+            Self::OnlyOfStatements(terms) | Self::On(terms) => Some(terms),
         }
     }
 }

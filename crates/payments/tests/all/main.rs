@@ -12,6 +12,8 @@ mod money;
 #[cfg(test)]
 mod policy;
 #[cfg(test)]
+mod pool;
+
 mod recovery;
 #[cfg(test)]
 mod recovery_balance;

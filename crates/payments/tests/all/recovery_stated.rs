@@ -11,7 +11,7 @@ use payments::recovery::{Case, RecoveryStep};
 use payments::resume::{NamedStep, UnchargedStep};
 use payments::samples::{
     charge_of_sample_payment, empty_lookup, sample_lookup_with_charges, sample_lookup_with_outcome,
-    sample_now, sample_provider_guarantees, seconds_before_sample_now, stuck_record_detail,
+    sample_now, sample_provider_guarantees, stuck_record_detail,
 };
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -69,7 +69,7 @@ impl Answer {
 /// The name of something that speaks against a stated charge, and the change that brings it about.
 type Flaw = (&'static str, fn(&mut ObservedCharge, &mut RecordDetail));
 
-const FLAWS: [Flaw; 8] = [
+const FLAWS: [Flaw; 6] = [
     ("another amount", |charge, _| {
         charge.money.amount = 1;
         charge.money.captured = Some(1);
@@ -87,10 +87,6 @@ const FLAWS: [Flaw; 8] = [
     ("another payment's", |charge, _| {
         charge.reference = Some(PaymentId::new("pay_other"));
     }),
-    ("too old", |charge, _| {
-        charge.created_at = Some(seconds_before_sample_now(90_000));
-    }),
-    ("undated", |charge, _| charge.created_at = None),
     ("the row stores another", |_, detail| {
         detail.record.provider_ref = Some(ProviderRef::new("ch_stored"));
     }),
@@ -113,21 +109,6 @@ fn decide(detail: &RecordDetail, lookup: Evidence, requested: Option<NamedStep>)
 fn any_request() -> impl Strategy<Value = Option<NamedStep>> {
     let steps = [UnchargedStep::LetRetry, UnchargedStep::NotCharged];
     proptest::option::of(select(steps.map(NamedStep::Uncharged).to_vec()))
-}
-
-#[test]
-fn an_undated_charge_is_adopted_if_it_names_the_payment() {
-    let detail = stuck_record_detail();
-    let mut checked = CheckedStatement::new(Statement::Charge(ProviderRef::new(STATED_ID)));
-    checked.charge = Some(ObservedCharge {
-        created_at: None,
-        reference: detail.record.payment.clone(),
-        ..charge_of_sample_payment(STATED_ID, ChargeStatusClass::Succeeded)
-    });
-    let mut lookup = Answer::CannotBeAsked.lookup();
-    lookup.add_statement(checked);
-    let step = decide(&detail, lookup, None);
-    assert!(step.marks_paid(), "{step:?}");
 }
 
 proptest! {
@@ -160,7 +141,7 @@ proptest! {
     }
 
     #[test]
-    fn a_stated_none_ends_only_what_nothing_else_can_and_never_retries(
+    fn a_stated_none_is_refused_only_where_money_may_be_and_never_retries(
         answer in select(Answer::ALL.to_vec()),
         stores_charge: bool,
         requested in any_request(),
@@ -172,7 +153,12 @@ proptest! {
         lookup.add_statement(CheckedStatement::new(Statement::NoCharge));
 
         let step = decide(&detail, lookup, requested);
-        let may_end = answer.leaves_it_open() && !stores_charge;
+        // An id that the provider does not know always counts as perhaps missed.
+        let may_end = match answer {
+            Answer::CannotBeAsked | Answer::NoCharge => true,
+            Answer::MayHaveMissed => stores_charge,
+            Answer::Fails | Answer::OwnCharge => false,
+        };
         let is_stopped = matches!(step, RecoveryStep::Refuse(_) | RecoveryStep::Wait { .. });
         if may_end && requested.is_none() {
             prop_assert_eq!(step, RecoveryStep::FinishAsNotCharged);

@@ -304,7 +304,10 @@ impl<'a> LookupRunner<'a> {
         let charge = self.parse_single(lookup, &json)?;
         // A different charge is the wrong response, even if it carries our key.
         let is_asked_for = match (lookup.matched, &query.provider_ref) {
-            (Some(LookupIdKind::ProviderRef), Some(wanted)) => charge.refs.contains(wanted),
+            (Some(LookupIdKind::ProviderRef), Some(wanted)) => {
+                let mut ids = charge.refs.iter();
+                ids.any(|id| id.as_str().eq_ignore_ascii_case(wanted.as_str()))
+            }
             (matched, _) => charge.may_belong_to_payment(query, matched),
         };
         if is_asked_for {

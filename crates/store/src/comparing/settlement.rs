@@ -170,11 +170,13 @@ impl<'s> ReportLoadSession<'s> {
         load: ReportLoadId,
         lines: u64,
         stated: Option<&Totals>,
+        has_exact_times: bool,
     ) -> Result<ReportLoadSummary, ReportStorageError> {
         let response = self
-            .call_settlement_sql_function(
-                json!({"step": "finish", "number": load.0, "lines": lines, "stated": stated}),
-            )
+            .call_settlement_sql_function(json!({
+                "step": "finish", "number": load.0, "lines": lines, "stated": stated,
+                "has_exact_times": has_exact_times,
+            }))
             .await?;
         parse_settlement_function_response(response)
     }

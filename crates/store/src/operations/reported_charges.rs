@@ -1,4 +1,4 @@
-//! Finds the charges that loaded settlement reports give to a payment.
+//! Finds the charges of the pool that name a payment.
 
 use crate::postgres::PgStore;
 use crate::rows;
@@ -15,12 +15,14 @@ const PAYMENTS_PER_QUERY: usize = 500;
 pub struct ReportedCharge {
     pub payment: PaymentId,
     pub charge: ProviderRef,
+    /// Whether only a report's order column ties the two, and not the charge itself.
+    pub is_only_reported: bool,
 }
 
-rows! { ReportedCharge { payment: "payment_id", charge: "provider_ref" } }
+rows! { ReportedCharge { payment: "payment_id", charge: "provider_ref", is_only_reported } }
 
 impl PgStore {
-    /// Returns the charges whose line has one of these ids in its order column.
+    /// Returns the charges that name one of these payments.
     pub async fn reported_charges(
         &self,
         payments: &[&PaymentId],

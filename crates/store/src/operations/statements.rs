@@ -1,5 +1,8 @@
-//! Reads what bears on a person's statement about a payment.
+//! Reads the pool of charges that no row records, and the statements on which payments were finished.
 
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::postgres::PgStore;
@@ -8,14 +11,21 @@ use crate::sql::reading::SqlParameter;
 use guard::saved_plan::PlanId;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
+use payments::calibration::probe::PaidPaymentSample;
 use payments::evidence::{AppliedStatement, ObservedCharge, Statement};
-use payments::ids::{Operator, ProviderName, ProviderRef, RecordId};
+use payments::ids::{Operator, PaymentId, ProviderName, ProviderRef, RecordId};
+use payments::money::Money;
 use payments::query::TimeWindow;
-use payments::time::Instant;
-use reconcile::settlement::{BreakKind, SettlementBreak};
+use payments::time::{self, Instant, Seconds};
 
-/// The most open breaks that are searched for a charge without a row.
-const MAX_BREAKS: usize = 20_000;
+/// With more charges than this in the pool, no statement is judged.
+const MAX_POOL_CHARGES: usize = 20_000;
+
+/// The number of paid rows that show the shop's usual delay.
+const DELAY_SAMPLE: usize = 50;
+
+/// A paid row that changed later than this was changed for another reason, such as its delivery.
+const MAX_USUAL_DELAY: Seconds = Seconds(900);
 
 /// The most statements that are read at once. The oldest are left out.
 const MAX_STATEMENTS: usize = 20_000;
@@ -29,20 +39,32 @@ struct StatementRow {
     charge: Option<ProviderRef>,
     period: Option<Value>,
     reports: Option<Value>,
+    payment: Option<PaymentId>,
+    money: Option<Money>,
+    late_until: Option<Instant>,
+    has_checkout: bool,
 }
 
-rows! { StatementRow { id: "key", provider, at, operator, reason, charge, period, reports } }
+rows! {
+    StatementRow {
+        id: "key", provider, at, operator, reason, charge, period, reports, payment: "payment_id", money: "amount",
+        late_until, has_checkout
+    }
+}
+
+fn read_period(value: &Value) -> Option<TimeWindow> {
+    TimeWindow::deserialize(value).ok()
+}
 
 impl StatementRow {
     /// A period that cannot be read counts as not covered.
     fn is_covered_by_report(&self) -> bool {
-        let read = |value: &Value| serde_json::from_value::<TimeWindow>(value.clone()).ok();
-        let Some(period) = self.period.as_ref().and_then(read) else {
+        let Some(period) = self.period.as_ref().and_then(read_period) else {
             return false;
         };
         let reports = self.reports.iter().filter_map(Value::as_array).flatten();
         reports
-            .filter_map(read)
+            .filter_map(read_period)
             .any(|report| report.includes(period.from) && report.includes(period.to))
     }
 }
@@ -52,8 +74,16 @@ impl From<StatementRow> for AppliedStatement {
         let plan = PlanId::parse_from_reason(&row.reason);
         let reason = plan.map_or(&*row.reason, |plan| plan.strip_from_reason(&row.reason));
         let reason = reason.to_owned();
+        let period = row.period.as_ref().and_then(read_period);
         Self {
             is_covered_by_report: row.is_covered_by_report(),
+            watched: period.map(|period| TimeWindow {
+                from: period.from,
+                to: row.late_until.unwrap_or(period.to),
+            }),
+            has_checkout: row.has_checkout,
+            payment: row.payment,
+            money: row.money,
             id: row.id,
             provider: row.provider,
             statement: row.charge.map_or(Statement::NoCharge, Statement::Charge),
@@ -64,37 +94,78 @@ impl From<StatementRow> for AppliedStatement {
     }
 }
 
-struct StatedChargeRow {
-    provider: ProviderName,
-    charge: Value,
+/// The result of `get_pool`.
+#[derive(Debug, Default, Deserialize)]
+pub struct StoredPool {
+    /// The charges that were read for statements come before those of reports.
+    pub charges: Vec<StoredPoolCharge>,
+    pub recorded: BTreeMap<ProviderRef, RecordId>,
+    pub reports: Vec<ReportPeriod>,
 }
 
-rows! { StatedChargeRow { provider, charge } }
+#[derive(Debug, Deserialize)]
+pub struct StoredPoolCharge {
+    pub provider: ProviderName,
+    pub charge: ObservedCharge,
+    pub is_reported: bool,
+    pub requested_for: Vec<RecordId>,
+}
+
+#[derive(Debug, Deserialize)]
+pub struct ReportPeriod {
+    pub provider: ProviderName,
+    pub period: TimeWindow,
+    pub has_exact_times: bool,
+}
+
+struct PoolRow {
+    pool: Value,
+}
+
+rows! { PoolRow { pool } }
 
 impl PgStore {
-    /// Returns the charges that were read for statements since this time, and with which no payment was finished.
-    pub async fn stated_charges(
+    /// Reads the charges that may belong to payments which began at this time or later.
+    pub async fn read_pool(&self, since: Instant) -> Result<StoredPool, StoreError> {
+        let given = [SqlParameter::At(since), SqlParameter::int(MAX_POOL_CHARGES)];
+        let query = self.run_interactive_query::<PoolRow>(NamedQuery::Pool, &given);
+        let row = match query.await {
+            // Without the schema nothing is stored, and no statement can be written.
+            Err(StoreError::CannotAnswer { .. }) => return Ok(StoredPool::default()),
+            read => read?.0.pop(),
+        };
+        let pool = StoredPool::deserialize(row.map(|row| row.pool).unwrap_or_default());
+        let why = match pool {
+            Ok(pool) if pool.charges.len() < MAX_POOL_CHARGES => return Ok(pool),
+            Ok(_) => format!("more than {MAX_POOL_CHARGES} charges are recorded by no row"),
+            Err(error) => format!("a charge that no row records cannot be read: {error}"),
+        };
+        Err(StoreError::CannotAnswer { why })
+    }
+
+    /// Returns the time within which nine of ten paid rows of at least this age were finished.
+    pub async fn usual_delay(
         &self,
-        since: Instant,
-    ) -> Result<Vec<(ProviderName, ObservedCharge)>, StoreError> {
-        let given = [SqlParameter::At(since), SqlParameter::int(MAX_STATEMENTS)];
-        let query = self.run_interactive_query(NamedQuery::StatedCharges, &given);
-        let rows: Vec<StatedChargeRow> = match query.await {
-            // Without the schema, no lookup can have been stored.
-            Err(StoreError::CannotAnswer { .. }) => return Ok(Vec::new()),
+        provider: Option<&ProviderName>,
+        least_age: Seconds,
+    ) -> Result<Seconds, StoreError> {
+        let given = [
+            SqlParameter::Text(provider.map(ToString::to_string).unwrap_or_default()),
+            SqlParameter::int(DELAY_SAMPLE),
+            SqlParameter::int(least_age.0),
+        ];
+        let query = self.run_interactive_query::<PaidPaymentSample>(NamedQuery::Paid, &given);
+        let rows = match query.await {
+            Err(StoreError::CannotAnswer { .. }) => Vec::new(),
             read => read?.0,
         };
-        if rows.len() >= MAX_STATEMENTS {
-            let why = format!("more than {MAX_STATEMENTS} stated charges are not recorded");
-            return Err(StoreError::CannotAnswer { why });
-        }
-        let parse = |row: StatedChargeRow| match serde_json::from_value(row.charge) {
-            Ok(charge) => Ok((row.provider, charge)),
-            Err(error) => Err(StoreError::CannotAnswer {
-                why: format!("a stated charge cannot be read: {error}"),
-            }),
-        };
-        rows.into_iter().map(parse).collect()
+        let delays = rows
+            .iter()
+            .map(|row| time::age(row.created_at, row.changed_at));
+        let mut delays: Vec<Seconds> = delays.filter(|delay| *delay <= MAX_USUAL_DELAY).collect();
+        delays.sort();
+        let usual = delays.get(delays.len() * 9 / 10);
+        Ok(usual.copied().unwrap_or_default())
     }
 
     /// Returns the statements on which payments were finished, newest first.
@@ -124,22 +195,5 @@ impl PgStore {
             Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
             read => Ok(read?.0.into_iter().map(AppliedStatement::from).collect()),
         }
-    }
-
-    /// Returns the charges in the loaded settlement reports that no row records.
-    pub async fn reported_charges_without_row(&self) -> Result<Vec<SettlementBreak>, StoreError> {
-        let given = [SqlParameter::int(MAX_BREAKS)];
-        let mut breaks: Vec<SettlementBreak> =
-            match self.run_interactive_query(NamedQuery::Breaks, &given).await {
-                // No report can have been loaded then.
-                Err(StoreError::CannotAnswer { .. }) => return Ok(Vec::new()),
-                read => read?.0,
-            };
-        if breaks.len() >= MAX_BREAKS {
-            let why = format!("the loaded reports have more than {MAX_BREAKS} open breaks");
-            return Err(StoreError::CannotAnswer { why });
-        }
-        breaks.retain(|found| found.kind == BreakKind::Orphan);
-        Ok(breaks)
     }
 }

@@ -141,6 +141,8 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "corrections",
             "holds",
             "uncharged",
+            "pool",
+            "migrations/9_pool",
             "statements",
             "together",
             "decisions",

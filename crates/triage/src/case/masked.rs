@@ -118,6 +118,7 @@ impl SupportCase {
         }
         for stated in &mut self.statements {
             mask_record_id(&mut stated.id, masks);
+            stated.payment = None;
             stated.by = Operator::new(masks.mask_personal_data_in_id(stated.by.as_str()));
             stated.reason = masks.mask_text(&stated.reason).into_owned();
         }

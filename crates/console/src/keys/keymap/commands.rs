@@ -107,6 +107,10 @@ pub enum PlanDialogCommand {
     BreakGlass,
     /// Switches between the two steps for records without a charge.
     OtherStep,
+    /// Accepts every proposal in the table of statements.
+    AcceptProposals,
+    /// Takes the proposal or the nearest charge of one line in that table.
+    TakeSuggestion,
     /// Quit although an action is in progress.
     LeaveAnyway,
 }

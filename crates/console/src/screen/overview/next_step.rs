@@ -20,6 +20,8 @@ use payments::ids::ProviderName;
 use payments::next_step::NextStep;
 use payments::resume::{Correction, ResumeKind};
 
+const SEVERAL_PROVIDERS: &str = "the providers";
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SuggestedAction {
     /// The key that performs the suggested action, if it is performed in this console.
@@ -73,8 +75,9 @@ pub fn suggest_next_action(data: &ConsoleData, list: &Incident) -> Option<Sugges
         let alarm = others.find_map(|alarm| beyond_checklist(alarm, snapshot, list))?;
         Some(answer_alarm(&alarm, snapshot))
     };
-    // Without a provider, or without a list, the checklist has no next step to offer.
-    let cannot_ask = data.setup.context.terms.is_empty() || data.unresolved_records().is_empty();
+    // Without a provider and statements, or without a list, the checklist has no next step to offer.
+    let has_no_way = data.setup.context.terms.is_empty() && state(data, list).is_none();
+    let cannot_ask = has_no_way || data.unresolved_records().is_empty();
     let after_resend = (data.fruitless_resends() > 0).then(|| {
         SuggestedAction::elsewhere("queue the stored events again, or write the rows".to_owned())
     });
@@ -295,11 +298,14 @@ fn plan_note(data: &ConsoleData) -> &'static str {
 
 fn state(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
     let is_wanted = |step| step == NextStep::State && data.missing_setup(step).is_none();
-    let (key, all) = list.with_step(is_wanted).next()?;
-    let provider = provider_of_open_payments(data);
-    let what = match all.count {
-        1 => format!("state what {provider}'s portal shows about 1 payment"),
-        count => format!("state what {provider}'s portal shows about {count} payments"),
+    let (key, _) = list.with_step(is_wanted).next()?;
+    let portal = match provider_of_open_payments(data) {
+        SEVERAL_PROVIDERS => "the portal".to_owned(),
+        provider => format!("{provider}'s portal"),
+    };
+    let what = match list.count(|step| step == NextStep::State) {
+        1 => format!("state what {portal} shows about 1 payment"),
+        count => format!("state what {portal} shows about {count} payments"),
     };
     Some(SuggestedAction::open(OverviewLinkTarget::Line(*key), what))
 }
@@ -420,6 +426,6 @@ pub(super) fn provider_of_open_payments(data: &ConsoleData) -> &str {
     }
     match names.split_first() {
         Some((first, others)) if others.iter().all(|other| other == first) => first,
-        Some(_) | None => "the providers",
+        Some(_) | None => SEVERAL_PROVIDERS,
     }
 }

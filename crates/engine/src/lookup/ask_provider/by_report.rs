@@ -1,14 +1,15 @@
-//! Reads the charges that a loaded settlement report gives to a payment, where the lookup itself has found none.
+//! Reads the charges of the pool that name a payment, where the lookup itself has found none.
 //!
-//! The report supplies only the tie. The status and the amounts are the provider's, and the step needs an approver.
+//! The status and the amounts are the provider's. If only a report's order column supplies the tie, the step needs an approver.
 
 use payments::evidence::{
     AbsenceCertainty, ChargeMatchBasis, Evidence, LookupOutcome, LookupSubject, LookupTraceEntry,
     ObservedCharge,
 };
-use payments::ids::{PaymentId, ProviderRef};
+use payments::ids::PaymentId;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
+use store::operations::reported_charges::ReportedCharge;
 
 use super::{BatchLookup, OwnCharges};
 use crate::lookup::mode::LookupPurpose;
@@ -23,8 +24,11 @@ impl BatchLookup<'_> {
         if self.mode.purpose == LookupPurpose::Rehearsal || !provider.can_fetch_charge_by_id() {
             return all;
         }
-        let named: Vec<Option<&PaymentId>> =
-            all.iter().map(|found| self.id_to_search(found)).collect();
+        let unpaid = |found: &OwnCharges<'q>| {
+            let payment = found.subject.own.payment.as_ref();
+            payment.filter(|_| !found.is_paid())
+        };
+        let named: Vec<Option<&PaymentId>> = all.iter().map(unpaid).collect();
         let payments: Vec<&PaymentId> = named.iter().copied().flatten().collect();
         // Without the reports, the lookup is what it would be in a database that has none.
         let reported = self.store.reported_charges(&payments, provider.name());
@@ -33,9 +37,9 @@ impl BatchLookup<'_> {
         for (position, (found, payment)) in all.iter().zip(named).enumerate() {
             for line in reported
                 .iter()
-                .filter(|line| Some(&line.payment) == payment)
+                .filter(|line| Some(&line.payment) == payment && !self.is_ambiguous(line, found))
             {
-                wanted.push((position, &line.charge));
+                wanted.push((position, line));
                 queries.push(ProviderLookUpQuery {
                     provider_ref: Some(line.charge.clone()),
                     provider_key: None,
@@ -49,27 +53,27 @@ impl BatchLookup<'_> {
             return all;
         }
         let readings = Box::pin(provider.fetch_current_charge_states(&queries)).await;
-        for ((position, id), reading) in wanted.into_iter().zip(readings) {
+        for ((position, line), reading) in wanted.into_iter().zip(readings) {
             if let Some(found) = all.get_mut(position) {
-                found.add_reported_charge(id, reading, self.store.policy().skew);
+                found.add_reported_charge(line, reading, self.store.policy().skew);
             }
         }
         all
     }
 
-    /// Returns the id of a payment that has no charge of its own, unless a report may mean something else by it.
-    fn id_to_search<'q>(&self, found: &OwnCharges<'q>) -> Option<&'q PaymentId> {
-        let own = found.subject.own;
-        let payment = own.payment.as_ref()?;
-        // A row number is as likely that of an order, or of a payment in another database.
-        let is_number = payment.as_str().bytes().all(|byte| byte.is_ascii_digit());
-        let is_ambiguous = is_number && (own.order.is_some() || !self.account.has_one_database());
-        (!found.is_paid() && !is_ambiguous).then_some(payment)
+    /// Whether a report may mean something else by the id. A row number is as likely that of an order, or of a payment
+    /// in another database.
+    fn is_ambiguous(&self, line: &ReportedCharge, found: &OwnCharges<'_>) -> bool {
+        let is_number = (line.payment.as_str().bytes()).all(|byte| byte.is_ascii_digit());
+        line.is_only_reported
+            && is_number
+            && (found.subject.own.order.is_some() || !self.account.has_one_database())
     }
 }
 
 impl OwnCharges<'_> {
-    fn add_reported_charge(&mut self, id: &ProviderRef, reading: Evidence, skew: Seconds) {
+    fn add_reported_charge(&mut self, line: &ReportedCharge, reading: Evidence, skew: Seconds) {
+        let id = &line.charge;
         let read = (reading.charges().iter()).find(|charge| charge.is_known_by_id(id));
         let Some(mut charge) = read.cloned() else {
             let why = reading.failure();
@@ -77,7 +81,7 @@ impl OwnCharges<'_> {
                 .as_deref()
                 .unwrap_or("the provider does not know that id");
             self.evidence.mark_incomplete(&format!(
-                "a settlement report gives {id} to this payment, and it could not be read: {why}"
+                "a report or an earlier lookup gives {id} to this payment, and it could not be read: {why}"
             ));
             return;
         };
@@ -95,11 +99,13 @@ impl OwnCharges<'_> {
             };
         }
         self.evidence.steps.extend(reading.steps);
-        self.evidence.steps.push(LookupTraceEntry {
-            asked: LookupSubject::SettlementReport(format!(" of {id}")),
-            answered: "its order column has this payment's id".to_owned(),
-            ..LookupTraceEntry::default()
-        });
+        if line.is_only_reported {
+            self.evidence.steps.push(LookupTraceEntry {
+                asked: LookupSubject::SettlementReport(format!(" of {id}")),
+                answered: "its order column has this payment's id".to_owned(),
+                ..LookupTraceEntry::default()
+            });
+        }
         charge.reference.clone_from(&self.subject.sent.payment);
         charge.details.found_by = ChargeMatchBasis::Id;
         self.evidence.add_charge(charge);

@@ -102,6 +102,9 @@ impl ParsedCharge {
 
     /// Notes that a charge without a linked order has the order that is looked up in another of its fields.
     pub fn note_mention_of_order(&mut self, query: &ProviderLookUpQuery) {
+        if let Ok(whole) = &mut self.whole {
+            whole.details.fields = Some(self.link_fields.clone());
+        }
         if let (Ok(whole), None, Some(order)) = (&mut self.whole, &self.order, &query.order) {
             let mut values = self.link_fields.values();
             whole.details.mentions_order = values.any(|value| value == order.as_str());

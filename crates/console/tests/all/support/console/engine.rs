@@ -60,6 +60,7 @@ impl Console {
             BulkPaymentTask::Apply(_)
             | BulkPaymentTask::LookUp(_)
             | BulkPaymentTask::PlanStated(_)
+            | BulkPaymentTask::ReadTable(_)
             | BulkPaymentTask::Stop => {
                 vec![]
             }

@@ -1,0 +1,209 @@
+//! Gathers the pool: the open payments, and the charges that no row records from all three of their sources.
+
+use std::collections::BTreeMap;
+
+use super::session::OperatorSession;
+use crate::clock;
+use guard::record_history::RecordWithHistory;
+use monitor::store_error::StoreError;
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
+use payments::ids::RecordId;
+use payments::links::ChargeFieldLinks;
+use payments::names::PaymentDisplayInfo;
+use payments::pool::{ChargesSeen, OpenPayment, Pool, PoolCharge, StatementTable};
+use payments::record::Record;
+use payments::time::{self, Seconds};
+use store::operations::statements::{ReportPeriod, StoredPoolCharge};
+
+/// The payments that were open when a session first needed them. They only help to judge whose a charge is.
+#[derive(Debug)]
+pub(super) struct OpenPayments {
+    payments: Vec<OpenPayment>,
+    usual_delay: Seconds,
+}
+
+/// The payments that a statement is to end, with the charges that their lookups have shown.
+#[derive(Debug, Default)]
+pub(crate) struct LookedUp {
+    payments: Vec<(OpenPayment, ChargesSeen)>,
+    charges: Vec<PoolCharge>,
+}
+
+impl LookedUp {
+    pub fn is_empty(&self) -> bool {
+        self.payments.is_empty()
+    }
+
+    pub fn add(&mut self, payment: OpenPayment, lookup: Option<&Evidence>) {
+        let seen = match lookup.map(|lookup| &lookup.outcome) {
+            Some(
+                LookupOutcome::NotFound {
+                    absence: AbsenceCertainty::Consistent,
+                    ..
+                }
+                | LookupOutcome::Found {
+                    others: AbsenceCertainty::Consistent,
+                    unanswered: None,
+                    ..
+                },
+            ) => ChargesSeen::All,
+            Some(_) | None => ChargesSeen::Nothing,
+        };
+        self.payments.push((payment, seen));
+        self.charges
+            .extend(lookup.into_iter().flat_map(PoolCharge::of_lookup));
+    }
+
+    /// In a shop with one price, every lookup shows the same charges.
+    pub fn drop_repeats(&mut self) {
+        self.charges = PoolCharge::without_repeats(std::mem::take(&mut self.charges));
+    }
+}
+
+/// The pool, with the payments that it was read for in their given order.
+pub(super) struct PoolReading {
+    pub pool: Pool,
+    pub payments: Vec<(OpenPayment, ChargesSeen)>,
+}
+
+impl OperatorSession {
+    /// The names are added when the pool is read.
+    pub(crate) fn unnamed_payment(&self, record: &RecordWithHistory) -> OpenPayment {
+        let (detail, context) = (&record.detail, &self.context);
+        let guarantees = context.provider_guarantees_for_record(&detail.record);
+        OpenPayment {
+            record: detail.record.clone(),
+            names: PaymentDisplayInfo::default(),
+            period: detail.charge_period(&context.policy, &guarantees),
+        }
+    }
+
+    pub(crate) async fn statement_table(
+        &self,
+        looked_up: LookedUp,
+    ) -> Result<StatementTable, StoreError> {
+        let PoolReading { pool, payments } = Box::pin(self.read_pool(looked_up)).await?;
+        Ok(StatementTable::new(pool, payments))
+    }
+
+    pub(super) async fn read_pool(&self, looked_up: LookedUp) -> Result<PoolReading, StoreError> {
+        let LookedUp {
+            mut payments,
+            charges: listed,
+        } = looked_up;
+        let open = self
+            .open_payments
+            .get_or_try_init(|| self.read_open_payments());
+        let open = Box::pin(open).await?;
+        let records: Vec<&Record> = payments.iter().map(|(own, _)| &own.record).collect();
+        let names = self.store.customer_details_of_records(&records).await?;
+        let since = payments.iter().map(|(own, _)| own.period.from).min();
+        let stored = self
+            .store
+            .read_pool(since.unwrap_or(clock::now().0))
+            .await?;
+        for ((payment, seen), names) in payments.iter_mut().zip(names) {
+            payment.names = names;
+            let reports = stored.reports.iter();
+            *seen = reports.fold(*seen, |seen, report| seen.max(seen_in(report, payment)));
+        }
+        let mut all: BTreeMap<&RecordId, &OpenPayment> = BTreeMap::new();
+        for payment in (open.payments.iter()).chain(payments.iter().map(|(own, _)| own)) {
+            all.insert(&payment.record.id, payment);
+        }
+        let all: Vec<OpenPayment> = all.into_values().cloned().collect();
+        let kept = Box::pin(self.with_rows(stored.charges, &all)).await?;
+        let pool = Pool {
+            charges: PoolCharge::without_repeats(listed.into_iter().chain(kept)),
+            recorded: stored.recorded,
+            payments: all,
+            usual_delay: open.usual_delay,
+        };
+        Ok(PoolReading { pool, payments })
+    }
+
+    /// Finds the rows that store or are named by the stored charges, and by those that this session has read.
+    async fn with_rows(
+        &self,
+        stored: Vec<StoredPoolCharge>,
+        payments: &[OpenPayment],
+    ) -> Result<Vec<PoolCharge>, StoreError> {
+        let read_here = self.stated_charges().into_iter().rev();
+        let read_here = read_here.map(|(provider, charge)| StoredPoolCharge {
+            provider,
+            charge,
+            is_reported: false,
+            requested_for: Vec::new(),
+        });
+        let all: Vec<StoredPoolCharge> = read_here.chain(stored).collect();
+        let mut charges: Vec<_> = all.iter().map(|one| one.charge.clone()).collect();
+        // These charges have our own ids already.
+        let links = ChargeFieldLinks::default();
+        let named = self.store.attribute_charges_to_rows(&mut charges, &links);
+        let named = named.await?;
+        let mut pooled = Vec::new();
+        for ((source, mut charge), named) in all.into_iter().zip(charges).zip(named) {
+            let mut one = if source.is_reported {
+                // The report was loaded into this environment's own database.
+                charge.mode = self.context.policy.mode;
+                PoolCharge::of_report(source.provider, charge, payments)
+            } else {
+                PoolCharge {
+                    provider: source.provider,
+                    charge,
+                    payment: named.payment,
+                    order: named.order,
+                    requested_for: Vec::new(),
+                }
+            };
+            one.requested_for = source.requested_for;
+            pooled.push(one);
+        }
+        Ok(pooled)
+    }
+
+    async fn read_open_payments(&self) -> Result<OpenPayments, StoreError> {
+        let (store, context) = (&self.store, &self.context);
+        let backlog = store.read_backlog().await?;
+        let stuck = backlog.stuck.value().into_iter();
+        let records: BTreeMap<RecordId, Record> = stuck
+            .flat_map(|list| list.records.clone())
+            .chain(store.unfinished_payments().await?)
+            .map(|record| (record.id.clone(), record))
+            .collect();
+        let listed: Vec<&Record> = records.values().collect();
+        let names = store.customer_details_of_records(&listed).await?;
+        let usual_delay = match listed.iter().max_by_key(|record| record.created_at) {
+            Some(newest) => {
+                let age = time::age(newest.created_at, backlog.at);
+                store.usual_delay(newest.provider.as_ref(), age).await?
+            }
+            None => Seconds(0),
+        };
+        let open = |(record, names): (Record, _)| {
+            let guarantees = context.provider_guarantees_for_record(&record);
+            OpenPayment {
+                period: record.charge_period(&context.policy, &guarantees),
+                record,
+                names,
+            }
+        };
+        Ok(OpenPayments {
+            payments: records.into_values().zip(names).map(open).collect(),
+            usual_delay,
+        })
+    }
+}
+
+fn seen_in(report: &ReportPeriod, payment: &OpenPayment) -> ChargesSeen {
+    let (record, period) = (&payment.record, report.period);
+    if (record.provider.as_ref()).is_some_and(|own| *own != report.provider)
+        || !period.includes(record.created_at)
+    {
+        return ChargesSeen::Nothing;
+    }
+    if report.has_exact_times && period.includes(payment.period.to) {
+        return ChargesSeen::All;
+    }
+    ChargesSeen::Some
+}
