@@ -45,7 +45,7 @@ pub(super) fn reject_id_formatted_as_number(id: &str) -> Result<(), String> {
     let groups: Vec<&str> = id.split(THOUSANDS_SEPARATORS).collect();
     let is_formatted = match groups.as_slice() {
         [whole, "0" | "00"] => is_digits(whole),
-        [first, rest @ ..] if rest.len() >= 3 => {
+        [first, rest @ ..] if rest.len() >= 3 || id.contains(',') => {
             is_digits(first)
                 && rest
                     .iter()

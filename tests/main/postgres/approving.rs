@@ -610,7 +610,7 @@ async fn absence_is_proven_by_two_look_ups_apart_and_the_key_must_last() {
     back(&mut asker, with(&order, "key_retention_s", Value::Null))
         .await
         .is("refused", "is not known");
-    back(&mut asker, with(&order, "key_retention_s", 3_600))
+    back(&mut asker, with(&order, "key_retention_s", 3_700))
         .await
         .is("refused", "may forget the key");
     back(&mut asker, with(&order, "key_margin_s", 86_400))

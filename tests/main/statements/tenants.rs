@@ -97,6 +97,7 @@ async fn headers_and_ids_are_read_as_people_and_spreadsheets_write_them() {
         (",2.000,none", "payment 2 or payment 2000"),
         (",2101,none\n,02101,tx_1", "different statements"),
         ("north,south/20,none", "has no payment south/20"),
+        (",2101,\"5,100,040\"", "formatted the id"),
         (",21.5,none", "has no payment 21.5"),
         (",2.1E+3,none", "its digits are lost"),
     ] {

@@ -76,7 +76,9 @@ fn exclude_unattended_steps(proposals: &mut [ProposedRecoveryStep]) {
         return;
     }
     for proposal in proposals {
-        if let Some(setup) = proposal.missing_setup {
+        if let Some(setup) = proposal.missing_setup
+            && proposal.planned.is_some()
+        {
             let step = proposal.step.label();
             proposal.exclude(format!(
                 "Nobody would carry out a decision to {step}. First {setup}."
