@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::support::command::Ran;
+use crate::support::obedient::ObedientOperator;
 use crate::support::stripe::{Fault, seconds_ago};
 use crate::support::webhook_shop::{DAY, HOUR, IDEMPOTENT, RESEND, Row, WebhookShop};
 
@@ -545,10 +546,21 @@ async fn shop_with_a_decline(finish: &str) -> WebhookShop {
     shop
 }
 
+const FAIL: &str =
+    "worker_life = '5m'\n[schemas.shop.finish.fail]\npayments = { status = 'failed' }";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_ends_every_payment_of_a_shop_that_finishes_by_a_resend() {
+    let shop = shop_with_a_decline(&format!("{IDEMPOTENT}\n{FAIL}")).await;
+    let mut operator = ObedientOperator::sit_down(&shop.place, shop.connect_as_owner().await);
+    operator.obey_until_closed(&shop.approver()).await;
+    assert_eq!(shop.status_of("paid").await, "paid");
+    assert_eq!(shop.status_of("declined").await, "failed");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failure_is_written_beside_a_resend() {
-    let fail = "worker_life = '5m'\n[schemas.shop.finish.fail]\npayments = { status = 'failed' }";
-    let shop = shop_with_a_decline(&format!("{IDEMPOTENT}\n{fail}")).await;
+    let shop = shop_with_a_decline(&format!("{IDEMPOTENT}\n{FAIL}")).await;
     let ran = shop.apply(&shop.plan());
     assert_eq!(
         (ran.code, shop.sent()),

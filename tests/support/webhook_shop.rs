@@ -100,7 +100,7 @@ pub struct WebhookShop {
     pub api: MockServer,
     backend: Backend,
     approver_url: String,
-    _database: WatchedDatabase,
+    database: WatchedDatabase,
 }
 
 /// The charge `NAMEagain` pays the order of `NAME` a second time.
@@ -204,7 +204,7 @@ impl WebhookShop {
             place,
             api,
             backend,
-            _database: database,
+            database,
         };
         shop.configure(&config);
         // Roles belong to the whole server, where other tests have recoverers.
@@ -348,11 +348,18 @@ impl WebhookShop {
 
     #[track_caller]
     pub fn approve(&self, plan: &str) {
-        let mut approve = self.place.command(&["resume", "--approve", plan, "--act"]);
-        approve
-            .env("UNSTUCK_DATABASE_URL", &self.approver_url)
-            .env("UNSTUCK_OPERATOR", "lee");
-        let approved = Ran::from(approve.output().unwrap());
+        let approved = self.approver().run(&["resume", "--approve", plan, "--act"]);
         assert_eq!(approved.code, 0, "{approved:?}");
+    }
+
+    pub fn approver(&self) -> Place {
+        let machine = self.place.copy();
+        machine
+            .with("UNSTUCK_DATABASE_URL", &self.approver_url)
+            .with("UNSTUCK_OPERATOR", "lee")
+    }
+
+    pub async fn connect_as_owner(&self) -> PgConnection {
+        self.database.admin_options().connect().await.unwrap()
     }
 }

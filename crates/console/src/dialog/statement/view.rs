@@ -18,8 +18,8 @@ const HEADS: [&str; 7] = [
 ];
 
 /// The widths of the columns at 80 columns, and the most that a wider window adds to each.
-const WIDTHS: [(usize, usize); 7] = [(9, 0), (8, 12), (12, 18), (10, 4), (14, 16), (7, 0), (8, 0)];
-const NARROW_WIDTH: usize = 76;
+const WIDTHS: [(usize, usize); 7] = [(9, 0), (8, 12), (11, 19), (10, 4), (14, 16), (7, 0), (8, 0)];
+const NARROW_WIDTH: usize = 75;
 
 /// The rows below the table, which explain the cursor's line.
 const EXPLANATION_ROWS: usize = 4;
@@ -151,6 +151,10 @@ impl Entry {
             Some(Suggestion::Proposed { why, .. }) => {
                 let why = format!("{why}. Ctrl+P accepts all proposals.");
                 Standing::new(StyleRole::Key, "proposed", why, charge)
+            }
+            Some(Suggestion::Nearest(statement)) if statement.denies_charge() => {
+                let why = "no charge is near, but one may exist or still come. Check it in the provider's portal, and take it with Ctrl+N.";
+                Standing::new(StyleRole::Dim, "nearest", why, None)
             }
             Some(Suggestion::Nearest(_)) => {
                 let why = "by its time alone. Check it in the provider's portal, and take it with Ctrl+N.";
