@@ -70,7 +70,7 @@ pub struct Cli {
 /// The subcommands.
 #[derive(Debug, Clone, PartialEq, Eq, Subcommand)]
 pub enum Command {
-    /// Find your payment tables and write the configuration; the database is only read
+    /// Find your payment tables, write the configuration, and offer to install
     Init(InitArgs),
     /// Try the configuration on payments that your service has finished, and name each difference;
     /// nothing is changed
@@ -216,6 +216,24 @@ fn run_in_async_runtime(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     runtime.block_on(Box::pin(dispatch_command(cli, out)))
 }
 
+/// Reads the configuration again, since `init` has just written it.
+async fn open_console_after_init(
+    ending: init::Ending,
+    common: &CommonArgs,
+    out: &mut Out<'_>,
+) -> CommandResult {
+    if !console::offer::is_console_wanted(ending, out) {
+        return Ok(ExitCode::Ok);
+    }
+    let mut common = common.clone();
+    common.act |= ending == init::Ending::Installed;
+    let cli = Cli {
+        common,
+        command: None,
+    };
+    Box::pin(dispatch_command(&cli, out)).await
+}
+
 async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     let variable: EnvVarReader<'_> = &|name| std::env::var(name).ok();
     let common = &cli.common;
@@ -279,8 +297,8 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     let record = common.record.as_deref();
     match (&cli.command, all.as_slice()) {
         (None, [only]) if Box::pin(console::offer::is_unknown(only)).await => {
-            Box::pin(console::offer::run(common, only, variable, out)).await?;
-            Box::pin(dispatch_command(cli, out)).await
+            let ending = Box::pin(console::offer::run(common, only, variable, out)).await?;
+            Box::pin(open_console_after_init(ending, common, out)).await
         }
         (None, _) => console::run(&all, ConsoleUserRole::OnCall, record, variable, out).await,
         (Some(Command::Check(args)), _) => Ok(check::run(args, &all, variable, out).await),
@@ -296,7 +314,12 @@ async fn dispatch_command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
             console::run(&all, ConsoleUserRole::Support, record, variable, out).await
         }
         (Some(Command::Init(args)), [one]) => {
-            Box::pin(init::run(args, common, one, variable, out)).await
+            match Box::pin(init::run(args, common, one, variable, out)).await? {
+                init::Ending::Written => Ok(ExitCode::Ok),
+                ending @ init::Ending::Installed => {
+                    Box::pin(open_console_after_init(ending, common, out)).await
+                }
+            }
         }
         (Some(Command::Audit(args)), [one]) => Box::pin(audit::run(args, one, out)).await,
         (Some(Command::Reconcile(args)), [one]) => Box::pin(reconcile::run(args, one, out)).await,

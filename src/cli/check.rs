@@ -20,7 +20,8 @@ use crate::shell::poll;
 use config::settings::Settings;
 use console::ConsoleSettings;
 use engine::clock;
-use engine::live::ReconciliationRunMode;
+use engine::live::{ReconciliationPersistence, ReconciliationRunMode};
+use engine::watch::observer::SnapshotDetailLevel;
 use monitor::alarm::{self, AlarmAssessment, Level};
 use monitor::approvals::{
     pending_approvals_sentence, pending_resume_decisions, requests_awaiting_approval,
@@ -63,6 +64,28 @@ pub async fn run(
         connect::build_consoles(all, connect::build_store_for_command, cadence, variable);
     let verdicts = asking::check_all_databases(all, consoles, args, variable, out).await;
     print_check_results(&verdicts, args, out)
+}
+
+/// Runs a first `check` that saves nothing, so that a mapping which turns out wrong leaves no findings behind.
+pub(crate) async fn preview(
+    settings: &Settings,
+    variable: EnvVarReader<'_>,
+) -> DatabaseCheckResult {
+    let (mut consoles, _) = connect::build_consoles_with(
+        std::slice::from_ref(settings),
+        connect::build_store_for_command,
+        ReconciliationRunMode::Once,
+        &|_| ReconciliationPersistence::Memory,
+        variable,
+    );
+    let Some(Ok(console)) = consoles.pop() else {
+        return DatabaseCheckResult::with_unknown_status(None, "the database has no address");
+    };
+    let snapshot = console
+        .observer
+        .take_snapshot(SnapshotDetailLevel::Complete);
+    let snapshot = Box::pin(snapshot).await.map(Arc::new);
+    DatabaseCheckResult::new(None, snapshot, &console.setup)
 }
 
 /// Prints the status line for a configuration that cannot be used. The caller prints the errors.
@@ -119,10 +142,10 @@ pub(crate) async fn print_status_continuously(
 }
 
 /// The result of `check` for one database.
-struct DatabaseCheckResult {
+pub(crate) struct DatabaseCheckResult {
     environment: Option<String>,
-    line: String,
-    assessed: Option<(AlarmAssessment, Arc<Snapshot>)>,
+    pub line: String,
+    pub assessed: Option<(AlarmAssessment, Arc<Snapshot>)>,
     causes: Vec<RecordsWithSameCause>,
     runbooks: BTreeMap<String, String>,
 }

@@ -128,7 +128,8 @@ pub(crate) fn open_provider_accounts(
     }
     let accounts = usable.iter().map(|provider| {
         let databases = vec![(settings.environment_name().to_owned(), Arc::clone(store))];
-        build_provider_account(settings, Arc::clone(provider), &usable, databases, variable)
+        let kept = ReconciliationPersistence::Stored(local_state(settings, variable));
+        build_provider_account(settings, Arc::clone(provider), &usable, databases, kept)
     });
     (accounts.collect(), unusable)
 }
@@ -142,6 +143,22 @@ pub(crate) fn build_consoles(
     all: &[Settings],
     store: fn(&Settings) -> Result<ServiceStore, SettingsError>,
     cadence: ReconciliationRunMode,
+    variable: EnvVarReader<'_>,
+) -> (
+    Vec<Result<ConsoleSetupAndConnections, SettingsError>>,
+    Vec<String>,
+) {
+    let stored =
+        |settings: &Settings| ReconciliationPersistence::Stored(local_state(settings, variable));
+    build_consoles_with(all, store, cadence, &stored, variable)
+}
+
+/// Like [`build_consoles`], where `persistence` says whether what they find is kept.
+pub(crate) fn build_consoles_with(
+    all: &[Settings],
+    store: fn(&Settings) -> Result<ServiceStore, SettingsError>,
+    cadence: ReconciliationRunMode,
+    persistence: &dyn Fn(&Settings) -> ReconciliationPersistence,
     variable: EnvVarReader<'_>,
 ) -> (
     Vec<Result<ConsoleSetupAndConnections, SettingsError>>,
@@ -171,13 +188,12 @@ pub(crate) fn build_consoles(
                 .responses
                 .as_ref()
                 .map(|config| HttpResponseCountFeed::start(config, variable)),
-            violations: store.clone().ok().map(|store| {
-                ViolationMemory::new(
-                    &local_state(settings, variable),
-                    settings.environment_name(),
-                    store,
-                )
-            }),
+            violations: match (persistence(settings), store) {
+                (ReconciliationPersistence::Stored(local), Ok(store)) => Some(
+                    ViolationMemory::new(&local, settings.environment_name(), Arc::clone(store)),
+                ),
+                (ReconciliationPersistence::Memory, _) | (_, Err(_)) => None,
+            },
             ..ExternalDataSources::default()
         };
         let mut usable = Vec::new();
@@ -219,7 +235,8 @@ pub(crate) fn build_consoles(
             let is_complete = selected.len() == sharing.len();
             let key = (adapter.name.clone(), sharing.clone());
             let shared = accounts.entry(key.clone()).or_insert_with(|| {
-                build_provider_account(settings, Arc::clone(provider), &usable, selected, variable)
+                let kept = persistence(settings);
+                build_provider_account(settings, Arc::clone(provider), &usable, selected, kept)
             });
             providers.push(Arc::clone(shared));
             let why = match index.filter(|_| is_complete) {
@@ -295,7 +312,7 @@ fn build_provider_account(
     provider: Arc<HttpProvider>,
     usable: &[Arc<HttpProvider>],
     databases: Vec<(String, Arc<ServiceStore>)>,
-    variable: EnvVarReader<'_>,
+    persistence: ReconciliationPersistence,
 ) -> Arc<ProviderAccountContext> {
     let names = settings.providers.iter().map(|other| other.name.clone());
     let mut unselected_databases = settings.environments_sharing_provider(provider.name());
@@ -311,7 +328,7 @@ fn build_provider_account(
         policy: settings.policy.clone(),
         databases,
         unselected_databases,
-        persistence: ReconciliationPersistence::Stored(local_state(settings, variable)),
+        persistence,
     })
 }
 

@@ -1,7 +1,7 @@
 //! `unstuck init`: finds the payment tables in a database, sets up the dashboard and then resuming, and writes the
 //! configuration.
 //!
-//! It only reads the database, and of an existing configuration it changes only its own guesses.
+//! It only reads the database, unless a person gives it the owner's address and confirms the installation.
 
 mod accounts;
 mod ask;
@@ -20,7 +20,7 @@ mod summary;
 mod tables;
 
 use super::args::{CommonArgs, InitArgs};
-use super::out::{CommandResult, ExitCode, Failure, Out};
+use super::out::{Failure, Out};
 use crate::cli::connect;
 pub(super) use ask::PromptInputReader;
 use config::settings::Settings;
@@ -28,11 +28,17 @@ use discover::{DatabaseInspector, EarlierRun, environment, provider_section, wri
 use draft::ConfigDraft;
 use payments::environment::{Environment, LiveOrTestMode};
 use pgconnect::EnvVarReader;
-use resume::Timing;
 use review::Review;
 use setup::InitCommandContext;
 pub(super) use show::format_mapped_field_source;
 use tables::TableSearch;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ending {
+    Written,
+    /// The database is installed too, so a console can act.
+    Installed,
+}
 
 /// Drafts a mapping, shows it beside the provider's charges for a person to correct, sets up resuming, and writes the
 /// configuration.
@@ -42,27 +48,28 @@ pub async fn run(
     settings: &Settings,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
-) -> CommandResult {
+) -> Result<Ending, Failure> {
     let store = connect::build_store(settings)?;
     let setup = InitCommandContext::new(args, common, settings, variable)?;
+    let mut input = std::io::BufReader::new(std::io::stdin());
+    let mut answers = setup
+        .is_interactive()
+        .then_some(PromptInputReader { input: &mut input });
     if !args.json
         && !args.no_preset
-        && let Some(outcome) = Box::pin(setup.apply_matching_preset(&store, settings, out)).await?
+        && let Some(outcome) =
+            Box::pin(setup.apply_matching_preset(&store, settings, answers.as_mut(), out)).await?
     {
-        return Box::pin(summary::conclude(&setup, outcome, out)).await;
+        return Box::pin(summary::conclude(&setup, outcome, answers.as_mut(), out)).await;
     }
     let mut inspector = Box::pin(DatabaseInspector::open(&store)).await?;
     if args.json {
         let found = Box::pin(inspector.discover()).await;
         out.print_json(&json::proposed_mapping_json(&found.proposal));
-        return Ok(ExitCode::Ok);
+        return Ok(Ending::Written);
     }
     let earlier = EarlierRun::read(&setup.base_config_text(), settings.mapping.as_ref());
     let mut search = TableSearch::new(inspector, earlier);
-    let mut input = std::io::BufReader::new(std::io::stdin());
-    let mut answers = setup
-        .is_interactive()
-        .then_some(PromptInputReader { input: &mut input });
     let mut draft = Box::pin(search.find(&setup, settings, answers.as_mut(), out)).await?;
     print_unconfigured_providers(&draft, out);
     if let Some(answers) = &mut answers {
@@ -76,21 +83,26 @@ pub async fn run(
         return Err(draft.save_unusable(failure));
     }
     let review = Review::new(&mut search, &mut draft);
-    match &mut answers {
-        Some(answers) => Box::pin(review.run(answers, out)).await?,
-        None => Box::pin(review.run_unattended(out)).await?,
-    }
-    let mut timing = Timing::Now;
+    let mut is_urgent = false;
     if let Some(answers) = &mut answers {
+        let check = Box::pin(review.run(answers, out)).await?;
+        is_urgent = check.is_some_and(|check| check.has_unrecorded_charges);
         Box::pin(responses::add_source_to_draft(&mut draft, answers, out)).await?;
-        timing = resume::ask_when(&draft, answers, out);
-        if timing == Timing::Now {
-            Box::pin(search.ask_for_resuming(&mut draft.found, answers, out)).await;
-        }
+    } else {
+        Box::pin(review.run_unattended(out)).await?;
     }
-    let outcome = resume::set_up(&mut draft, timing, answers.as_mut(), out);
-    let outcome = Box::pin(outcome).await?;
-    Box::pin(summary::conclude(&setup, outcome, out)).await
+    let outcome = if resume::is_wanted(&draft, is_urgent, answers.as_mut(), out) {
+        Box::pin(resume::set_up(
+            &mut search,
+            &mut draft,
+            answers.as_mut(),
+            out,
+        ))
+        .await?
+    } else {
+        resume::postpone(&draft)?
+    };
+    Box::pin(summary::conclude(&setup, outcome, answers.as_mut(), out)).await
 }
 
 fn print_unconfigured_providers(draft: &ConfigDraft<'_>, out: &mut Out<'_>) {

@@ -20,6 +20,7 @@ use monitor::readiness::Readiness;
 use monitor::readiness::comparison::Occasion;
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
+use payments::money::Money;
 use payments::time::format_duration;
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
 use store::options::{StoreClientKind, StoreOptions};
@@ -68,6 +69,40 @@ pub enum InstallError {
     NoScript(StoreError),
 }
 
+impl InstallError {
+    pub(super) fn into_failure(self) -> Failure {
+        let away = matches!(
+            self,
+            Self::NotInstalled(StoreError::Unreachable { .. } | StoreError::TimedOut { .. })
+                | Self::NoKind(_)
+                | Self::EnvironmentNotRead
+                | Self::NoScript(StoreError::Unreachable { .. } | StoreError::TimedOut { .. })
+        );
+        if away {
+            Failure::with_not_known_exit_code(self.to_string())
+        } else if LACKING_PRIVILEGE_MESSAGES
+            .iter()
+            .any(|words| self.to_string().contains(words))
+        {
+            Failure::problem_or_refusal(format!(
+                "{}. The installing user needs CREATEROLE, and the privileges of whoever owns your tables. If that is another role, run: \
+                 GRANT THAT_ROLE TO THE_INSTALLING_USER",
+                self.to_string().trim_end_matches('.')
+            ))
+        } else {
+            Failure::problem_or_refusal(self.to_string())
+        }
+    }
+}
+
+/// What an installation also gives out, in its own transaction.
+#[derive(Default)]
+pub(super) struct Grants {
+    pub operator: Option<String>,
+    pub approver: Option<String>,
+    pub approval_limit: Option<Money>,
+}
+
 pub async fn run(
     args: &InstallArgs,
     common: &CommonArgs,
@@ -82,28 +117,7 @@ pub async fn run(
             .await
             .map(|()| Readiness::default())
     };
-    let readiness = done.map_err(|error| {
-        let away = matches!(
-            error,
-            InstallError::NotInstalled(
-                StoreError::Unreachable { .. } | StoreError::TimedOut { .. }
-            ) | InstallError::NoKind(_) | InstallError::EnvironmentNotRead
-                | InstallError::NoScript(
-                    StoreError::Unreachable { .. } | StoreError::TimedOut { .. }
-                )
-        );
-        if away {
-            Failure::with_not_known_exit_code(error.to_string())
-        } else if LACKING_PRIVILEGE_MESSAGES.iter().any(|words| error.to_string().contains(words)) {
-            Failure::problem_or_refusal(format!(
-                "{}. The installing user needs CREATEROLE, and the privileges of whoever owns your tables. If that is another role, run: \
-                 GRANT THAT_ROLE TO THE_INSTALLING_USER",
-                error.to_string().trim_end_matches('.')
-            ))
-        } else {
-            Failure::problem_or_refusal(error.to_string())
-        }
-    })?;
+    let readiness = done.map_err(InstallError::into_failure)?;
     if let Some(last) =
         settings.and_then(|settings| LastRehearsalResult::load_for_settings(&settings, variable))
     {
@@ -147,7 +161,7 @@ fn load_settings_if_tables_mapped(
 
 /// Returns the connection options of the owner, who inspects the tables and installs the schema. The environment's
 /// `password_command` may be meant for the console's user, so it is used only if the owner cannot connect without it.
-async fn owner_connection_options(
+pub(super) async fn owner_connection_options(
     settings: Option<&Settings>,
     variable: EnvVarReader<'_>,
 ) -> Result<StoreOptions, InstallError> {
@@ -254,17 +268,58 @@ async fn apply_install_script(
     out: &mut Out<'_>,
 ) -> Result<Readiness, InstallError> {
     let environment = environment_to_install(args, common, settings, variable).await?;
-    let Environment { name, kind } = &environment;
     let options = owner_connection_options(settings, variable).await?;
-    let script = generate_script(settings, &options).await?;
+    let target = Installation {
+        environment: &environment,
+        owner: &options,
+        accept: &args.accept,
+        grants: &Grants::default(),
+    };
+    let readiness = Box::pin(apply(target, settings, variable, out)).await?;
     let suffix = install::read_database_role_name_suffix(&options).await?;
-    install::execute_install_script_accepting(
-        &options,
-        &script.with_role_suffix(&suffix),
-        &environment,
-        &args.accept,
-    )
-    .await?;
+    out.print_line(&format!(
+        "Next: GRANT unstuck_operator{suffix} TO the console's database user, and GRANT unstuck_approver{suffix} TO \
+         a second person's. Then run unstuck doctor."
+    ));
+    Ok(readiness)
+}
+
+pub(super) struct Installation<'i> {
+    pub environment: &'i Environment,
+    pub owner: &'i StoreOptions,
+    /// The privileges that an operator may have in production.
+    pub accept: &'i [String],
+    pub grants: &'i Grants,
+}
+
+pub(super) async fn apply(
+    installation: Installation<'_>,
+    settings: Option<&Settings>,
+    variable: EnvVarReader<'_>,
+    out: &mut Out<'_>,
+) -> Result<Readiness, InstallError> {
+    let Installation {
+        environment,
+        owner: options,
+        accept,
+        grants,
+    } = installation;
+    let Environment { name, kind } = environment;
+    let suffix = install::read_database_role_name_suffix(options).await?;
+    let script = generate_script(settings, options).await?;
+    let mut script = script.with_role_suffix(&suffix);
+    for (role, user) in [
+        ("operator", &grants.operator),
+        ("approver", &grants.approver),
+    ] {
+        if let Some(user) = user {
+            script.grant(&format!("unstuck_{role}{suffix}"), user);
+        }
+    }
+    if let Some(limit) = &grants.approval_limit {
+        script.store_approval_limit(limit);
+    }
+    install::execute_install_script_accepting(options, &script, environment, accept).await?;
     print_script_warnings(&script, out);
     let readiness = match settings {
         Some(settings) => check_readiness(settings, options.clone(), variable).await,
@@ -284,7 +339,7 @@ async fn apply_install_script(
         ));
     }
     if let Some(configured) = settings.and_then(|settings| settings.policy.last_send_after)
-        && let Some(stored) = install::stored_last_send_after(&options).await
+        && let Some(stored) = install::stored_last_send_after(options).await
         && stored > configured
     {
         out.print_line(&format!(
@@ -294,10 +349,6 @@ async fn apply_install_script(
             configured.0.max(1)
         ));
     }
-    out.print_line(&format!(
-        "Next: GRANT unstuck_operator{suffix} TO the console's database user, then run \
-         unstuck doctor."
-    ));
     Ok(readiness)
 }
 

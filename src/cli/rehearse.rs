@@ -107,6 +107,11 @@ pub(crate) async fn rehearse_configuration(
     look_up_finished_payments(&mut rehearsal, &session, out)
         .await
         .map_err(Failure::for_undetermined_result)?;
+    if promises_no_search(settings) {
+        for result in &mut rehearsal.results {
+            result.excuse_missed_search();
+        }
+    }
     let compared = session.store.rehearsed_settings().await;
     if compared
         .map_err(Failure::for_undetermined_result)?
@@ -129,6 +134,17 @@ pub(crate) async fn rehearse_configuration(
     Ok(report)
 }
 
+/// Whether the configuration finishes nothing, and names no id besides the charge's own by which a charge is found.
+fn promises_no_search(settings: &Settings) -> bool {
+    let Some(mapping) = &settings.mapping else {
+        return false;
+    };
+    let mut tables = mapping.tables.values();
+    mapping.finish.is_none()
+        && !tables.any(|table| table.has_column_role("provider_key"))
+        && settings.providers.iter().all(|one| one.links.is_empty())
+}
+
 /// Opens a separate session for a rehearsal, which tests the configuration on finished payments. Also returns the
 /// errors of the providers that cannot be asked.
 pub(crate) async fn open_rehearsal_session(
@@ -145,11 +161,15 @@ pub(crate) async fn open_rehearsal_session(
     for (_, opened) in connect::open_configured_providers(settings, variable) {
         match opened {
             Ok(provider) => {
-                let setup = ProviderAccountSetup::in_memory(
-                    Arc::new(provider),
-                    settings.environment_name(),
-                    Arc::clone(&store),
-                );
+                let names = settings.providers.iter().map(|other| other.name.clone());
+                let setup = ProviderAccountSetup {
+                    other_providers: names.filter(|name| name != provider.name()).collect(),
+                    ..ProviderAccountSetup::in_memory(
+                        Arc::new(provider),
+                        settings.environment_name(),
+                        Arc::clone(&store),
+                    )
+                };
                 providers.push(ProviderAccountContext::new(setup));
             }
             Err(why) => unusable.push(why.to_string()),

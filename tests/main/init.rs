@@ -4,8 +4,10 @@ mod acquirer;
 mod again;
 mod by_values;
 mod comparison;
+pub(crate) mod conversation;
 mod dashboard;
 mod from_charges;
+mod installing;
 mod keys;
 mod meaningless_names;
 mod missing_roles;
@@ -247,7 +249,7 @@ async fn what_is_written_can_be_used_at_once_and_stays_as_a_person_changes_it() 
     let first = place.run(&["init", "--yes"]);
     assert_eq!(first.code, 0, "{first:?}");
     assert!(
-        first.output.contains("3 payments open") && first.output.contains("Wrote unstuck.toml"),
+        first.output.contains("3 payments stuck") && first.output.contains("Wrote unstuck.toml"),
         "{first:?}"
     );
     let file = place.path().join("unstuck.toml");

@@ -220,6 +220,16 @@ pub fn set_last_send_after(config: &str, period: &str) -> Result<String, String>
     Ok(document.to_string())
 }
 
+/// Sets the limit of a currency in `[policy.approval]`.
+pub fn set_approval_limit(config: &str, limit: &payments::money::Money) -> Result<String, String> {
+    let mut document = config
+        .parse::<DocumentMut>()
+        .map_err(|why| why.to_string())?;
+    let policy = get_or_create_section(&mut document, "policy")?;
+    get_or_create_section(policy, "approval")?.insert(limit.currency.code(), value(limit.minor));
+    Ok(document.to_string())
+}
+
 fn extend_list(schema: &mut Table, key: &str, items: &[String]) -> Result<(), String> {
     if items.is_empty() {
         return Ok(());

@@ -580,6 +580,7 @@ impl Reconciler {
     fn first_run_remark(&self, now: Instant) -> Option<String> {
         let is_needed = self.earlier_runs == EarlierRuns::None
             && self.cadence == ReconciliationRunMode::Once
+            && self.account.is_stored()
             && self.state.has_paid_rows_before_window(&self.scope, now);
         is_needed.then(|| FIRST_RUN_REMARK.to_owned())
     }

@@ -29,9 +29,9 @@ pub struct MappingSection {
     /// them from this list.
     #[serde(default)]
     not_confirmed: Vec<String>,
-    /// The parts of the mapping that nobody has decided yet, and that would raise alarms about old and new payments
-    /// alike: `payments.from`, `payments.status`, `payments.amount`, `payments.order_id` or `orders.paid`. Findings
-    /// that depend on them are NOT KNOWN, and `finish` is refused.
+    /// With `mapping`, the mapping disagrees with older payments and nobody has said why. Every alarm is then NOT KNOWN,
+    /// no refund is named, and `finish` is refused. The entries `payments.from`, `payments.status`, `payments.amount`,
+    /// `payments.order_id` and `orders.paid` withhold only the findings that depend on that part.
     #[serde(default)]
     undecided: Vec<UndecidedPart>,
     /// Tables that a resume need not write. Listing a table ends the warning that your service writes it when it
@@ -95,7 +95,7 @@ impl MappingSection {
             .map(|finish| finish.into_config(&mapping, &at.key("finish")));
         if let (Some(_), Some(part)) = (&mapping.finish, mapping.undecided.first()) {
             at.key("undecided").report(format!(
-                "no payment can be finished while {part} is undecided. Correct that line if it is wrong, and take it out of `undecided`"
+                "no payment can be finished while `{part}` is undecided. Correct what is wrong, and take it out of `undecided`"
             ));
         }
         mapping

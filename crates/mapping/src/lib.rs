@@ -349,6 +349,10 @@ impl Mapping {
         }
     }
 
+    pub fn is_undecided_as_whole(&self) -> bool {
+        self.undecided.contains(&UndecidedPart::Whole)
+    }
+
     /// Returns a warning that lists the column roles which `init` guessed and nobody has confirmed.
     pub fn unconfirmed_settings_warning(&self) -> Option<String> {
         let roles = Some(self.not_confirmed.join(", ")).filter(|roles| !roles.is_empty())?;

@@ -23,6 +23,7 @@ mod incomplete;
 mod rates;
 mod readiness;
 mod settlement;
+mod undecided;
 mod unresolved;
 mod violations;
 
@@ -244,6 +245,7 @@ pub fn compute_alarms_for_snapshot(
             .flat_map(readiness::readiness_alarms),
     );
     rates::withhold_accepting_lines(snapshot, &mut alarms);
+    undecided::withhold_certainty(snapshot, &mut alarms);
     alarms.sort_by_key(|alarm| std::cmp::Reverse(alarm.level));
     let level = alarms
         .iter()

@@ -262,6 +262,9 @@ pub struct Snapshot {
     /// Notes that raise no alarm, for example that part of the table mapping was guessed or that
     /// the `[changes]` command failed.
     pub remarks: Vec<Remark>,
+    /// Whether the mapping is undecided as a whole, so that no alarm is certain.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_mapping_undecided: bool,
     /// What is still being read for the first time.
     pub checking: BTreeSet<FirstRead>,
     /// When the rows were last searched for, if no index lets each poll find them.

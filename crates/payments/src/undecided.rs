@@ -1,4 +1,4 @@
-//! The parts of a mapping that would raise alarms about payments of every age, and that no person has decided yet.
+//! A mapping, or the parts of one, that no person has decided yet.
 
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +19,10 @@ use crate::finding::FindingKind;
     schemars::JsonSchema,
 )]
 pub enum UndecidedPart {
+    /// The mapping disagrees with older payments, and any of its lines may be the reason.
+    #[serde(rename = "mapping")]
+    #[strum(serialize = "mapping")]
+    Whole,
     /// Charges without a row may belong to another table, or to another application.
     #[serde(rename = "payments.from")]
     #[strum(serialize = "payments.from")]
@@ -66,6 +70,7 @@ impl UndecidedPart {
     /// The built-in rules that judge rows by this part alone.
     pub fn rule_ids(self) -> &'static [&'static str] {
         match self {
+            Self::Whole => &["I1", "I9", "I17"],
             Self::Order => &["I1", "I9"],
             Self::PaidOrder => &["I17"],
             Self::Table | Self::Status | Self::Amount => &[],

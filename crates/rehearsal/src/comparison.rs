@@ -1,7 +1,7 @@
 //! Sets a mapping beside a sample of the provider's charges, so that a person can see whether it is right.
 //!
 //! Live reconciliation has judged the sample, as it does for `check`. This module counts what it read, groups its
-//! findings by what they have in common, and says which groups speak against the mapping.
+//! findings by what they have in common, and says which of them lie in the history.
 
 mod disagreement;
 mod status;
@@ -86,6 +86,9 @@ pub struct MappingComparison {
     /// The times of the oldest and the newest of those charges, or of the rows if there are none.
     pub from: Option<Instant>,
     pub to: Option<Instant>,
+    /// A right mapping explains every payment before this time.
+    #[serde(skip)]
+    pub history_ends: Instant,
     pub rows: usize,
     pub charges_with_row: usize,
     /// These are older than every sampled row, and are in no other count.
@@ -159,7 +162,7 @@ impl JudgedSample {
         self.rows.get(sampled.payment()?)
     }
 
-    pub fn summarise(&self) -> MappingComparison {
+    pub fn summarise(&self, now: Instant) -> MappingComparison {
         let count = |test: fn(&SampledCharge) -> bool| {
             self.paid_charges().filter(|sampled| test(sampled)).count()
         };
@@ -170,12 +173,14 @@ impl JudgedSample {
         if times.is_empty() {
             times.extend(self.rows.values().map(|row| row.created_at));
         }
-        let statuses = status::count(self);
+        times.sort_unstable();
+        let history_ends = disagreement::end_of_history(&times, now);
         MappingComparison {
             providers: self.providers.clone(),
             charges: self.paid_charges().count(),
-            from: times.iter().min().copied(),
-            to: times.iter().max().copied(),
+            from: times.first().copied(),
+            to: times.last().copied(),
+            history_ends,
             rows: self.rows.len(),
             charges_with_row: count(|sampled| sampled.tie != Tie::None),
             charges_before_first_row: self.charges_before_first_row,
@@ -193,8 +198,8 @@ impl JudgedSample {
                 let apart = (sampled.charge.made_at()? - row.created_at).abs();
                 Some(apart <= NEAR_THE_CHARGE.to_time_delta())
             }),
-            disagreements: disagreement::group(self, &statuses),
-            statuses,
+            disagreements: disagreement::group(self, history_ends),
+            statuses: status::count(self),
             obstacle: self.obstacle.clone(),
         }
     }
@@ -220,13 +225,5 @@ impl JudgedSample {
             score.agreed += usize::from(agrees);
         }
         score
-    }
-}
-
-impl MappingComparison {
-    /// The groups that are more likely a fault of the mapping than of the payments.
-    pub fn doubts(&self) -> impl Iterator<Item = &Disagreement> {
-        let all = self.disagreements.iter();
-        all.filter(|group| group.standing == Standing::Doubtful)
     }
 }

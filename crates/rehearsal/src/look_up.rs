@@ -162,6 +162,17 @@ impl RehearsedLookUpResult {
         )
     }
 
+    /// Counts a charge that carries none of our ids as a limit of the shop, and not as a mistake in its settings.
+    pub fn excuse_missed_search(&mut self) {
+        let carries_no_id = self.charge.as_ref().is_some_and(|charge| {
+            charge.reference.is_none() && charge.order.is_none() && charge.provider_key.is_none()
+        });
+        if self.without_id == SearchWithoutId::Missed && carries_no_id {
+            self.verdict = RehearsalVerdict::Agreed;
+            self.without_id = SearchWithoutId::Impossible;
+        }
+    }
+
     /// Adds a second lookup that had the charge's id. It shows whether the missing id was all that stood in the way.
     pub fn add_look_up_by_id(&mut self, by_id: Self) {
         if self.without_id == SearchWithoutId::Impossible {

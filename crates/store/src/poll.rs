@@ -442,6 +442,7 @@ impl SlowPanelQueries {
                 .run_panel_query(NamedQuery::HandedOver, &self.page)
                 .await,
             comparison_gaps: asking.bound.schema.comparison_gaps(),
+            is_mapping_undecided: asking.bound.schema.mapping().is_undecided_as_whole(),
             remarks: guesses
                 .map(Remark::GuessedMapping)
                 .into_iter()

@@ -10,7 +10,7 @@ use pgconnect::EnvVarReader;
 
 use crate::cli::args::{CommonArgs, InitArgs};
 use crate::cli::connect;
-use crate::cli::init::{self, PromptInputReader};
+use crate::cli::init::{self, Ending, PromptInputReader};
 use crate::cli::out::{Failure, Out};
 
 /// How long the console's start may be delayed. It reports a slower database on its own screen.
@@ -27,20 +27,19 @@ pub async fn is_unknown(settings: &Settings) -> bool {
     matches!(inspected, Some(Err(StoreError::CannotAnswer { .. })))
 }
 
-/// Runs `init` if a person agrees, and returns when they have read its summary.
+/// Runs `init` if a person agrees.
 pub async fn run(
     common: &CommonArgs,
     settings: &Settings,
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
-) -> Result<(), Failure> {
+) -> Result<Ending, Failure> {
     let mut input = io::BufReader::new(io::stdin());
     let mut answers = PromptInputReader { input: &mut input };
     let question = format!(
-        "{UNKNOWN} Run unstuck init now? It only reads the database, and writes the configuration."
+        "{UNKNOWN} Run unstuck init now? It changes nothing in the database without asking."
     );
-    let has_terminal = io::stdin().is_terminal() && io::stdout().is_terminal();
-    if !has_terminal || answers.confirm(&question, "yes", out) != Some(true) {
+    if !has_terminal() || answers.confirm(&question, "yes", out) != Some(true) {
         return Err(Failure::with_not_known_exit_code(format!(
             "{UNKNOWN} Run unstuck init."
         )));
@@ -52,7 +51,22 @@ pub async fn run(
         variable,
         out,
     ))
-    .await?;
-    answers.prompt_user("Open the console.", "Enter", out);
-    Ok(())
+    .await
+}
+
+/// Whether a person who has read the end of `init` goes on to the console.
+pub fn is_console_wanted(ending: Ending, out: &mut Out<'_>) -> bool {
+    let question = match ending {
+        Ending::Written => "Open the console now?",
+        Ending::Installed => {
+            "Open the console with --act now? There, F plans to finish the stuck payments."
+        }
+    };
+    let mut input = io::BufReader::new(io::stdin());
+    let mut answers = PromptInputReader { input: &mut input };
+    has_terminal() && answers.confirm(question, "yes", out) == Some(true)
+}
+
+fn has_terminal() -> bool {
+    io::stdin().is_terminal() && io::stdout().is_terminal()
 }

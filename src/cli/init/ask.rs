@@ -3,13 +3,12 @@
 //! The mapping is corrected in `review`. Whatever only a write depends on is asked after "Set up resuming now?".
 
 pub mod finish;
-pub mod recovery;
 mod tables;
 pub mod typed;
 
 pub use tables::{
-    OrderAnswer, ask_before_resuming, ask_for_orders, ask_for_payments_table, ask_for_time_zone,
-    ask_how_often_paid, confirm_records, currency_code,
+    OrderAnswer, ask_for_orders, ask_for_payments_table, ask_for_time_zone, ask_how_often_paid,
+    confirm_records,
 };
 
 use std::io::BufRead;
@@ -20,8 +19,7 @@ use super::show::print_wrapped;
 use crate::cli::out::Out;
 use toml_edit::Value;
 
-/// The source of the user's answers. At the end of the input, the remaining proposals are kept as
-/// unconfirmed.
+/// The source of the user's answers. A question has none if it is skipped, or at the end of the input.
 pub struct PromptInputReader<'a> {
     pub input: &'a mut dyn BufRead,
 }
@@ -40,18 +38,14 @@ impl PromptInputReader<'_> {
         print_wrapped("", &format!("{question} [{proposed}]"), out);
         let mut line = String::new();
         let read = self.input.read_line(&mut line).unwrap_or(0);
-        let reply = line.trim();
-        (read > 0).then(|| {
-            if reply.is_empty() {
-                proposed.to_owned()
-            } else {
-                reply.to_owned()
-            }
-        })
+        match line.trim() {
+            reply if read == 0 || reply.eq_ignore_ascii_case(SKIP) => None,
+            "" => Some(proposed.to_owned()),
+            reply => Some(reply.to_owned()),
+        }
     }
 
     /// Lists the candidates, and asks until the answer is one of them, "none of these", or a text that `is_allowed` accepts.
-    /// Returns `None` at the end of the input.
     pub(super) fn choose(
         &mut self,
         question: &Question<'_>,
@@ -82,16 +76,21 @@ impl PromptInputReader<'_> {
         let default = question.default.unwrap_or(USER_INPUT_FOR_NONE);
         self.ask_until_valid(BELOW_CANDIDATES, default, out, |reply| {
             let number = reply.parse::<usize>().ok();
+            // Two statuses may differ only in case.
+            if candidates.iter().any(|candidate| candidate.answer == reply) {
+                return Ok(Choice::Answer(reply.to_owned()));
+            }
             let mut numbered = (1..).zip(candidates);
             if let Some((_, chosen)) = numbered.find(|(own, candidate)| {
-                candidate.answer == reply || (is_numbered && number == Some(*own))
+                candidate.answer.eq_ignore_ascii_case(reply)
+                    || (is_numbered && number == Some(*own))
             }) {
                 return Ok(Choice::Answer(chosen.answer.clone()));
             }
             if [USER_INPUT_FOR_NONE, "none", "none of these"].contains(&&*reply.to_lowercase()) {
                 return Ok(Choice::None);
             }
-            let is_wrong_position = is_numbered && number.is_some();
+            let is_wrong_position = is_numbered && number.is_some_and(|number| number < 10);
             if reply == default || (is_allowed(reply) && !is_wrong_position) {
                 return Ok(Choice::Answer(reply.to_owned()));
             }
@@ -122,23 +121,27 @@ impl PromptInputReader<'_> {
         loop {
             match parse(&self.prompt_user(question, proposed, out)?) {
                 Ok(answer) => return Some(answer),
-                Err(why) => print_wrapped("  ", &why, out),
+                Err(why) => print_wrapped("  ", &format!("{why} You can also type {SKIP}."), out),
             }
         }
     }
 
-    /// Like [`Self::ask_until_valid`], for a question that `-` leaves open.
+    /// Like [`Self::ask_until_valid`], for a question that Enter and "none" leave open.
     pub(super) fn ask_optional<T>(
         &mut self,
         question: &str,
-        proposed: &str,
         out: &mut Out<'_>,
         parse: impl Fn(&str) -> Result<T, String>,
     ) -> Option<T> {
-        self.ask_until_valid(question, proposed, out, |reply| match reply {
-            USER_INPUT_FOR_NONE => Ok(None),
-            reply => parse(reply).map(Some),
-        })?
+        self.ask_until_valid(
+            question,
+            USER_INPUT_FOR_NONE,
+            out,
+            |reply| match parse_yes_or_no(reply) {
+                Some(false) => Ok(None),
+                Some(true) | None => parse(reply).map(Some),
+            },
+        )?
     }
 }
 
@@ -150,12 +153,8 @@ pub(super) fn parse_yes_or_no(reply: &str) -> Option<bool> {
     }
 }
 
-fn parse_duration(reply: &str) -> Result<String, String> {
-    if payments::setting::parse_duration(reply).is_ok_and(|duration| duration.0 > 0) {
-        return Ok(reply.to_owned());
-    }
-    Err("Write a duration with its unit, such as 90s or 5m.".to_owned())
-}
+/// What leaves any question without an answer.
+const SKIP: &str = "skip";
 
 /// The text that the user types to answer "there is none".
 const USER_INPUT_FOR_NONE: &str = "-";

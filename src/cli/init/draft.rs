@@ -5,10 +5,12 @@ use std::collections::BTreeSet;
 use super::setup::InitCommandContext;
 use crate::cli::out::Failure;
 use crate::cli::rehearse;
+use config::settings::Settings;
 use discover::write::{self, MergedConfig};
 use discover::{Basis, DiscoveredDatabase, ProposedDatabaseMapping, STRIPE, provider_section};
+use discover::{Change, Correction};
 use engine::act::session::OperatorSession;
-use mapping::ColumnRoleSource;
+use mapping::{ColumnRoleSource, Relation};
 use monitor::store_error::StoreError;
 use payments::links::ChargeLinkColumn;
 use payments::undecided::UndecidedPart;
@@ -42,10 +44,35 @@ impl ConfigDraft<'_> {
         Ok(())
     }
 
-    pub fn decide(&mut self, decided: &[UndecidedPart]) -> Result<(), Failure> {
-        let mut parts = self.undecided.clone();
-        parts.retain(|part| !decided.contains(part));
-        self.set_undecided(parts)
+    /// The settings as the file would give them now.
+    pub fn settings(&self) -> Result<Settings, Failure> {
+        self.setup
+            .resolve_settings(&self.merged_config_text()?.text)
+    }
+
+    /// A role as the file would have it.
+    pub fn role(&self, relation: Relation, role: &str) -> Option<ColumnRoleSource> {
+        let mapping = self.settings().ok()?.mapping?;
+        let table = mapping.tables.get(&relation)?;
+        table.column_role_source(role).cloned()
+    }
+
+    /// Makes a correction without proposing again what follows from it.
+    pub fn change(
+        &mut self,
+        relation: Relation,
+        role: &'static str,
+        change: Change,
+    ) -> Result<(), Failure> {
+        let correction = Correction {
+            relation,
+            role,
+            change,
+        };
+        self.base = write::correct(&self.base, &self.schema, &correction)
+            .map_err(|why| self.setup.config_left_unchanged_failure(&why))?;
+        self.found.correct(&correction);
+        Ok(())
     }
 
     pub fn proposed_mapping(&self) -> ProposedDatabaseMapping {

@@ -1,76 +1,253 @@
-//! The commands that install a configuration, with their values filled in.
+//! The last step of `init`: with the owner's address and a typed confirmation, it installs and grants.
 
 use config::settings::Settings;
+use discover::write;
 use document::{Document, Text};
-use engine::service_store::ServiceStore;
-use payments::environment::EnvironmentKind;
+use payments::environment::{Environment, EnvironmentKind};
 use payments::money::Money;
 use rehearsal::history::PaymentHistorySample;
+use store::options::StoreOptions;
+use store::schema::install::{read_logins, stored_environment};
 
-use crate::cli::install::INSTALL_URL_VARIABLE;
+use super::ask::typed::parse_money;
+use super::ask::{PromptInputReader, parse_yes_or_no};
+use super::setup::InitCommandContext;
+use super::show::print_wrapped;
+use crate::cli::install::{self, Grants, INSTALL_URL_VARIABLE, InstallError, Installation};
+use crate::cli::out::{Failure, Out};
 
-/// Adds the commands as details, and returns the main one. It adds nothing if this configuration is installed.
-pub async fn add_commands(
-    page: &mut Document,
-    store: &ServiceStore,
-    settings: &Settings,
-    approval_limit: Option<&Money>,
-) -> Option<String> {
-    let environment = settings.environment.as_ref()?;
-    let facts = store.connect().await.ok()?;
-    if facts.environment.is_some() && facts.read_only.is_none() {
-        return None;
-    }
-    let suffix = store.database_role_name_suffix().await.unwrap_or_default();
-    let (name, kind) = (&environment.name, environment.kind.as_str());
-    let owner = store.database_owner().await.unwrap_or("OWNER".to_owned());
-    let address = settings.database.as_ref().ok()?;
-    let address = quote_for_shell(&address.connection_string_for_user(&owner));
-    let install = format!("unstuck install --apply --environment {name} --kind {kind}");
-    let grant = |role: &str, login: &str| psql(&format!("GRANT unstuck_{role}{suffix} TO {login}"));
-    let mut commands = vec![
-        format!("export {INSTALL_URL_VARIABLE}={address}"),
-        install.clone(),
-        grant("operator", &quote_sql_identifier(&facts.role)),
-        grant("approver", "APPROVER"),
-        grant("reader", "SUPPORT"),
-    ];
-    let mut notes = vec![
-        "APPROVER is a second person who approves, and SUPPORT one who only reads.".to_owned(),
-    ];
-    if !suffix.is_empty() {
-        notes.push(format!(
-            "The roles end in {suffix} while another database on this server has the plain names. install prints the final name."
-        ));
-    }
-    if environment.kind == EnvironmentKind::Production {
-        notes.push("Every resume needs approval until you set a limit.".to_owned());
-        if let Some(limit) = approval_limit {
-            let (currency, minor) = (limit.currency.code(), limit.minor);
-            commands.push(psql(&format!(
-                "SELECT unstuck.set_approval_limit('{currency}', {minor})"
-            )));
-            notes.push(format!(
-                "Nine in ten of the sampled payments are below {limit}. Also add {currency} = {minor} under [policy.approval]."
-            ));
-        }
-    }
-    page.details(|page| {
-        page.add_section("To resume payments, the database's owner runs:");
-        for command in commands {
-            page.add_item("  ", Text::command(command));
-        }
-        page.add_paragraph(notes.join(" "));
-        page.add_blank_line();
-    });
-    Some(install)
+const WHICH_OWNER: &str = "To resume payments, the database needs schema unstuck. What is the address of the database's \
+    owner, such as postgres://owner@db.example/shop? Its password is read from ~/.pgpass, and the address is not stored.";
+
+const WHICH_APPROVER: &str = "Which database user is the approver? That is a second person, who approves large amounts, \
+    corrections and statements.";
+
+const LATER: &str = "later";
+
+/// What is to be installed.
+pub struct Request<'r> {
+    pub setup: &'r InitCommandContext<'r>,
+    pub config: &'r str,
+    /// The database user of the console.
+    pub operator: &'r str,
+    pub suggested_limit: Option<&'r Money>,
 }
 
-fn psql(sql: &str) -> String {
-    format!(
-        "psql \"${INSTALL_URL_VARIABLE}\" -c {}",
-        quote_for_shell(sql)
+struct Owner {
+    options: StoreOptions,
+    logins: Vec<String>,
+}
+
+impl Request<'_> {
+    /// Returns whether the schema was installed.
+    pub async fn offer(
+        &self,
+        answers: &mut PromptInputReader<'_>,
+        out: &mut Out<'_>,
+    ) -> Result<bool, Failure> {
+        let settings = self.setup.resolve_settings(self.config)?;
+        let Some(environment) = &settings.environment else {
+            return Ok(false);
+        };
+        let Some(owner) = Box::pin(self.ask_for_owner(&settings, answers, out)).await else {
+            return Ok(false);
+        };
+        let grants = Grants {
+            operator: Some(self.operator.to_owned()),
+            approver: self.ask_for_approver(&owner.logins, answers, out),
+            approval_limit: self.ask_for_limit(environment, answers, out),
+        };
+        if !confirm(&settings, environment, &grants, answers, out) {
+            return Ok(false);
+        }
+        let installation = Installation {
+            environment,
+            owner: &owner.options,
+            accept: &[],
+            grants: &grants,
+        };
+        let installed = install::apply(installation, Some(&settings), self.setup.variable, out);
+        Box::pin(installed)
+            .await
+            .map_err(InstallError::into_failure)?;
+        if let Some(limit) = &grants.approval_limit {
+            let config = write::set_approval_limit(self.config, limit);
+            let config = config.map_err(Failure::problem_or_refusal)?;
+            write::save_config_atomically(&self.setup.place, &config)?;
+        }
+        if let Some(approver) = &grants.approver {
+            out.print(&message_for(approver, &settings, environment));
+        }
+        Ok(true)
+    }
+
+    async fn ask_for_owner(
+        &self,
+        settings: &Settings,
+        answers: &mut PromptInputReader<'_>,
+        out: &mut Out<'_>,
+    ) -> Option<Owner> {
+        let mut given = (self.setup.variable)(INSTALL_URL_VARIABLE);
+        loop {
+            let address = match given.take() {
+                Some(address) => address,
+                None => answers.prompt_user(WHICH_OWNER, LATER, out)?,
+            };
+            if address == LATER || parse_yes_or_no(&address) == Some(false) {
+                return None;
+            }
+            match Box::pin(self.connect(&address, settings)).await {
+                Ok(owner) => return Some(owner),
+                Err(why) => print_wrapped("  ", &format!("The owner's address: {why}"), out),
+            }
+        }
+    }
+
+    async fn connect(&self, address: &str, settings: &Settings) -> Result<Owner, String> {
+        let variable = |name: &str| match name {
+            INSTALL_URL_VARIABLE => Some(address.to_owned()),
+            other => (self.setup.variable)(other),
+        };
+        let options = install::owner_connection_options(Some(settings), &variable).await;
+        let options = options.map_err(|why| why.to_string())?;
+        let logins = read_logins(&options).await.map_err(|why| why.to_string())?;
+        // An address that leads to another environment must not give it this one's name.
+        if let Some(stored) = stored_environment(&options).await
+            && Some(&stored) != settings.environment.as_ref()
+        {
+            return Err(format!("that database is installed as {}.", stored.name));
+        }
+        Ok(Owner { options, logins })
+    }
+
+    fn ask_for_approver(
+        &self,
+        logins: &[String],
+        answers: &mut PromptInputReader<'_>,
+        out: &mut Out<'_>,
+    ) -> Option<String> {
+        answers.ask_optional(WHICH_APPROVER, out, |user| {
+            if user == self.operator {
+                return Err(format!("{user} resumes payments, and nobody can approve their own."));
+            }
+            if !logins.iter().any(|login| login == user) {
+                return Err(format!(
+                    "There is no such user. The owner can make one with CREATE ROLE {} LOGIN PASSWORD '...'.",
+                    quote_sql_identifier(user)
+                ));
+            }
+            Ok(user.to_owned())
+        })
+    }
+
+    fn ask_for_limit(
+        &self,
+        environment: &Environment,
+        answers: &mut PromptInputReader<'_>,
+        out: &mut Out<'_>,
+    ) -> Option<Money> {
+        if environment.kind != EnvironmentKind::Production {
+            return None;
+        }
+        let mut question =
+            "From which amount does a payment need the approver? With \"none\", every resume does."
+                .to_owned();
+        let mut default = "none".to_owned();
+        if let Some(limit) = self.suggested_limit {
+            question = format!("{question} Nine in ten of your payments are below {limit}.");
+            default = limit.to_string();
+        }
+        let currency = self.suggested_limit.map(|limit| limit.currency.code());
+        answers.ask_until_valid(&question, &default, out, |reply| {
+            match parse_yes_or_no(reply) {
+                Some(false) => Ok(None),
+                Some(true) | None => parse_money(reply, currency).map(Some),
+            }
+        })?
+    }
+}
+
+fn address_for(user: &str, settings: &Settings) -> String {
+    let address = settings.database.as_ref();
+    address.map_or_else(
+        |_| String::new(),
+        |own| own.connection_string_for_user(user),
     )
+}
+
+/// Shows what will change, and asks for the environment's name.
+fn confirm(
+    settings: &Settings,
+    Environment { name, kind }: &Environment,
+    grants: &Grants,
+    answers: &mut PromptInputReader<'_>,
+    out: &mut Out<'_>,
+) -> bool {
+    let mut page = Document::default();
+    page.add_section("In one transaction, init will");
+    let mut add = |change: String| page.add_item("  - ", change);
+    add(format!(
+        "install schema unstuck with its roles, its audit log and the functions that write [finish], and name this database {name} ({})",
+        kind.banner_label()
+    ));
+    add(
+        "let those roles read the mapped tables, and those functions write the columns of [finish]"
+            .to_owned(),
+    );
+    for (user, right) in [
+        (&grants.operator, "resume payments"),
+        (&grants.approver, "approve"),
+    ] {
+        if let Some(user) = user {
+            add(format!("let {user} {right}"));
+        }
+    }
+    if let Some(limit) = &grants.approval_limit {
+        add(format!(
+            "let a payment below {limit} be resumed without approval"
+        ));
+    }
+    if let Some(period) = settings.policy.last_send_after {
+        add(format!(
+            "store last_send_after, which is {}",
+            payments::time::format_duration(period)
+        ));
+    }
+    out.print(&page);
+    let question = format!(
+        "None of your rows changes, and unstuck install --print shows the script. Type {name} to go on."
+    );
+    let is_confirmed = answers.ask_until_valid(&question, "no", out, |reply| {
+        if reply == name || parse_yes_or_no(reply) == Some(false) {
+            return Ok(reply == name);
+        }
+        Err(format!("Type {name}, or no."))
+    });
+    is_confirmed == Some(true)
+}
+
+fn message_for(approver: &str, settings: &Settings, environment: &Environment) -> Document {
+    let mut page = Document::default();
+    page.add_section(format!(
+        "Send this to {approver}, with the configuration file:"
+    ));
+    page.add_item(
+        "  ",
+        format!(
+            "You approve resumed payments in {}. Install unstuck, save the file as ~/.config/unstuck/unstuck.toml, and set your \
+             own read-only key for the provider. Then run this, and the console shows you each request.",
+            environment.name
+        ),
+    );
+    let address = address_for(approver, settings);
+    let address = shlex::try_quote(&address).unwrap_or_default();
+    for command in [
+        &format!("export UNSTUCK_DATABASE_URL={address}"),
+        "unstuck --act",
+    ] {
+        page.add_item("    ", Text::command(command));
+    }
+    page
 }
 
 /// Suggests an approval limit: a round amount that is above nine in ten of the payments in the newest payment's
@@ -104,14 +281,5 @@ pub fn quote_sql_identifier(name: &str) -> String {
         name.to_owned()
     } else {
         format!("\"{}\"", name.replace('"', "\"\""))
-    }
-}
-
-/// Quotes a text for a POSIX shell.
-fn quote_for_shell(text: &str) -> String {
-    if text.contains('\'') && !text.contains(['"', '$', '`', '\\', '!']) {
-        format!("\"{text}\"")
-    } else {
-        format!("'{}'", text.replace('\'', "'\\''"))
     }
 }

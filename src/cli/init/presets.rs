@@ -3,14 +3,16 @@
 use super::ask::{self, PromptInputReader};
 use super::environment_config_section;
 use super::responses::{self, Answer};
-use super::resume::{LastSendAfter, Outcome, SET_UP_NOW, resend};
+use super::resume::{Outcome, SET_UP_NOW, resend};
 use super::setup::InitCommandContext;
 use crate::cli::out::{Failure, Out};
+use crate::cli::rehearse::comparison::FirstCheck;
 use crate::cli::{connect, rehearse};
 use config::settings::Settings;
 use discover::presets::{self, Preset, PresetMatch};
 use discover::write::finish::Finish;
 use discover::{STRIPE, provider_section, write};
+use document::Document;
 use engine::lookup::calibration::calibrate_provider;
 use engine::service_store::ServiceStore;
 use payments::calibration::ProviderCalibrationReport;
@@ -28,6 +30,7 @@ impl InitCommandContext<'_> {
         &self,
         store: &ServiceStore,
         settings: &Settings,
+        mut answers: Option<&mut PromptInputReader<'_>>,
         out: &mut Out<'_>,
     ) -> Result<Option<Outcome>, Failure> {
         let mut text = self.base_config_text();
@@ -45,11 +48,7 @@ impl InitCommandContext<'_> {
         };
         let mapping = settings.mapping.as_ref();
         let schema = mapping.map_or_else(|| preset.schema_name(), |mapping| mapping.name.clone());
-        let mut input = std::io::BufReader::new(std::io::stdin());
-        let mut answers = self
-            .is_interactive()
-            .then_some(PromptInputReader { input: &mut input });
-        self.add_stripe_section(&mut text, answers.as_mut(), out)?;
+        self.add_stripe_section(&mut text, answers.as_deref_mut(), out)?;
         let mode = self
             .add_charge_id_fields_to_config(&preset, &mut text, out)
             .await?;
@@ -72,7 +71,7 @@ impl InitCommandContext<'_> {
         }
         // Only a person adds to a [finish] that the file already has.
         if (answers.is_some() || (mapping.is_none() && self.args.finish))
-            && let Some(finish) = Box::pin(self.choose_resend(&text, answers.as_mut(), out)).await?
+            && let Some(finish) = Box::pin(self.choose_resend(&text, answers, out)).await?
         {
             text = finish
                 .add_to(&text)
@@ -82,14 +81,20 @@ impl InitCommandContext<'_> {
         if let Some(report) = &report {
             rehearse::print_rehearsal_differences(report, out);
         }
+        if !self.args.print {
+            let check = Box::pin(FirstCheck::run(
+                &self.resolve_settings(&text)?,
+                self.variable,
+            ))
+            .await;
+            let mut page = Document::default();
+            check.add_to(&mut page);
+            out.print(&page);
+        }
         Ok(Some(Outcome {
             config: text,
-            suggestions: String::new(),
             report,
-            off: None,
-            not_added: Vec::new(),
-            last_send_after: LastSendAfter::NotAsked,
-            approval_limit: None,
+            ..Outcome::default()
         }))
     }
 

@@ -1,154 +1,142 @@
 //! Sets up resuming: asks what no row shows, rehearses a `[finish]`, and turns it on if it passes.
 
-mod additions;
 mod off;
+mod questions;
 pub mod resend;
 mod rows;
+mod terms;
 
 use discover::write::finish::Finish;
-use discover::write::{self, FinishOffer, MergedConfig};
-use discover::{Basis, ProposedResumeWrites, STRIPE, commented};
+use discover::{ProposedResumeWrites, commented, write};
 use document::Document;
 use engine::rehearse::Rehearsal;
-use guard::server::unmapped_key_table_warning;
+use mapping::finish::DirectWriteAction;
 use monitor::store_error::StoreError;
 use payments::money::Money;
+use rehearsal::history::RehearsedRecoveryStep::{Adopt, Fail};
 use rehearsal::report::RehearsalReport;
 
 use super::ask::{self, PromptInputReader};
 use super::draft::ConfigDraft;
 use super::install::suggest_approval_limit;
-use super::search::{self, DraftConfigTestLookups};
+use super::search::Lookups;
 use super::setup::InitCommandContext;
-use super::show::print_wrapped;
+use super::tables::TableSearch;
 use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse;
-pub use additions::Addition;
 pub use off::Off;
+use terms::Terms;
 
-/// What this run has learned about how long after its creation a payment can be charged.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LastSendAfter {
-    /// A lease or the configuration says it, or resuming is off.
-    NotAsked,
-    /// A person has said it just now, so the database does not have it yet.
-    Answered,
-    Missing,
-}
+pub const SET_UP_NOW: &str = "Set up resuming now? The dashboard works without it.";
 
-pub const SET_UP_NOW: &str =
-    "Set up resuming now? The dashboard works without it, and nothing is written to your database.";
+const CHARGED_NOW: &str = "Customers are charged and not recorded right now.";
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Timing {
-    Now,
-    Later,
-}
+const MAY_WRITE: &str = "Turn this on, so that unstuck resume can write these values? Answer yes only if these rows are all \
+    that your service changes when a payment ends that way. Check that in its code.";
 
 /// The finished configuration, and what became of resuming.
+#[derive(Default)]
 pub struct Outcome {
     pub config: String,
-    /// The proposed lines that were not written, because the file already has their sections.
-    pub suggestions: String,
-    /// The rehearsal of this configuration, if it has a provider.
+    /// The rehearsal of this configuration, if resuming was wanted.
     pub report: Option<RehearsalReport>,
     pub off: Option<Off>,
-    /// What could be added to the `[finish]` of the file, and was not asked for.
-    pub not_added: Vec<Addition>,
-    pub last_send_after: LastSendAfter,
+    /// Why a `[finish]` cannot mark a payment as failed.
+    pub fail_off: Option<Off>,
     pub approval_limit: Option<Money>,
 }
 
-struct Chosen {
-    finish: Finish,
-    report: RehearsalReport,
+/// Chooses the parts of a `[finish]`, each beside those before it.
+struct Chooser<'c, 'd, 'i, 'w> {
+    draft: &'c mut ConfigDraft<'d>,
+    rehearsal: &'c Rehearsal,
+    proposal: ProposedResumeWrites,
+    chosen: Vec<Finish>,
+    answers: Option<&'c mut PromptInputReader<'i>>,
+    out: &'c mut Out<'w>,
 }
 
 /// Asks whether to set up resuming, unless the command line or the configuration has decided that.
-pub fn ask_when(
+pub fn is_wanted(
     draft: &ConfigDraft<'_>,
-    answers: &mut PromptInputReader<'_>,
+    has_unrecorded_charges: bool,
+    answers: Option<&mut PromptInputReader<'_>>,
     out: &mut Out<'_>,
-) -> Timing {
-    if draft.setup.has_finish {
-        return Timing::Now;
+) -> bool {
+    if draft.setup.has_finish || draft.setup.args.finish {
+        return true;
     }
-    let is_possible = Off::for_any_finish(draft).is_none();
-    if is_possible && (draft.setup.args.finish || answers.agrees(SET_UP_NOW, out)) {
-        return Timing::Now;
+    let (None, Some(answers)) = (Off::for_any_finish(draft), answers) else {
+        return false;
+    };
+    if has_unrecorded_charges {
+        return answers.confirm(&format!("{CHARGED_NOW} {SET_UP_NOW}"), "yes", out) == Some(true);
     }
-    Timing::Later
+    answers.agrees(SET_UP_NOW, out)
+}
+
+pub fn postpone(draft: &ConfigDraft<'_>) -> Result<Outcome, Failure> {
+    Ok(Outcome {
+        config: draft.merged_config_text()?.text,
+        off: Some(Off::for_any_finish(draft).unwrap_or(Off::Postponed)),
+        ..Outcome::default()
+    })
 }
 
 pub async fn set_up(
+    search: &mut TableSearch<'_>,
     draft: &mut ConfigDraft<'_>,
-    timing: Timing,
     mut answers: Option<&mut PromptInputReader<'_>>,
     out: &mut Out<'_>,
 ) -> Result<Outcome, Failure> {
-    let mut look_ups = Box::pin(search::infer_provider_lookup_settings(draft, out)).await?;
-    if timing == Timing::Now
-        && let Some(answers) = &mut answers
-    {
-        let before = draft.merged_config_text()?.text;
-        ask_about_provider(draft, answers, out)?;
-        if draft.merged_config_text()?.text != before {
-            look_ups = Box::pin(DraftConfigTestLookups::look_up(draft, out)).await?;
-        }
+    let setup = draft.setup;
+    if let (None, Some(answers)) = (Off::for_any_finish(draft), &mut answers) {
+        Box::pin(questions::ask(search, draft, answers, out)).await?;
     }
-    let DraftConfigTestLookups { session, rehearsal } = &mut look_ups;
-    if timing == Timing::Now && draft.proposed_mapping().has_writable_payments() {
-        rehearse::find_footprint(rehearsal, session, out).await?;
+    let Lookups {
+        session,
+        mut rehearsal,
+    } = Box::pin(Lookups::begin(draft)).await?;
+    rehearse::look_up_finished_payments(&mut rehearsal, &session, out).await?;
+    if draft.proposed_mapping().has_writable_payments() {
+        rehearse::find_footprint(&mut rehearsal, &session, out).await?;
     }
     let footprint = rehearsal.footprint.clone().unwrap_or_default();
-    let (history, charges) = (&rehearsal.history, rehearsal.charges());
-    let proposal = ProposedResumeWrites::infer(&draft.found, history, &charges, &footprint);
-    let mut outcome = if draft.setup.has_finish {
-        let mut outcome = Outcome::new(draft.merged_config_text()?, None);
-        Box::pin(additions::offer(
-            draft,
-            &proposal,
-            rehearsal,
-            &mut outcome,
-            answers.as_deref_mut(),
-            out,
-        ))
-        .await?;
-        outcome
-    } else {
-        let outcome = add_finish(
-            draft,
-            &proposal,
-            rehearsal,
-            timing,
-            answers.as_deref_mut(),
-            out,
-        );
-        Box::pin(outcome).await?
+    let history = &rehearsal.history;
+    let chooser = Chooser {
+        proposal: ProposedResumeWrites::infer(
+            &draft.found,
+            history,
+            &rehearsal.charges(),
+            &footprint,
+        ),
+        draft,
+        rehearsal: &rehearsal,
+        chosen: Vec::new(),
+        answers: answers.as_deref_mut(),
+        out,
     };
-    let setup = draft.setup;
-    if outcome.off.is_none() && !history.crash.has_lease {
-        settle_last_send_after(setup, &mut outcome, answers, out)?;
+    let mut outcome = Box::pin(chooser.choose()).await?;
+    if let (None, Some(answers)) = (&outcome.off, answers) {
+        let config = &mut outcome.config;
+        let terms = Terms {
+            search,
+            draft,
+            config,
+            answers,
+            out,
+        };
+        Box::pin(terms.ask(history.crash.has_lease)).await?;
     }
     // A configuration that cannot be read back is never written.
     let settings = setup.resolve_settings(&outcome.config);
     let settings = settings.map_err(|failure| setup.config_left_unchanged_failure(&failure.why))?;
-    let (session, _) = rehearse::open_rehearsal_session(&settings, setup.variable).await?;
-    if outcome.report.is_none() && !draft.providers.is_empty() {
+    if !draft.providers.is_empty() {
+        let (session, _) = rehearse::open_rehearsal_session(&settings, setup.variable).await?;
+        let rehearsal = with_paid_statuses(&rehearsal, draft);
         let report = Box::pin(rehearsal.build_report(&session)).await?;
-        if timing == Timing::Now && setup.may_set_up_resume() {
-            rehearse::print_rehearsal_differences(&report, out);
-        }
+        rehearse::print_rehearsal_differences(&report, out);
         outcome.report = Some(report);
-    }
-    for table in &session.server.unmapped_key_stores {
-        print_wrapped("", &unmapped_key_table_warning(table), out);
-    }
-    // A rehearsal has reported the link already.
-    if let (None, Some((what, fix))) = (&outcome.report, &history.broken_link) {
-        out.print_line(&format!(
-            "Warning about the link: {what}. To fix it, {fix}."
-        ));
     }
     if let Some(problem) = &history.expired_records {
         out.print_line(&format!("Warning about the {problem}"));
@@ -157,166 +145,115 @@ pub async fn set_up(
     Ok(outcome)
 }
 
-impl Outcome {
-    fn new(merged: MergedConfig, off: Option<Off>) -> Self {
-        Self {
-            config: merged.text,
-            suggestions: merged.suggestions,
-            report: None,
-            off,
-            not_added: Vec::new(),
-            last_send_after: LastSendAfter::NotAsked,
-            approval_limit: None,
+impl Chooser<'_, '_, '_, '_> {
+    /// Turns a `[finish]` on or adds to it, or else leaves the proposal in the file as a comment.
+    async fn choose(mut self) -> Result<Outcome, Failure> {
+        let whole = self.proposal.clone();
+        self.proposal.drop_unlearned_inserts();
+        let mut outcome = Outcome::default();
+        if !self.draft.setup.has_finish {
+            outcome.off = Box::pin(self.choose_way()).await.err();
         }
-    }
-}
-
-/// Asks a service with idempotency records for the settings without which a record that has no successful charge
-/// cannot end.
-fn ask_about_provider(
-    draft: &mut ConfigDraft<'_>,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) -> Result<(), Failure> {
-    let proposal = &mut draft.found.proposal;
-    if proposal.idempotency_table_if_separate().is_none() {
-        return Ok(());
-    }
-    let placeholders = proposal.provider_key_placeholders();
-    if !proposal.maps_provider_idempotency_key()
-        && let Some(template) = ask::recovery::ask_for_provider_key(&placeholders, answers, out)
-    {
-        proposal.set_provider_key_template(template, Basis::Answered);
-    }
-    for adapter in &draft.providers {
-        let name = adapter.name.as_str();
-        if adapter.kind != STRIPE || write::has_provider_key(&draft.base, name, "confirms") {
-            continue;
+        let finish = self.draft.settings()?.mapping.and_then(|own| own.finish);
+        let can_fail = finish.is_some_and(|own| own.steps.contains_key(&DirectWriteAction::Fail));
+        if outcome.off.is_none() && !can_fail {
+            outcome.fail_off = Box::pin(self.add_step(Fail)).await.err();
         }
-        let who = match answers.confirm(ask::finish::IS_DECLINE_FINAL, "no", out) {
-            Some(true) => "server",
-            Some(false) => "customer",
-            None => break,
-        };
-        draft.base = write::set_provider_key(&draft.base, name, "confirms", who)
-            .map_err(|why| draft.setup.config_left_unchanged_failure(&why))?;
-    }
-    Ok(())
-}
-
-fn settle_last_send_after(
-    setup: &InitCommandContext<'_>,
-    outcome: &mut Outcome,
-    answers: Option<&mut PromptInputReader<'_>>,
-    out: &mut Out<'_>,
-) -> Result<(), Failure> {
-    let settings = setup.resolve_settings(&outcome.config);
-    let settings = settings.map_err(|failure| setup.config_left_unchanged_failure(&failure.why))?;
-    if settings.policy.last_send_after.is_some() {
-        return Ok(());
-    }
-    let Some(period) =
-        answers.and_then(|answers| ask::recovery::ask_for_last_send_after(answers, out))
-    else {
-        outcome.last_send_after = LastSendAfter::Missing;
-        return Ok(());
-    };
-    outcome.last_send_after = LastSendAfter::Answered;
-    outcome.config = write::set_last_send_after(&outcome.config, &period)
-        .map_err(|why| setup.config_left_unchanged_failure(&why))?;
-    Ok(())
-}
-
-/// Turns a `[finish]` on, or else leaves the proposal in the file as a comment.
-async fn add_finish(
-    draft: &mut ConfigDraft<'_>,
-    proposal: &ProposedResumeWrites,
-    rehearsal: &Rehearsal,
-    timing: Timing,
-    answers: Option<&mut PromptInputReader<'_>>,
-    out: &mut Out<'_>,
-) -> Result<Outcome, Failure> {
-    // A status that is proven to follow the payment is a paid one, however few orders have it.
-    if let Some(order) = &mut draft.found.related.order {
-        for (column, status) in proposal.order_constants() {
-            order.add_paid_status(column, status);
-        }
-    }
-    let obstacle = Off::for_any_finish(draft);
-    if timing == Timing::Later {
-        let off = obstacle.unwrap_or(Off::Postponed);
-        return Ok(Outcome::new(draft.merged_config_text()?, Some(off)));
-    }
-    let chosen = match obstacle {
-        Some(off) => Err(off),
-        None => Box::pin(choose(draft, proposal, rehearsal, answers, out)).await,
-    };
-    let commented = commented::commented_out_resume_config(
-        &draft.schema,
-        &draft.proposed_mapping(),
-        proposal,
-        chosen.as_ref().err().map_or(&[], Off::left_out),
-    );
-    let mut merged = draft.merged_config_text()?;
-    match chosen {
-        Ok(Chosen { finish, report }) => {
-            merged
-                .turn_on(&finish, &commented)
-                .map_err(|why| draft.setup.config_left_unchanged_failure(&why))?;
-            Ok(Outcome {
-                report: Some(report),
-                ..Outcome::new(merged, None)
-            })
-        }
-        Err(off) => {
-            // A person has just asked for it, so it was not removed from the file on purpose.
-            if draft.setup.is_interactive() && merged.offer == FinishOffer::Suggestions {
-                merged.offer = FinishOffer::File;
+        if !self.is_confirmed() {
+            // A resend needs no confirmation, since naming the handler was one.
+            self.chosen.retain(|part| part.step_section().is_empty());
+            outcome.fail_off = Some(Off::NotChosen);
+            if self.chosen.is_empty() && !self.draft.setup.has_finish {
+                outcome.off = Some(Off::NotChosen);
             }
-            merged.offer_finish(&commented);
-            Ok(Outcome::new(merged, Some(off)))
         }
+        let (schema, mapping) = (&self.draft.schema, self.draft.proposed_mapping());
+        let left_out = outcome.off.as_ref().map_or(&[][..], Off::left_out);
+        let commented = commented::commented_out_resume_config(schema, &mapping, &whole, left_out);
+        outcome.config = self.config()?;
+        if outcome.off.is_none() {
+            outcome.config = outcome.config.replace(&commented, "");
+        } else if mapping.has_writable_payments() && !outcome.config.contains(".finish]") {
+            write::append_section(&mut outcome.config, &commented);
+        }
+        Ok(outcome)
+    }
+
+    /// The draft with the parts that are chosen so far.
+    fn config(&self) -> Result<String, Failure> {
+        let mut parts = self.chosen.iter();
+        let config = parts.try_fold(self.draft.merged_config_text()?.text, |config, part| {
+            part.add_to(&config)
+        });
+        config.map_err(|why| self.draft.setup.config_left_unchanged_failure(&why))
+    }
+
+    /// Whether `--finish` or a person allows the chosen steps to write rows.
+    fn is_confirmed(&mut self) -> bool {
+        let sections: String = self.chosen.iter().map(Finish::step_section).collect();
+        let is_requested = self.draft.setup.args.finish;
+        let (false, Some(answers)) = (sections.is_empty(), &mut self.answers) else {
+            return sections.is_empty() || is_requested;
+        };
+        self.out.print_lines(&sections);
+        is_requested || answers.agrees(MAY_WRITE, self.out)
+    }
+
+    /// Chooses who marks a payment as paid. A person is offered the webhook handler first. Without one, it is chosen only
+    /// where the rows cannot be written.
+    async fn choose_way(&mut self) -> Result<(), Off> {
+        // A status that is proven to follow the payment is a paid one, however few orders have it.
+        if let Some(order) = &mut self.draft.found.related.order {
+            for (column, status) in self.proposal.order_constants() {
+                order.add_paid_status(column, status);
+            }
+        }
+        if let Some(off) = Off::for_any_finish(self.draft) {
+            return Err(off);
+        }
+        let (setup, settings) = (self.draft.setup, self.draft.settings()?);
+        let endpoints = resend::find_endpoints(&settings, None, setup.variable, self.out);
+        let endpoints = Box::pin(endpoints).await;
+        if let Some(answers) = &mut self.answers {
+            let Some(handler) = ask::finish::ask_for_handler(&endpoints, answers, self.out) else {
+                return Box::pin(self.add_step(Adopt)).await;
+            };
+            self.chosen
+                .push(Finish::answered(&self.draft.schema, handler));
+            return Ok(());
+        }
+        let off = match Box::pin(self.add_step(Adopt)).await {
+            Err(off) if !matches!(off, Off::NotKnown(_)) && !endpoints.is_empty() => off,
+            added => return added,
+        };
+        if let Some(trial) = resend::unattended_trial(&endpoints, &settings) {
+            let report =
+                rehearse_config(setup, trial.rehearsal(&self.config()?), self.rehearsal).await?;
+            print_doubts(&report, self.out);
+            if let Some(finish) = trial.pass(&report) {
+                self.chosen.push(finish);
+                return Ok(());
+            }
+        }
+        let advice = "If a webhook handler records your payments, run unstuck init without --yes.";
+        self.out.print_line(advice);
+        Err(off)
     }
 }
 
-/// Chooses who finishes a payment. A person is offered the webhook handler first. Without one, it is chosen only
-/// where the rows cannot be written.
-async fn choose(
-    draft: &mut ConfigDraft<'_>,
-    proposal: &ProposedResumeWrites,
-    rehearsal: &Rehearsal,
-    answers: Option<&mut PromptInputReader<'_>>,
-    out: &mut Out<'_>,
-) -> Result<Chosen, Off> {
-    let setup = draft.setup;
-    let settings = setup.resolve_settings(&draft.merged_config_text()?.text)?;
-    let endpoints = Box::pin(resend::find_endpoints(&settings, None, setup.variable, out)).await;
-    if let Some(answers) = answers {
-        let Some(handler) = ask::finish::ask_for_handler(&endpoints, answers, out) else {
-            return Box::pin(rows::choose(draft, proposal, rehearsal, Some(answers), out)).await;
-        };
-        let finish = Finish::answered(&draft.schema, handler);
-        let config = finish.add_to(&draft.merged_config_text()?.text);
-        let report = rehearse_config(setup, config, rehearsal).await?;
-        print_doubts(&report, out);
-        return Ok(Chosen { finish, report });
-    }
-    let off = match Box::pin(rows::choose(draft, proposal, rehearsal, None, out)).await {
-        Err(off) if !matches!(off, Off::NotKnown(_)) && !endpoints.is_empty() => off,
-        chosen => return chosen,
-    };
-    if setup.args.finish
-        && let Some(trial) = resend::unattended_trial(&endpoints, &settings)
-    {
-        let config = trial.rehearsal(&draft.merged_config_text()?.text);
-        let report = rehearse_config(setup, config, rehearsal).await?;
-        print_doubts(&report, out);
-        if let Some(finish) = trial.pass(&report) {
-            return Ok(Chosen { finish, report });
+/// An answer may have added a paid status of the orders since the history was sampled.
+fn with_paid_statuses(rehearsal: &Rehearsal, draft: &ConfigDraft<'_>) -> Rehearsal {
+    let mut rehearsal = rehearsal.clone();
+    let orders = rehearsal::history::PaymentOperationRowKind::Order;
+    let sampled = rehearsal.history.tables.get_mut(&orders);
+    if let Some((sampled, orders)) = sampled.zip(draft.proposed_mapping().orders) {
+        for status in orders.mapped_values("paid") {
+            if !sampled.paid_statuses.contains(status) {
+                sampled.paid_statuses.push(status.clone());
+            }
         }
     }
-    out.print_line("If a webhook handler records your payments, run unstuck init without --yes.");
-    Err(off)
+    rehearsal
 }
 
 /// Compares the `[finish]` of a configuration with the payments that have been looked up.

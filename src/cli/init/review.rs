@@ -1,27 +1,36 @@
 //! Shows the draft beside the provider's charges, and lets a person correct it until they accept it.
 //!
-//! A doubtful part that nobody decides is written as undecided, so that `check` calls what rests on it NOT KNOWN.
+//! A draft that disagrees with anything in the history is written as undecided, unless a person calls those problems real.
 
 mod dialogs;
-mod doubts;
 mod editor;
 
+use std::collections::BTreeSet;
+
 use discover::{Basis, OfferedRole, STATUS_LISTS};
+use document::Document;
 use mapping::{ColumnRoleSource, Relation};
 use monitor::store_error::StoreError;
+use payments::record::PaymentRowState;
 use payments::terms::PaidState;
+use payments::undecided::UndecidedPart;
 
-use super::ask::PromptInputReader;
+use super::ask::{PromptInputReader, parse_yes_or_no};
 use super::draft::ConfigDraft;
+use super::search;
 use super::show::print_wrapped;
 use super::tables::TableSearch;
 use crate::cli::out::{Failure, Out};
-use crate::cli::rehearse::comparison::{self, Comparison, Line};
-use dialogs::{Dialog, NamedStatus};
-use doubts::Doubts;
+use crate::cli::rehearse::comparison::{self, Comparison, FirstCheck, Line};
+pub use dialogs::Dialog;
+
+const ARE_THEY_REAL: &str = "Are all those older problems real? With yes they raise alarms, and with no you correct the \
+    mapping. Until then it is undecided: check is NOT KNOWN, and resuming stays off.";
+const LATER: &str = "later";
 
 const PROMPT: &str = "A number changes that line, e opens the file, and Enter accepts it.";
 const ACCEPT: &str = "Enter";
+const MAX_CANDIDATES: usize = 3;
 
 /// The payments' roles that Enter confirms, beside the lists of statuses. The orders and a mark for "paid" are not among
 /// them, because a resume would rely on them and no rehearsal tests them.
@@ -35,6 +44,7 @@ const ACCEPTED_ROLES: [&str; 7] = [
     "time_zone",
 ];
 
+#[derive(Clone, Copy)]
 enum Reply {
     Accept,
     Change(Line),
@@ -44,7 +54,10 @@ enum Reply {
 pub struct Review<'r, 's, 'd> {
     search: &'r mut TableSearch<'s>,
     draft: &'r mut ConfigDraft<'d>,
-    doubts: Doubts,
+    /// Whether the history has to be explained. A mapping that a person has decided and left unchanged is theirs.
+    is_on_trial: bool,
+    /// The statuses and lines that Enter has asked about.
+    asked: BTreeSet<String>,
     /// A person's text that could not be used. The editor opens it again.
     rejected_text: Option<String>,
 }
@@ -52,7 +65,8 @@ pub struct Review<'r, 's, 'd> {
 impl<'r, 's, 'd> Review<'r, 's, 'd> {
     pub fn new(search: &'r mut TableSearch<'s>, draft: &'r mut ConfigDraft<'d>) -> Self {
         Self {
-            doubts: Doubts::new(search.has_earlier_mapping(), draft),
+            is_on_trial: !search.has_earlier_mapping() || !draft.undecided.is_empty(),
+            asked: BTreeSet::new(),
             search,
             draft,
             rejected_text: None,
@@ -76,14 +90,13 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         Ok(())
     }
 
+    /// Leaves an earlier file as decided or undecided as it is.
     pub async fn run_unattended(mut self, out: &mut Out<'_>) -> Result<(), Failure> {
-        let Some(mut shown) = Box::pin(self.compare_draft(out)).await? else {
+        let Some(mut shown) = Box::pin(self.compare_or_explain(out)).await else {
             return Ok(());
         };
-        if Box::pin(self.leave_undecided(&shown)).await? {
-            shown = Box::pin(self.compare_or_explain(out))
-                .await
-                .unwrap_or(shown);
+        if !self.search.has_earlier_mapping() && !shown.old_problems.is_empty() {
+            shown.check = Box::pin(self.leave_undecided()).await?;
         }
         if !self.draft.setup.args.print {
             out.print(&shown.to_document());
@@ -91,46 +104,111 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         Ok(())
     }
 
+    /// Returns what `check` says about the accepted mapping.
     pub async fn run(
         mut self,
         answers: &mut PromptInputReader<'_>,
         out: &mut Out<'_>,
-    ) -> Result<(), Failure> {
-        let Some(mut shown) = Box::pin(self.compare_draft(out)).await? else {
-            return Ok(());
+    ) -> Result<Option<FirstCheck>, Failure> {
+        let undecided = self.draft.undecided.clone();
+        self.draft.set_undecided(BTreeSet::new())?;
+        let Some(mut shown) = Box::pin(self.compare_or_explain(out)).await else {
+            return self.draft.set_undecided(undecided).map(|()| None);
         };
         out.print(&shown.to_document());
-        let mut must_ask_for_paid = true;
         while let Some(reply) = answers.ask_until_valid(PROMPT, ACCEPT, out, parse_reply) {
             let before = self.draft.clone();
             let result = match reply {
-                Reply::Change(line) => Box::pin(self.change(line, &shown, answers, out)).await,
-                Reply::Edit => Box::pin(self.edit()).await,
-                Reply::Accept => {
-                    let asked = Box::pin(self.ask_about_doubts(&shown, answers, out)).await;
-                    let is_unchanged = self.is_unchanged_since(&before);
-                    if is_unchanged
-                        && shown.mapping.paid_state() == PaidState::Unmapped
-                        && std::mem::take(&mut must_ask_for_paid)
-                    {
-                        Box::pin(self.change(Line::Status, &shown, answers, out)).await?;
-                    }
-                    if asked.is_ok() && self.is_unchanged_since(&before) {
-                        self.accept_guesses();
-                        break;
-                    }
-                    asked
+                Reply::Change(line) => {
+                    Box::pin(self.dialog(Some(&shown), answers, out).correct(line)).await
                 }
+                Reply::Edit => Box::pin(self.edit()).await,
+                Reply::Accept => Box::pin(self.ask_what_is_open(&shown, answers, out)).await,
             };
+            let is_unchanged = result.is_ok() && self.is_unchanged_since(&before);
+            if is_unchanged && matches!(reply, Reply::Accept) {
+                if self.accept(&shown, answers, out) {
+                    break;
+                }
+                continue;
+            }
             match Box::pin(self.compare_after(result, out)).await {
                 Ok(compared) => {
+                    self.is_on_trial |= !is_unchanged;
                     shown = compared;
                     out.print(&shown.to_document());
                 }
                 Err(failure) => self.take_back(before, &failure, out),
             }
         }
-        Box::pin(self.leave_undecided(&shown)).await.map(drop)
+        if !self.is_on_trial || shown.old_problems.is_empty() {
+            return Ok(Some(shown.check));
+        }
+        let check = Box::pin(self.leave_undecided()).await?;
+        let mut page = Document::default();
+        page.add_blank_line();
+        check.add_to(&mut page);
+        out.print(&page);
+        Ok(Some(check))
+    }
+
+    /// Asks once about each status without a state, and about what marks a payment as paid if nothing does.
+    async fn ask_what_is_open(
+        &mut self,
+        shown: &Comparison,
+        answers: &mut PromptInputReader<'_>,
+        out: &mut Out<'_>,
+    ) -> Result<(), Failure> {
+        let before = self.draft.clone();
+        for line in &shown.sampled.statuses {
+            if let (Some(status), PaymentRowState::Unrecognised) = (&line.status, line.counts_as)
+                && self.asked.insert(format!("status {status}"))
+            {
+                let mut dialog = self.dialog(Some(shown), answers, out);
+                Box::pin(dialog.ask_for_meaning(status)).await?;
+            }
+        }
+        if self.is_unchanged_since(&before)
+            && shown.mapping.paid_state() == PaidState::Unmapped
+            && self.asked.insert("paid".to_owned())
+        {
+            Box::pin(self.dialog(Some(shown), answers, out).correct(Line::Status)).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the review ends. Enter confirms the guesses only of a mapping that explains the history.
+    fn accept(
+        &mut self,
+        shown: &Comparison,
+        answers: &mut PromptInputReader<'_>,
+        out: &mut Out<'_>,
+    ) -> bool {
+        if self.is_on_trial && !shown.old_problems.is_empty() {
+            let answer = answers.ask_until_valid(ARE_THEY_REAL, LATER, out, |reply| {
+                let answer = parse_yes_or_no(reply);
+                if answer.is_none() && reply != LATER {
+                    return Err("Answer yes, no or later.".to_owned());
+                }
+                Ok(answer)
+            });
+            match answer.flatten() {
+                Some(true) => self.is_on_trial = false,
+                Some(false) => return false,
+                None => return true,
+            }
+        }
+        self.accept_guesses();
+        true
+    }
+
+    /// Returns what `check` says then. A file that already writes rows could not be opened as undecided.
+    async fn leave_undecided(&mut self) -> Result<FirstCheck, Failure> {
+        if !self.draft.setup.has_finish {
+            self.draft.set_undecided([UndecidedPart::Whole].into())?;
+        }
+        let settings = self.draft.settings()?;
+        Ok(Box::pin(FirstCheck::run(&settings, self.draft.setup.variable)).await)
     }
 
     fn dialog<'a, 'i, 'w>(
@@ -148,25 +226,6 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         }
     }
 
-    async fn change(
-        &mut self,
-        line: Line,
-        shown: &Comparison,
-        answers: &mut PromptInputReader<'_>,
-        out: &mut Out<'_>,
-    ) -> Result<(), Failure> {
-        let before = self.draft.clone();
-        let named = Box::pin(self.dialog(Some(shown), answers, out).correct(line)).await?;
-        if let Some(NamedStatus { status, counts_as }) = named {
-            self.accept_status(&status, counts_as)?;
-        }
-        if !self.is_unchanged_since(&before) {
-            self.doubts.reopen(line.parts());
-            self.draft.decide(line.parts())?;
-        }
-        Ok(())
-    }
-
     async fn edit(&mut self) -> Result<(), Failure> {
         let text = match self.rejected_text.take() {
             Some(text) => text,
@@ -182,6 +241,7 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         self.draft.providers = settings.providers;
         self.draft.schema = mapping.name;
         self.draft.undecided = mapping.undecided;
+        self.draft.set_undecided(BTreeSet::new())?;
         Box::pin(self.search.start_from_text(self.draft)).await;
         Ok(())
     }
@@ -191,18 +251,34 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         text(self.draft) == text(before)
     }
 
-    async fn compare(&self, out: &mut Out<'_>) -> Result<Comparison, Failure> {
+    async fn compare(&mut self, out: &mut Out<'_>) -> Result<Comparison, Failure> {
         out.show_activity("Comparing the mapping with the provider's charges");
-        let setup = self.draft.setup;
-        let settings = setup.resolve_settings(&self.draft.merged_config_text()?.text)?;
+        Box::pin(search::complete(self.draft, out)).await?;
+        let settings = self.draft.settings()?;
         let mapping = settings.mapping.as_ref().ok_or(StoreError::CannotAnswer {
             why: "the environment names no mapping".to_owned(),
         })?;
-        Ok(Box::pin(comparison::compare(&settings, mapping, setup.variable)).await?)
+        let variable = self.draft.setup.variable;
+        let mut shown = Box::pin(comparison::compare(&settings, mapping, variable)).await?;
+        for line in shown.unmapped_lines().collect::<Vec<_>>() {
+            let candidates = Box::pin(dialogs::candidates_for(line, self.search, self.draft)).await;
+            let [first, others @ ..] = candidates.as_slice() else {
+                continue;
+            };
+            let mut text = format!("could be {}", first.answer);
+            // The values may be customers' data, which does not belong in the log of a script.
+            if self.draft.setup.is_interactive() {
+                text = format!("{text}: {}", first.evidence);
+            }
+            let others = others.iter().take(MAX_CANDIDATES - 1);
+            text.extend(others.flat_map(|other| ["; or ", &other.answer]));
+            shown.candidates.insert(line, text);
+        }
+        Ok(shown)
     }
 
     /// A busy database must not keep a person from their dashboard. Resuming stays off after such a failure, because
-    /// nothing has checked the draft for doubtful parts.
+    /// nothing has tested the draft.
     async fn compare_or_explain(&mut self, out: &mut Out<'_>) -> Option<Comparison> {
         let failure = match Box::pin(self.compare(out)).await {
             Ok(comparison) => return Some(comparison),
@@ -214,16 +290,6 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         ));
         self.draft.comparison_failed = true;
         None
-    }
-
-    async fn compare_draft(&mut self, out: &mut Out<'_>) -> Result<Option<Comparison>, Failure> {
-        let Some(first) = Box::pin(self.compare_or_explain(out)).await else {
-            return Ok(None);
-        };
-        if Box::pin(self.leave_out_doubtful_refunds(&first, out)).await? {
-            return Ok(Box::pin(self.compare_or_explain(out)).await);
-        }
-        Ok(Some(first))
     }
 
     async fn compare_after(
@@ -275,9 +341,9 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
 
 fn parse_reply(reply: &str) -> Result<Reply, String> {
     match reply {
-        ACCEPT => Ok(Reply::Accept),
-        "e" | "E" => Ok(Reply::Edit),
-        number => Line::with_number(number)
+        _ if reply == ACCEPT || parse_yes_or_no(reply) == Some(true) => Ok(Reply::Accept),
+        "e" | "E" | "edit" => Ok(Reply::Edit),
+        line => Line::named(line)
             .map(Reply::Change)
             .ok_or_else(|| "Type the number of a line, or e, or only press Enter.".to_owned()),
     }

@@ -57,11 +57,6 @@ impl<'a> InitCommandContext<'a> {
         !self.args.yes && !self.args.print
     }
 
-    /// Any other run only leaves a proposal as a comment, so what a resume would lack is of no interest yet.
-    pub fn may_set_up_resume(&self) -> bool {
-        self.is_interactive() || self.args.finish || self.has_finish
-    }
-
     pub fn parse_config(&self, text: &str) -> Result<Config, Failure> {
         Ok(config::parse_config(
             &self.place,

@@ -1,51 +1,12 @@
 //! Puts parts of a mapping into words.
 
 use crate::cli::out::Out;
-use discover::ProposedDatabaseMapping;
 use mapping::ColumnRoleSource;
 use safetext::glyphs::Charset;
 use safetext::safe_text;
 use safetext::wide::wrap_to_width;
 
 const LINE_WIDTH: usize = 79;
-
-/// Describes how an idempotency record joins to its payment, as equations with the record's side on the left.
-pub fn describe_record_payment_join(proposal: &ProposedDatabaseMapping) -> Option<String> {
-    let records = proposal.records.as_ref()?;
-    let ColumnRoleSource::Parts(parts) = &proposal
-        .payments
-        .as_ref()?
-        .field_mapping_for_role("record")?
-        .source
-    else {
-        return None;
-    };
-    let equations: Option<Vec<String>> = parts
-        .iter()
-        .map(|(role, columns)| {
-            let on_record =
-                format_mapped_field_source(&records.field_mapping_for_role(role)?.source);
-            if on_record.starts_with("(SELECT ") {
-                return Some("the order that the stored request names".to_owned());
-            }
-            let built = proposal
-                .payments
-                .as_ref()?
-                .field_mapping_for_role(discover::IDEMPOTENCY_KEY_SQL_FIELD);
-            if let Some(built) = built.filter(|_| role == "key") {
-                return Some(format!(
-                    "{on_record} = {}",
-                    format_mapped_field_source(&built.source)
-                ));
-            }
-            Some(format!(
-                "{on_record} = the payment's {}",
-                columns.join(", ")
-            ))
-        })
-        .collect();
-    Some(equations?.join(" and "))
-}
 
 /// Formats what a field of the table mapping is mapped to, such as a column, a constant or a SQL expression.
 pub fn format_mapped_field_source(source: &ColumnRoleSource) -> String {

@@ -1,25 +1,22 @@
-//! The end of `init`: it writes the file, and says which of the four signals and the resume are on.
+//! The end of `init`: it writes the file, says which of the four signals and the resume are on, and offers to install.
 
 use config::settings::Settings;
 use discover::write;
 use document::{Document, Text, Tone};
-use engine::service_store::ServiceStore;
+use guard::server::{DatabaseServerInfo, unmapped_key_table_warning};
 use mapping::finish::DirectWriteAction;
-use mapping::{ColumnRoleSource, Mapping, Relation, RelationMapping};
-use monitor::remark::Remark;
+use mapping::{Mapping, Relation};
 use monitor::snapshot::{Signal, Snapshot};
-use payments::terms::SendFence;
-use payments::time::{age, format_duration};
 use reconcile::rule::{RuleReport, RuleState};
 use rehearsal::history::RehearsedRecoveryStep;
 use rehearsal::report::{RehearsalReport, Score};
 
-use super::resume::{Addition, LastSendAfter, Off, Outcome};
+use super::ask::PromptInputReader;
+use super::resume::{Off, Outcome};
 use super::setup::InitCommandContext;
-use super::show::format_mapped_field_source;
-use super::{install, responses};
+use super::{Ending, install, responses};
 use crate::cli::connect;
-use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
+use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse::last_result;
 
 /// The state of one line of the summary, with what it rests on or lacks.
@@ -33,15 +30,20 @@ enum Feature {
 pub async fn conclude(
     setup: &InitCommandContext<'_>,
     outcome: Outcome,
+    answers: Option<&mut PromptInputReader<'_>>,
     out: &mut Out<'_>,
-) -> CommandResult {
+) -> Result<Ending, Failure> {
+    let mut ending = Ending::Written;
     if setup.args.print {
         out.print_lines(&outcome.config);
     } else {
-        Box::pin(save_and_summarise(setup, &outcome, out)).await?;
+        let settings = setup.resolve_settings(&outcome.config)?;
+        let server = Box::pin(save_and_summarise(setup, &settings, &outcome, out)).await?;
+        let next = way_on(setup, &settings, &outcome, server, answers, out);
+        ending = Box::pin(next).await?;
     }
     let (true, Some(off)) = (setup.args.finish, &outcome.off) else {
-        return Ok(ExitCode::Ok);
+        return Ok(ending);
     };
     let why = format!("[finish] was not turned on, because {}.", off.reason());
     if matches!(off, Off::NotKnown(_)) {
@@ -50,104 +52,104 @@ pub async fn conclude(
     Err(Failure::problem_or_refusal(why))
 }
 
+/// Returns what the database says about the installation, if it answers.
 async fn save_and_summarise(
     setup: &InitCommandContext<'_>,
+    settings: &Settings,
     outcome: &Outcome,
     out: &mut Out<'_>,
-) -> Result<(), Failure> {
-    let settings = setup.resolve_settings(&outcome.config)?;
-    let place = setup
-        .place
-        .strip_prefix(".")
-        .unwrap_or(&setup.place)
-        .display();
+) -> Result<Option<DatabaseServerInfo>, Failure> {
+    let place = setup.place.strip_prefix(".").unwrap_or(&setup.place);
     let saved = if setup.before.as_ref() == Some(&outcome.config) {
-        format!("Nothing was changed in {place}.")
+        format!("Nothing was changed in {}.", place.display())
     } else {
         write::save_config_atomically(&setup.place, &outcome.config)
             .map_err(|why| setup.config_left_unchanged_failure(&why))?;
-        format!("Wrote {place}.")
+        format!("Wrote {}.", place.display())
     };
     if let Some(report) = &outcome.report {
-        last_result::save_rehearsal_result(report, &settings, setup.variable, out);
-    }
-    if !outcome.suggestions.is_empty() {
-        out.print_line("A resume can also use these settings. Copy the ones that apply:");
-        out.print_lines(&outcome.suggestions);
+        last_result::save_rehearsal_result(report, settings, setup.variable, out);
     }
     let Some(mapping) = &settings.mapping else {
-        return Ok(());
+        return Ok(None);
     };
-    out.show_activity("Counting the open payments");
-    let store = connect::build_store_for_command(&settings)?;
+    let store = connect::build_store_for_command(settings)?;
     let mut polled = Box::pin(store.poll()).await;
     if let Ok(snapshot) = &mut polled
-        && let Some(counts) = responses::read_feed(&settings, setup.variable).await
+        && let Some(counts) = responses::read_feed(settings, setup.variable).await
     {
         counts.add_counts_to_snapshot(snapshot);
     }
-    let mut page = Document::default();
     let mut rows = match &polled {
-        Ok(snapshot) => signal_rows(&settings, mapping, snapshot),
+        Ok(snapshot) => signal_rows(settings, snapshot),
         Err(why) => vec![Feature::NotKnown(why.to_string()).row("signals")],
     };
-    rows.push(resume_feature(&settings, mapping, outcome).row("resume"));
-    rows.extend(search_feature(outcome).map(|search| search.row("lost ids")));
+    rows.push(resume_feature(settings, mapping, outcome).row("resume"));
+    rows.extend(limits(settings, mapping, outcome));
+    let mut page = Document::default();
     page.add_blank_line();
     page.add_table(&["", "what", "why"], rows);
-    add_limits(&mut page, mapping, outcome);
-    if let Ok(snapshot) = &polled {
-        add_poll(&mut page, &settings, snapshot);
-    }
     page.add_blank_line();
+    let server = store.connect().await.ok();
+    for table in server.iter().flat_map(|own| &own.unmapped_key_stores) {
+        page.add_paragraph(unmapped_key_table_warning(table));
+    }
     let indexes = store.missing_indexes().await.unwrap_or_default();
     page.details(|page| {
         for index in &indexes {
             page.add_paragraph(format!("Missing index: {}", index.definition));
         }
     });
-    let next = Box::pin(next_command(&mut page, &store, &settings, outcome)).await;
     page.add_paragraph(
         Text::from(format!("{saved} Open the console with ")) + Text::command("unstuck") + ".",
     );
-    if let Some(next) = next {
-        page.add_labelled_value("Next", next);
-    }
     out.print(&page);
-    Ok(())
+    Ok(server)
 }
 
-/// Returns the way on, and adds the commands that install a `[finish]` which works.
-async fn next_command(
-    page: &mut Document,
-    store: &ServiceStore,
+/// Installs a `[finish]` that works if a person wants that, and otherwise names the next command.
+async fn way_on(
+    setup: &InitCommandContext<'_>,
     settings: &Settings,
     outcome: &Outcome,
-) -> Option<Text> {
+    server: Option<DatabaseServerInfo>,
+    answers: Option<&mut PromptInputReader<'_>>,
+    out: &mut Out<'_>,
+) -> Result<Ending, Failure> {
     let install;
-    let (command, when) = match &outcome.off {
-        Some(off) => off.way_on()?,
-        None if settings.providers.is_empty() => Off::NoProvider.way_on()?,
-        None if outcome.report.as_ref().is_some_and(differs_when_paid) => {
+    let (command, when) = match (&outcome.off, server.zip(settings.environment.as_ref())) {
+        (Some(off), _) => off.way_on(),
+        _ if settings.providers.is_empty() => Off::NoProvider.way_on(),
+        _ if outcome.report.as_ref().is_some_and(differs_when_paid) => {
             ("unstuck rehearse", "once the differences are corrected")
         }
-        None => {
-            let limit = outcome.approval_limit.as_ref();
-            install = install::add_commands(page, store, settings, limit).await;
-            match &install {
-                Some(install) => (
-                    install.as_str(),
-                    "init --verbose shows the owner's other commands",
-                ),
-                None if outcome.last_send_after == LastSendAfter::Answered => (
-                    "unstuck install --apply",
-                    "to store last_send_after in the database",
-                ),
-                None => return None,
+        (None, None) => return Ok(Ending::Written),
+        (None, Some((server, environment))) => {
+            let is_installed = server.environment.is_some() && server.read_only.is_none();
+            if is_installed && setup.before.as_ref() == Some(&outcome.config) {
+                return Ok(Ending::Written);
             }
+            let request = install::Request {
+                setup,
+                config: &outcome.config,
+                operator: &server.role,
+                suggested_limit: outcome.approval_limit.as_ref(),
+            };
+            if let Some(answers) = answers
+                && Box::pin(request.offer(answers, out)).await?
+            {
+                return Ok(Ending::Installed);
+            }
+            let (name, kind) = (&environment.name, environment.kind.as_str());
+            install = format!("unstuck install --apply --environment {name} --kind {kind}");
+            (install.as_str(), "as the owner, or let unstuck init do it")
         }
     };
-    Some(Text::command(command) + Text::faint(format!(" ({when})")))
+    let mut page = Document::default();
+    let next = Text::command(command) + Text::faint(format!(" ({when})"));
+    page.add_labelled_value("Next", next);
+    out.print(&page);
+    Ok(Ending::Written)
 }
 
 fn differs_when_paid(report: &RehearsalReport) -> bool {
@@ -177,19 +179,13 @@ impl Feature {
     }
 }
 
-fn signal_rows(settings: &Settings, mapping: &Mapping, snapshot: &Snapshot) -> Vec<Vec<Text>> {
-    let count = |signal: Signal, source: String, needs: &str| {
+fn signal_rows(settings: &Settings, snapshot: &Snapshot) -> Vec<Vec<Text>> {
+    let count = |signal: Signal, source: &str, needs: &str| {
         if snapshot.signals_off.contains_key(&signal) {
             return Feature::Off(format!("needs {needs}"));
         }
-        Feature::read(source, snapshot.signals.not_known_reason())
+        Feature::read(source.to_owned(), snapshot.signals.not_known_reason())
     };
-    let stuck = count(
-        Signal::Stuck,
-        describe_records(mapping),
-        "idempotency records",
-    );
-    let unknown = count(Signal::Unknown, describe_open(mapping), "an open status");
     let is_on = |rule: &&RuleReport| !matches!(rule.state, RuleState::Off { .. });
     let invariants = match snapshot.rules.iter().filter(is_on).count() {
         0 => Feature::Off("none applies to your tables".to_owned()),
@@ -201,59 +197,11 @@ fn signal_rows(settings: &Settings, mapping: &Mapping, snapshot: &Snapshot) -> V
         None => Feature::Off("needs an access log, a table or Prometheus".to_owned()),
     };
     vec![
-        stuck.row("stuck records"),
-        unknown.row("unknown"),
+        count(Signal::Stuck, "records in progress", "idempotency records").row("stuck records"),
+        count(Signal::Unknown, "open payments", "an open status").row("unknown"),
         invariants.row("invariants"),
         rates.row("409 / 422"),
     ]
-}
-
-fn role_text(table: &RelationMapping, role: &str) -> Option<String> {
-    Some(format_mapped_field_source(table.column_role_source(role)?))
-}
-
-/// The table's name, unless it is a SELECT or stands for the payments.
-fn table_name(table: &RelationMapping) -> &str {
-    if table.from.contains([' ', '\n', '@']) {
-        return "payments";
-    }
-    table.from.strip_prefix("public.").unwrap_or(&table.from)
-}
-
-fn describe_records(mapping: &Mapping) -> String {
-    let Some(records) = mapping.tables.get(&Relation::IdempotencyKeys) else {
-        return "keys on the payments".to_owned();
-    };
-    let lease = match ["lease_until", "locked_at", "lease"].map(|role| role_text(records, role)) {
-        [Some(until), ..] => format!("lease in {until}"),
-        [None, Some(since), Some(length)] => format!("lease of {length} from {since}"),
-        [None, ..] => "no lease".to_owned(),
-    };
-    format!("{}, {lease}", table_name(records))
-}
-
-/// Says which rows have an unknown outcome: payments in the state `unknown`, else the open ones, else records.
-fn describe_open(mapping: &Mapping) -> String {
-    let choices: [(Relation, &[&str]); 3] = [
-        (Relation::Payments, &["unknown"]),
-        (Relation::Payments, &["created", "open"]),
-        (Relation::IdempotencyKeys, &["unknown"]),
-    ];
-    let described = choices.into_iter().find_map(|(relation, states)| {
-        let table = mapping.tables.get(&relation)?;
-        let values = states.iter().filter_map(|state| role_text(table, state));
-        let values = values.reduce(|all, next| format!("{all}, {next}"))?;
-        let (name, mut states) = (table_name(table), states.iter());
-        let first = states.find_map(|state| table.column_role_source(state));
-        if let Some(ColumnRoleSource::Where(_)) = first {
-            return Some(format!("{name} where {values}"));
-        }
-        Some(format!(
-            "{name} with {} {values}",
-            role_text(table, "status")?
-        ))
-    });
-    described.unwrap_or_default()
 }
 
 fn resume_feature(settings: &Settings, mapping: &Mapping, outcome: &Outcome) -> Feature {
@@ -294,90 +242,50 @@ fn resume_feature(settings: &Settings, mapping: &Mapping, outcome: &Outcome) -> 
     }
 }
 
-/// Says so if a payment that has lost its charge's id is not found.
-fn search_feature(outcome: &Outcome) -> Option<Feature> {
-    let search = outcome.report.as_ref()?.without_id;
-    search.has_failures().then(|| {
-        Feature::Off(format!(
-            "{} of {} payments are found without their charge's id",
-            search.agreed, search.tried
-        ))
-    })
-}
-
 fn has_step(mapping: &Mapping, step: DirectWriteAction) -> bool {
     let finish = mapping.finish.as_ref();
     finish.is_some_and(|finish| finish.steps.contains_key(&step))
 }
 
-/// Adds the steps that are off although a resume writes rows, and the guesses.
-fn add_limits(page: &mut Document, mapping: &Mapping, outcome: &Outcome) {
-    if let Some(finish) = &mapping.finish
-        && has_step(mapping, DirectWriteAction::Adopt)
+/// Returns a row for each thing that a resume cannot do.
+fn limits(settings: &Settings, mapping: &Mapping, outcome: &Outcome) -> Vec<Vec<Text>> {
+    let mut rows = Vec::new();
+    let mut add = |name, why: String| rows.push(Feature::Off(why).row(name));
+    if let Some(report) = &outcome.report
+        && report.without_id.has_failures()
     {
-        let has_records = mapping.tables.contains_key(&Relation::IdempotencyKeys);
-        let can_fail = has_step(mapping, DirectWriteAction::Fail);
-        let mut add = |step: &str| page.add_labelled_value("Off", step);
-        if outcome.not_added.contains(&Addition::Fail) {
-            add("mark as failed, which unstuck init --finish adds");
-        } else if !can_fail {
-            add("mark as failed, because no failed payment has passed the rehearsal");
-        }
-        if can_fail && outcome.last_send_after == LastSendAfter::Missing {
-            add("ending a payment without a charge, which needs [policy] last_send_after");
-        }
-        if outcome.not_added.contains(&Addition::Corrections) {
-            add("corrections, which unstuck init --finish allows");
-        }
-        if has_records && finish.uncharged.retry_command.is_none() {
-            add("let the service retry, which needs retry_command");
-        }
-        if has_records && can_fail && finish.uncharged.send != SendFence::Declared {
-            add("mark as not charged before the provider has forgotten the key");
-        }
-    }
-    for part in &mapping.undecided {
-        page.add_labelled_value(
-            "Undecided",
-            format!("{part}, so what depends on it is NOT KNOWN"),
+        let Score { agreed, tried } = report.without_id;
+        add(
+            "lost ids",
+            format!("{agreed} of {tried} payments are found without their charge's id"),
         );
     }
-    if !mapping.not_confirmed.is_empty() {
-        page.add_labelled_value("Guess", mapping.not_confirmed.join(", "));
+    let Some(finish) = &mapping.finish else {
+        return rows;
+    };
+    if let Some(off) = &outcome.fail_off {
+        add("mark as failed", off.reason());
     }
-}
-
-/// Adds the open payments as the console will count them, and what it will warn about.
-fn add_poll(page: &mut Document, settings: &Settings, snapshot: &Snapshot) {
-    let limit = format_duration(settings.policy.stuck_after);
-    for (signal, what) in [
-        (Signal::Unknown, "payments open"),
-        (Signal::Stuck, "keys in progress"),
-    ] {
-        let Some(counted) = snapshot.signal_count(signal) else {
-            continue;
-        };
-        let Some(oldest) = counted.oldest else {
-            continue;
-        };
-        let (count, oldest) = (counted.count, format_duration(age(oldest, snapshot.db_now)));
-        let mut line = format!("{count} {what} for more than {limit}, the oldest for {oldest}");
-        if !counted.money.is_empty() {
-            line = format!("{line}, {}", counted.money);
-        }
-        page.add_labelled_value("Now", line);
+    let records = mapping.tables.get(&Relation::IdempotencyKeys);
+    let has_lease = records
+        .is_some_and(|own| own.has_column_role("lease_until") || own.has_column_role("locked_at"));
+    if has_step(mapping, DirectWriteAction::Fail)
+        && !has_lease
+        && settings.policy.last_send_after.is_none()
+    {
+        add("not charged", "needs [policy] last_send_after".to_owned());
     }
-    for warning in &snapshot.warnings {
-        page.add_labelled_value("Warning", format!("{} {}", warning.what, warning.next));
+    if has_step(mapping, DirectWriteAction::Adopt) && !finish.corrections {
+        add(
+            "corrections",
+            "need corrections = true in [finish]".to_owned(),
+        );
     }
-    for remark in &snapshot.remarks {
-        // The guesses have a line of their own.
-        if !matches!(remark, Remark::GuessedMapping(_)) {
-            page.add_labelled_value("Note", remark.to_string());
-        }
+    if records.is_some()
+        && !mapping.is_idempotency_key_on_payment_row()
+        && finish.uncharged.retry_command.is_none()
+    {
+        add("retry", "needs retry_command in [finish]".to_owned());
     }
-    if !snapshot.comparison_gaps.is_empty() {
-        let gaps = snapshot.comparison_gaps.join(", ");
-        page.details(|page| page.add_labelled_value("Not mapped", gaps));
-    }
+    rows
 }

@@ -136,7 +136,7 @@ impl<'a> TableSearch<'a> {
         self.earlier.apply_to(found);
     }
 
-    fn lacks_orders(&self, found: &DiscoveredDatabase) -> bool {
+    pub fn lacks_orders(&self, found: &DiscoveredDatabase) -> bool {
         found.lacks_order_table() && !self.earlier.has_orders()
     }
 
@@ -172,33 +172,6 @@ impl<'a> TableSearch<'a> {
         let settings = draft.setup.resolve_settings(&draft.base).ok();
         let mapping = settings.and_then(|settings| settings.mapping);
         self.earlier = EarlierRun::read(&draft.base, mapping.as_ref());
-    }
-
-    /// Asks about the parts of the mapping that only a resume depends on.
-    pub async fn ask_for_resuming(
-        &mut self,
-        found: &mut DiscoveredDatabase,
-        answers: &mut PromptInputReader<'_>,
-        out: &mut Out<'_>,
-    ) {
-        let before = found.proposal.clone();
-        if self.lacks_orders(found) {
-            let answer = ask::ask_for_orders(&mut self.inspector, found, None, answers, out);
-            if let Some(answer) = Box::pin(answer).await {
-                answer.apply_to(found);
-            }
-        }
-        Box::pin(ask::ask_before_resuming(
-            &mut self.inspector,
-            found,
-            answers,
-            out,
-        ))
-        .await;
-        if found.proposal != before {
-            Box::pin(self.revise(found)).await;
-            found.settle();
-        }
     }
 }
 

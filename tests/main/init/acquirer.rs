@@ -5,8 +5,9 @@ use engine::clock;
 use serde_json::{Value, json};
 use sqlx::ConnectOptions as _;
 
+use super::conversation::{TURN_ON, converse};
 use super::dashboard::summary_line;
-use super::recovery::{accept_and_answer, assert_has_lines, configuration};
+use super::recovery::{assert_has_lines, configuration};
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
 use crate::support::http::{MockServer, Request, Response};
@@ -227,14 +228,13 @@ async fn charges_that_contradict_the_rows_keep_resuming_off() {
 
 impl Service {
     /// Leaves a `[finish]` that only marks as paid.
-    fn remove_fail_and_corrections(&self) {
+    fn remove_fail(&self) {
         let text = configuration(&self.place);
         let heading = text
             .lines()
             .find(|line| line.ends_with(".finish.fail]"))
             .unwrap();
         self.edit(&format!("{heading}\n{FAIL}\n"), "");
-        self.edit("corrections = true\n", "");
     }
 }
 
@@ -242,31 +242,24 @@ impl Service {
 async fn fail_and_corrections_are_added_only_on_request() {
     let service = Service::start("", "").await;
     service.set_up();
-    service.remove_fail_and_corrections();
+    service.remove_fail();
     let before = configuration(&service.place);
     let ran = service.run(&["init", "--yes"], 0);
-    assert_eq!(
-        ran.output.matches("which unstuck init --finish").count(),
-        2,
-        "{ran:?}"
-    );
+    assert!(ran.output.contains("you have not turned it on"), "{ran:?}");
     assert_eq!(configuration(&service.place), before);
 
-    accept_and_answer(&service.place, &["", "-", "yes", "no"]);
+    converse(&service.place, &[TURN_ON, ("Allow corrections", "skip")]);
+    service.set_up();
     let text = configuration(&service.place);
     assert!(
         text.contains(FAIL) && !text.contains("corrections ="),
         "{text}"
     );
-
-    service.set_up();
-    assert_has_lines(&configuration(&service.place), "corrections = true");
     assert_eq!(service.rehearse(0)["writes"]["fail"], score(2, 2));
 
-    service.edit("corrections = true", "corrections = false");
-    let before = configuration(&service.place);
-    service.set_up();
-    assert_eq!(configuration(&service.place), before);
+    converse(&service.place, &[("Allow corrections", "yes")]);
+    assert_has_lines(&configuration(&service.place), "corrections = true");
+    assert!(!converse(&service.place, &[]).output.contains("Allow corr"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -314,17 +307,24 @@ async fn last_send_after_is_asked_once_and_stored_where_the_database_has_none() 
             .output
             .contains("needs [policy] last_send_after")
     );
-    accept_and_answer(&service.place, &["", "-", ""]);
+    converse(&service.place, &[]);
     install();
     assert_eq!(stored().await, None);
 
-    let answered = accept_and_answer(&service.place, &["", "soon", "100d", "45m"]);
+    let answered = converse(
+        &service.place,
+        &[
+            ("after its creation", "soon"),
+            ("its unit", "100d"),
+            ("90 days", "45m"),
+        ],
+    );
     assert!(
         answered.output.contains("unstuck install --apply"),
         "{answered:?}"
     );
     assert_has_lines(&configuration(&service.place), r#"last_send_after = "45m""#);
-    let ran = accept_and_answer(&service.place, &["", "1m"]);
+    let ran = converse(&service.place, &[]);
     assert!(
         !ran.output.contains("How long after its creation"),
         "{ran:?}"

@@ -1,6 +1,7 @@
 //! A second `init` keeps answers and removals, and revises guesses.
 
-use super::recovery::{assert_has_lines, configuration, init, set_up_resuming};
+use super::conversation::{REVIEW, TURN_ON, converse, set_up_resuming};
+use super::recovery::{assert_has_lines, configuration, init};
 use super::shapes::{ORDERS, Shop};
 
 /// Neither the names nor the charges show that these are orders.
@@ -15,32 +16,20 @@ const QUESTION: &str = "Which table holds the orders";
 async fn the_orders_are_asked_for_once() {
     let shop = Shop::start(WIBS).await;
     init(&shop.place);
-    let ran = set_up_resuming(&shop.place, &["wibs", "no"]);
+    let ran = converse(
+        &shop.place,
+        &[(REVIEW, "4"), (QUESTION, "wibs"), ("Set up resuming", "no")],
+    );
     assert!(
         ran.output.contains("wibs by wob  8 of 8 payments"),
         "{ran:?}"
     );
     assert_eq!(ran.output.matches(QUESTION).count(), 1, "{ran:?}");
-    let ran = set_up_resuming(&shop.place, &["yes", ""]);
+    let ran = set_up_resuming(&shop.place, &[TURN_ON]);
     assert!(!ran.output.contains(QUESTION), "{ran:?}");
     assert_has_lines(
         &configuration(&shop.place),
         "order_id = \"wob\"\norders = { paid = true }",
-    );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn none_of_these_is_remembered() {
-    let shop = Shop::start(WIBS).await;
-    assert!(
-        set_up_resuming(&shop.place, &["-"])
-            .output
-            .contains(QUESTION)
-    );
-    assert!(
-        !set_up_resuming(&shop.place, &[""])
-            .output
-            .contains(QUESTION)
     );
 }
 

@@ -4,6 +4,7 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use serde_json::{Value, json};
 
+use super::conversation::{REVIEW, converse};
 use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
 use super::shapes::Shop;
 use crate::support::command::Ran;
@@ -84,73 +85,72 @@ async fn a_right_mapping_shows_only_the_incident_and_fits_a_screen() {
     let shop = week_of_sales(&payments("'paid'")).await;
     let mut terminal = shop.place.in_terminal(&["init"]).start();
     terminal.wait_for(
-        r"(?s)Your mapping beside 32 charges at stripe.*paid +30  paid +30 paid.*agrees in 32 of 32.*2 charges would raise an alarm.*2  with the status pending.*Enter accepts it",
+        r"(?s)Your mapping beside 32 charges at stripe.*paid +30  paid +30 paid.*agrees in 32 of 32.*check says CRITICAL: 2 payments.*Enter accepts it",
     );
-    terminal.raw(b"\r\r\r");
+    terminal.raw(b"\r\rno\r");
     terminal.wait_for("Wrote unstuck.toml");
     assert!(!configuration(&shop.place).contains("undecided"));
     assert_eq!(findings(&shop), json!({ "not_recorded": 2 }));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_doubtful_status_stays_not_known_while_the_incident_raises_its_alarm() {
-    let shop = week_of_sales(&money_in_transit()).await;
-    let ran = shop.init_with_finish(1);
+async fn a_draft_that_disagrees_with_the_history_is_undecided_as_a_whole() {
+    let shop = week_of_sales(&payments("CASE WHEN n = 7 THEN 'pending' ELSE 'paid' END")).await;
     assert_shows(
-        &ran,
-        "2 charges would raise an alarm
-        18 charges will be NOT KNOWN
-        18 with the status in_transit
-        off resume payments.status is undecided",
+        &shop.init_with_finish(1),
+        "1 with the status pending: 7
+        check says NOT KNOWN
+        off resume the mapping is undecided",
     );
     let text = configuration(&shop.place);
-    assert_has_lines(
-        &text,
-        "undecided = [\"payments.status\"]\nopen = [\"pending\"]\nnot_named = [\"in_transit\"]",
-    );
+    assert_has_lines(&text, "undecided = [\"mapping\"]");
     assert_eq!(init(&shop.place), text);
 
-    let found = findings(&shop);
-    assert_eq!(found["not_recorded"], 2, "{found}");
-    assert!(found["undecided"].as_i64() > Some(10), "{found}");
-    assert_eq!(shop.verdict("pi_Sale25"), "not_known");
-    assert_eq!(shop.verdict("pi_Sale32"), "paid_not_recorded");
-
-    // A later run asks, and the answer ends the doubt.
-    init_with_answers(&shop.place, &["", "succeeded", ""]);
-    let text = configuration(&shop.place);
-    assert_has_lines(&text, "succeeded = [\"paid\", \"in_transit\"]");
+    let said = shop.place.run(&["check", "--json"]).json();
+    assert_eq!(said["level"], "not_known", "{said}");
     assert!(
-        !text.contains("undecided =") && !text.contains("not_named ="),
-        "{text}"
+        said.to_string().contains("2 charges of the last day"),
+        "{said}"
     );
-    assert_eq!(findings(&shop), json!({ "not_recorded": 2 }));
+    assert_eq!(findings(&shop)["not_recorded"], Value::Null);
+    assert_eq!(shop.verdict("pi_Sale32"), "not_known");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn enter_settles_nothing_and_real_problems_raise_their_alarms() {
+    let shop = week_of_sales(&payments("CASE WHEN n = 7 THEN 'pending' ELSE 'paid' END")).await;
+    for (answer, level) in [
+        ("", "not_known"),
+        ("skip", "not_known"),
+        ("yes", "critical"),
+    ] {
+        converse(
+            &shop.place,
+            &[
+                ("older problems real", "no"),
+                ("older problems real", answer),
+            ],
+        );
+        assert_eq!(shop.place.run(&["check", "--json"]).json()["level"], level);
+    }
+    assert!(!converse(&shop.place, &[]).output.contains("problems real"));
+    assert!(!init(&shop.place).contains("undecided ="));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_status_is_corrected_by_its_number() {
     let shop = week_of_sales(&money_in_transit()).await;
-    let ran = init_with_answers(&shop.place, &["9", "2", "in_transit", "succeeded", ""]);
-    assert_shows(
-        &ran,
-        "in_transit 18 open ? 18 paid
-        20 charges would raise an alarm
-        Type the number of a line
-        in_transit 18 paid 18 paid
-        this mapping, 2 charges would raise an alarm",
+    let ran = converse(
+        &shop.place,
+        &[
+            (REVIEW, "9"),
+            ("Type the number of a line", "2"),
+            ("Which status counts wrongly?", "IN_TRANSIT"),
+            ("What does the status in_transit mean?", "paid"),
+        ],
     );
+    assert_shows(&ran, "in_transit 18 paid 18 paid\nCRITICAL: 2 payments");
     assert_eq!(findings(&shop), json!({ "not_recorded": 2 }));
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn enter_decides_no_doubt_but_an_accepted_one_raises_its_alarms() {
-    for (answer, is_undecided) in [("", true), ("open", false)] {
-        let shop = week_of_sales(&money_in_transit()).await;
-        init_with_answers(&shop.place, &["", answer, "", ""]);
-        let text = init(&shop.place);
-        assert_eq!(text.contains("undecided ="), is_undecided, "{text}");
-        assert_eq!(findings(&shop)["not_recorded"] == 2, is_undecided);
-    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -158,7 +158,6 @@ async fn a_second_table_is_named_and_joined_in_the_editor() {
     let shop = week_of_sales(&two_tables()).await;
     let ran = shop.place.run(&["init", "--yes"]);
     assert_shows(&ran, "sponsorships holds 6 more, and is not mapped");
-    assert_eq!(findings(&shop)["not_recorded"], 2);
     assert_eq!(shop.verdict("pi_Sale30"), "not_known");
 
     // The first edit has a mistake, and the second goes on with that text.
@@ -187,7 +186,7 @@ async fn a_second_table_is_named_and_joined_in_the_editor() {
 async fn amounts_net_of_fees_are_doubted_and_corrected_with_an_expression() {
     let net = "; ALTER TABLE payments ADD fee int DEFAULT 30; UPDATE payments SET amount_cents = amount_cents - 30";
     let shop = week_of_sales(&(payments("'paid'") + net)).await;
-    assert_has_lines(&init(&shop.place), "undecided = [\"payments.amount\"]");
+    assert_has_lines(&init(&shop.place), "undecided = [\"mapping\"]");
     assert_eq!(findings(&shop)["other_amount"], Value::Null);
 
     let answers = [
@@ -211,10 +210,11 @@ async fn amounts_net_of_fees_are_doubted_and_corrected_with_an_expression() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rehearse_begins_with_the_comparison_of_any_mapping() {
-    let shop = week_of_sales(&money_in_transit()).await;
+    let shop = week_of_sales(&payments("'paid'")).await;
     init(&shop.place);
-    shop.edit("undecided = [\"payments.status\"]", "");
-    shop.edit("not_named = [\"in_transit\"]", "failed = [\"in_transit\"]");
+    shop.execute("UPDATE payments SET status = 'in_transit' WHERE id BETWEEN 13 AND 30")
+        .await;
+    shop.edit("succeeded = [", "failed = [\"in_transit\"]\nsucceeded = [");
     let ran = shop.place.run(&["rehearse"]);
     assert!(
         ran.output.trim_start().starts_with("Your mapping beside"),
@@ -241,13 +241,13 @@ async fn without_a_provider_the_statuses_have_their_ages_and_check_is_quoted() {
         &shop.place.run(&["init", "--yes"]),
         "beside its 32 newest payments
         pending 2 open 30 min to
-        check would say CRITICAL: 2 payments stuck",
+        check says CRITICAL: 2 payments stuck",
     );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_payment_is_finished_while_a_part_is_undecided() {
-    let shop = week_of_sales(&money_in_transit()).await;
+    let shop = week_of_sales(&two_tables()).await;
     let text = init(&shop.place);
     let (schema, _) = text
         .split_once("[schemas.")
@@ -258,27 +258,7 @@ async fn no_payment_is_finished_while_a_part_is_undecided() {
     let finish = format!("{text}\n[schemas.{schema}.finish]\ncommand = [\"true\"]\n");
     std::fs::write(shop.place.path().join("unstuck.toml"), finish).unwrap();
     let ran = shop.place.run(&["resume", "--all"]);
-    assert!(
-        ran.complained.contains("payments.status is undecided"),
-        "{ran:?}"
-    );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_table_of_refunds_that_the_provider_never_made_is_not_mapped() {
-    let refunds = "CREATE TABLE refunds (id serial PRIMARY KEY, payment_id int NOT NULL REFERENCES payments,
-          amount_cents int NOT NULL, created_at timestamptz NOT NULL);
-        INSERT INTO refunds (payment_id, amount_cents, created_at) SELECT id, 30, created_at FROM payments WHERE id <= 30";
-    let shop = week_of_sales(&format!("{}; {refunds}", payments("'paid'"))).await;
-    let ran = shop.place.run(&["init", "--yes"]);
-    assert_shows(
-        &ran,
-        "Refunds are not mapped. public.refunds seemed to hold them",
-    );
-    let text = configuration(&shop.place);
-    assert!(!text.contains("tables.refunds"), "{text}");
-    assert_eq!(init(&shop.place), text);
-    assert_eq!(findings(&shop), json!({ "not_recorded": 2 }));
+    assert!(ran.complained.contains("`mapping` is undecided"), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -321,11 +301,11 @@ async fn rows_that_are_no_payments_show_as_a_violated_rule_and_are_left_out() {
         &ran,
         "3 of them in more than one row
         paid 33 paid 33 paid
-        Rule I4 is violated 3 times
+        against rule I4
         only if t.kind = 'sale'
         paid 30 paid 30 paid",
     );
-    assert_eq!(ran.output.matches("Rule I4").count(), 1, "{ran:?}");
+    assert_eq!(ran.output.matches("against rule I4").count(), 1, "{ran:?}");
     let only = "only = { where = \"t.kind = 'sale'\" }";
     assert_has_lines(&init(&shop.place), only);
 }
@@ -336,7 +316,7 @@ async fn the_rules_are_checked_on_a_small_select_and_a_large_one_says_that_they_
     init(&shop.place);
     let copy = "SELECT * FROM payments UNION ALL SELECT 100 + id, status, amount_cents, currency, stripe_id, created_at FROM payments WHERE id = 3";
     shop.edit("from = \"public.payments\"", &format!("from = \"{copy}\""));
-    assert_shows(&shop.place.run(&["rehearse"]), "Rule I4 is violated once");
+    assert_shows(&shop.place.run(&["rehearse"]), "1 against rule I4");
 
     let old = "INSERT INTO payments SELECT g, 'pending', 1, 'EUR', NULL, now() - interval '1 year' FROM generate_series(1000, 4000) g";
     shop.execute(old).await;
@@ -374,4 +354,13 @@ async fn resuming_stays_off_if_the_comparison_fails() {
         &shop.init_with_finish(3),
         "off resume the mapping was not compared with the charges",
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_right_mapping_that_promises_no_search_passes_its_rehearsal() {
+    let only_paid = "; DELETE FROM payments WHERE id > 30";
+    let shop = week_of_sales(&(payments("'paid'") + only_paid)).await;
+    init(&shop.place);
+    let ran = shop.place.run(&["rehearse"]);
+    assert_eq!(ran.code, 0, "{ran:?}");
 }

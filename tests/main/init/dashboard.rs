@@ -35,7 +35,7 @@ fn write_log(shop: &Shop) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_dashboard_needs_three_answers_and_none_is_about_writing() {
     let shop = Shop::start(ORDERS).await;
-    let ran = accept_and_answer(&shop.place, &["", "", "unused"]);
+    let ran = accept_and_answer(&shop.place, &["", "no", "unused"]);
     let prompts = ran.output.lines().filter(|line| line.ends_with(']'));
     assert_eq!((ran.code, prompts.count()), (0, 3), "{ran:?}");
     assert!(ran.output.contains("Set up resuming now?"), "{ran:?}");
@@ -44,7 +44,7 @@ async fn the_dashboard_needs_three_answers_and_none_is_about_writing() {
             "stuck records",
             "off stuck records needs idempotency records",
         ),
-        ("unknown", "ok unknown payments with status pending"),
+        ("unknown", "ok unknown open payments"),
         (
             "409 / 422",
             "off 409 / 422 needs an access log, a table or Prometheus",
@@ -123,9 +123,11 @@ async fn the_console_offers_init_on_a_database_that_it_does_not_know() {
     terminal.wait_for("without a currency");
     terminal.wait_for("Enter accepts it");
     terminal.raw(b"\r");
+    terminal.wait_for("older problems real");
+    terminal.raw(b"yes\r");
     terminal.wait_for("409 and 422");
     terminal.raw(b"\r");
-    terminal.wait_for(r"Open the console\. \[Enter\]");
+    terminal.wait_for(r"Open the console now\? \[yes\]");
     terminal.raw(b"\r");
     terminal.wait_for("1 Overview");
     assert_has_lines(&configuration(&place), "from = \"public.transfers\"");

@@ -1,7 +1,6 @@
 //! Tables of keys on which a guess would lead to a wrong write, or hide stuck records.
 
-use super::recovery::{assert_has_lines, configuration, init, set_up_resuming};
-use super::shapes::Shop;
+use super::recovery::{assert_has_lines, init};
 use crate::support::shop_builder::unmapped_shop;
 
 /// A key is in use while it is locked, and that is its only time. Its reply has a status of its own.
@@ -36,21 +35,6 @@ async fn keys_without_a_time_or_a_link_leave_the_payments_mapped() {
     assert!(
         text.contains("tables.payments]") && !text.contains("tables.idempotency_keys]"),
         "{text}"
-    );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn enter_confirms_a_link_together_with_the_role_that_it_names() {
-    let shop = Shop::start(
-        "CREATE TABLE idempotency_keys (key text PRIMARY KEY, response_body jsonb, response_code int, created_at timestamptz);
-        INSERT INTO idempotency_keys SELECT 'k' || id, jsonb_build_object('id', id), 200, created_at FROM payments",
-    )
-    .await;
-    let ran = set_up_resuming(&shop.place, &[""; 12]);
-    assert!(ran.output.contains("Is a payment linked"), "{ran:?}");
-    assert_has_lines(
-        &configuration(&shop.place),
-        "record = { payment_id = \"id\" }\npayment_id = { sql = \"response_body ->> 'id'\" }",
     );
 }
 

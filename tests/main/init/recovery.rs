@@ -3,6 +3,7 @@
 use std::io::Write as _;
 use std::process::Stdio;
 
+use super::conversation::set_up_resuming;
 use super::finds;
 use crate::support::closed_port::with_closed_port;
 use crate::support::command::{Place, Ran};
@@ -64,6 +65,13 @@ pub(crate) fn init(place: &Place) -> String {
     configuration(place)
 }
 
+/// Runs `init --yes --finish` where resuming stays off, and returns the file with the commented proposal.
+pub(crate) fn proposal(place: &Place) -> String {
+    let ran = place.run(&["init", "--yes", "--finish"]);
+    assert_eq!(ran.code, 1, "{ran:?}");
+    configuration(place)
+}
+
 pub(crate) fn init_with_answers(place: &Place, answers: &[&str]) -> Ran {
     let mut command = place.command(&["init"]);
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -77,11 +85,6 @@ pub(crate) fn init_with_answers(place: &Place, answers: &[&str]) -> Ran {
 /// Accepts the comparison as it is, and then gives these answers.
 pub(crate) fn accept_and_answer(place: &Place, answers: &[&str]) -> Ran {
     init_with_answers(place, &[&[""], answers].concat())
-}
-
-/// Accepts the comparison, leaves the source of the rates for later, agrees to set up resuming, and gives these answers.
-pub(crate) fn set_up_resuming(place: &Place, answers: &[&str]) -> Ran {
-    accept_and_answer(place, &[&["", "yes"], answers].concat())
 }
 
 #[track_caller]
@@ -101,7 +104,7 @@ pub(crate) fn assert_has_lines(text: &str, expected: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn finished_rows_become_placeholders_and_no_customer_data_is_copied() {
     let (_database, place) = unmapped_shop(TICKETS).await;
-    let text = init(&place);
+    let text = proposal(&place);
     assert_has_lines(
         &text,
         r#"
@@ -128,7 +131,7 @@ async fn finished_rows_become_placeholders_and_no_customer_data_is_copied() {
 async fn a_payment_that_is_written_last_is_linked_through_the_response() {
     let (_database, place) = unmapped_shop(TOP_UPS).await;
     assert_has_lines(
-        &init(&place),
+        &proposal(&place),
         r#"
         record = { payment_id = "id" }
         payment_id = { sql = "response_body ->> 'paymentId'" }
@@ -161,7 +164,14 @@ async fn a_person_is_asked_what_rows_cannot_tell() {
     let place = place
         .with("UNSTUCK_PROVIDER_KEY", "read_only")
         .file("unstuck.toml", &section);
-    let answers = ["-", "several", "90", "90s", "no", "{charge}", "top:{key}"];
+    let answers = [
+        ("How often should", "several"),
+        ("take a record over", "90"),
+        ("with its unit", "90s"),
+        ("provider timeout", "no"),
+        ("Which idempotency key", "{charge}"),
+        ("Write a form", "top:{key}"),
+    ];
     let ran = set_up_resuming(&place, &answers);
     assert_eq!(ran.code, 0, "{ran:?}");
     let text = configuration(&place);
@@ -179,18 +189,10 @@ async fn a_person_is_asked_what_rows_cannot_tell() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn running_again_neither_repeats_the_block_nor_brings_back_what_was_removed() {
+async fn running_again_does_not_repeat_the_proposal() {
     let (_database, place) = unmapped_shop(TOP_UPS).await;
-    let first = init(&place);
-    assert_eq!(init(&place), first);
-
-    let (without_block, _) = first.split_once("## What `unstuck resume`").unwrap();
-    let edited = without_block.replace("unknown = [", "failed = [");
-    let place = place.file("unstuck.toml", &edited);
-    let again = place.run(&["init", "--yes"]);
-    assert_eq!(configuration(&place), edited);
-    assert!(!again.output.contains("unknown = ["), "{again:?}");
-    assert!(again.output.contains(".finish.adopt]"), "{again:?}");
+    let first = proposal(&place);
+    assert_eq!(proposal(&place), first);
 }
 
 #[tokio::test]
@@ -239,7 +241,7 @@ async fn a_number_that_equals_a_payment_id_by_chance_is_no_link() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_commented_out_lines_are_accepted_once_a_person_has_completed_them() {
     let (_database, place) = unmapped_shop(TICKETS).await;
-    let uncommented: String = init(&place)
+    let uncommented: String = proposal(&place)
         .replace(
             "https://provider.example/api",
             &with_closed_port("http://127.0.0.1:PORT"),

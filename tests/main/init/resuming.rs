@@ -2,10 +2,9 @@
 
 use serde_json::Value;
 
+use super::conversation::{TURN_ON, set_up_resuming};
 use super::dashboard::summary_line;
-use super::recovery::{
-    accept_and_answer, assert_has_lines, configuration, init_with_answers, set_up_resuming,
-};
+use super::recovery::{accept_and_answer, assert_has_lines, configuration, init_with_answers};
 use super::shapes::Shop;
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::Place;
@@ -76,8 +75,7 @@ async fn a_decline_is_learned_although_its_record_names_no_payment() {
         idempotency_keys = { status = "RESOLVED", recovery_point = "done", response_code = 402, response_body = { error = "{reason}" } }
         payments = { user_id = "{scope}", status = "failed", charge_id = "{ref}" }"#,
     );
-    assert_eq!(ran.output.matches("\nOff  ").count(), 2, "{ran:?}");
-    for answered_only in ["retry_command", "fenced_send", "guarded"] {
+    for answered_only in ["retry_command", "fenced_send", "guarded", "corrections"] {
         assert!(!text.contains(answered_only), "{text}");
     }
 }
@@ -85,19 +83,19 @@ async fn a_decline_is_learned_although_its_record_names_no_payment() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_says_how_records_without_a_charge_end() {
     let Service { place, .. } = &started_resolved().await;
-    let dashboard = [""];
-    let resuming = [
-        "yes",
-        "-",
-        "60s",
-        "yes",
-        "5m",
-        "bin/resume {ref}",
-        "cd /app && bin/resume {key}",
-        "bin/resume {scope} '{key}'",
-        "yes",
-    ];
-    let ran = accept_and_answer(place, &[&dashboard[..], &resuming].concat());
+    let ran = set_up_resuming(
+        place,
+        &[
+            ("take a record over", "60s"),
+            TURN_ON,
+            ("How long can a worker", "5m"),
+            ("Allow corrections", "yes"),
+            ("Which command", "bin/resume {ref}"),
+            ("Which command", "cd /app && bin/resume {key}"),
+            ("without a shell", "bin/resume {scope} '{key}'"),
+            ("be marked as not charged", "yes"),
+        ],
+    );
     let text = configuration(place);
     assert_has_lines(
         &text,
@@ -109,8 +107,6 @@ async fn a_person_says_how_records_without_a_charge_end() {
     );
     assert!(!text.contains("not_confirmed"), "{text}");
     assert!(ran.output.contains("unstuck install --apply"), "{ran:?}");
-    assert!(!ran.output.contains("\nOff  "), "{ran:?}");
-    assert!(ran.output.contains("without a shell"), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -131,10 +127,9 @@ async fn only_a_person_calls_a_decline_at_stripe_final() {
     let shop = Shop::start(records).await;
     shop.place.run(&["init", "--yes"]);
     assert!(!configuration(&shop.place).contains("confirms"));
-    let ran = set_up_resuming(&shop.place, &["-", "-", "yes"]);
-    assert!(ran.output.contains("Is a decline final?"), "{ran:?}");
+    set_up_resuming(&shop.place, &[("Is a decline final?", "yes")]);
     assert_has_lines(&configuration(&shop.place), "confirms = \"server\"");
-    let ran = set_up_resuming(&shop.place, &["-"]);
+    let ran = set_up_resuming(&shop.place, &[]);
     assert!(!ran.output.contains("Is a decline final?"), "{ran:?}");
 }
 

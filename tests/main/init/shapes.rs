@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 use sqlx::ConnectOptions as _;
 
-use super::recovery::{assert_has_lines, configuration, init, init_with_answers, set_up_resuming};
+use super::conversation::{TURN_ON, set_up_resuming};
+use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
 use crate::support::http::FULL_SPEED;
@@ -122,10 +123,17 @@ async fn shipped_orders_prove_no_status_so_a_person_is_asked() {
         "## Which status does an order have right after it is paid?
         ##   shipped: 6 of 6 paid orders, 6 changed after the payment",
     );
-    set_up_resuming(&shop.place, &["", "yes", ""]);
+    set_up_resuming(&shop.place, &[]);
     assert!(!configuration(&shop.place).contains("\norders = "));
 
-    set_up_resuming(&shop.place, &["9", "1", "yes", ""]);
+    set_up_resuming(
+        &shop.place,
+        &[
+            ("right after it is paid", "9"),
+            ("not one of", "1"),
+            TURN_ON,
+        ],
+    );
     assert_has_lines(
         &configuration(&shop.place),
         r#"paid = ["shipped", "processing"]
@@ -237,7 +245,7 @@ async fn instalments_that_are_not_due_are_not_open_payments() {
     let shop = Shop::start("ALTER TABLE payments ADD due_at timestamptz; UPDATE payments SET due_at = created_at;
         INSERT INTO payments SELECT 10 + id, 'pending', amount, currency, NULL, created_at, created_at, now() + interval '30 days' FROM payments").await;
     let ran = shop.place.run(&["init", "--yes"]);
-    assert!(ran.output.contains(" 2 payments open"), "{ran:?}");
+    assert!(ran.output.contains("CRITICAL: 1 payment "), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -252,10 +260,10 @@ async fn a_balance_that_changes_in_the_next_statement_is_named_until_a_person_di
     )
     .await;
     assert!(shop.init_with_finish(1).complained.contains("public.users"));
-    set_up_resuming(&shop.place, &["-", "yes", "yes", ""]);
+    set_up_resuming(&shop.place, &[("do without that", "yes"), TURN_ON]);
     assert_has_lines(
         &configuration(&shop.place),
-        "ignored_tables = [\"public.users\"]\ncorrections = true",
+        "ignored_tables = [\"public.users\"]",
     );
 }
 

@@ -4,7 +4,8 @@ use serde_json::Value;
 use sqlx::ConnectOptions as _;
 
 use super::{MAPPING, Shop, rehearse};
-use crate::main::init::recovery::{assert_has_lines, configuration, set_up_resuming};
+use crate::main::init::conversation::{TURN_ON, set_up_resuming};
+use crate::main::init::recovery::{assert_has_lines, configuration};
 
 fn plan(shop: &Shop) -> Value {
     let ran = shop.place.run(&["resume", "key", "request-8", "--json"]);
@@ -26,7 +27,6 @@ async fn init_learns_everything_that_the_service_writes() {
         card_last4 = "card_last4"
         code = { sql = "details ->> 'order_number'" }
         worker_life = "30m"
-        corrections = true
         payments = { status = "succeeded", charge_id = "{ref}", lock_version = { sql = "lock_version + 1" } }
         orders = { status = "paid", paid_on = "{now}" }
         insert.outbox = { payment_id = "{payment}", event_type = "payment.succeeded" }"#,
@@ -72,13 +72,20 @@ async fn a_step_with_a_value_that_no_rule_gives_stays_off() {
 async fn only_a_person_turns_finish_on_or_calls_a_worker_guarded() {
     let shop = Shop::start("").await;
     shop.configure("");
-    let ran = set_up_resuming(&shop.place, &[""]);
-    for condition in ["only if these rows are all", "deleted rows, e-mails"] {
+    let ran = set_up_resuming(&shop.place, &[]);
+    for condition in ["Answer yes only if", "deleted rows, e-mails"] {
         assert!(ran.output.contains(condition), "{ran:?}");
     }
     assert!(configuration(&shop.place).contains("\n# [schemas."));
 
-    let ran = set_up_resuming(&shop.place, &["yes", "soon", "guarded"]);
+    let ran = set_up_resuming(
+        &shop.place,
+        &[
+            TURN_ON,
+            ("How long can a worker", "soon"),
+            ("its unit", "guarded"),
+        ],
+    );
     let text = configuration(&shop.place);
     assert_has_lines(&text, "late_worker = \"guarded\"");
     assert!(!text.contains("\n# [schemas."), "{ran:?}\n{text}");
@@ -194,7 +201,7 @@ const PREFIXED: &str = "UPDATE idempotency_records SET key = 'POST:/payments:' |
 async fn init_learns_the_prefix_of_the_stored_keys_and_warns_about_expired_ones() {
     let shop = Shop::start(PREFIXED).await;
     shop.configure("");
-    let ran = shop.place.run(&["init", "--yes"]);
+    let ran = shop.place.run(&["init", "--yes", "--finish"]);
     assert_has_lines(
         &configuration(&shop.place),
         r#"record = { key = { sql = "'POST:/payments:' || idempotency_key" } }"#,
@@ -224,12 +231,12 @@ async fn a_person_is_asked_for_the_one_value_that_no_rule_gives() {
         UPDATE idempotency_records SET fingerprint = md5(key) WHERE status = 'completed'";
     let shop = Shop::start(hashes).await;
     shop.configure("");
-    let ran = shop.place.run(&["init", "--yes"]);
+    let ran = shop.place.run(&["init", "--yes", "--finish"]);
     assert!(ran.output.contains("fingerprint"), "{ran:?}");
     assert!(configuration(&shop.place).contains("response_code = 201"));
 
     shop.configure("");
-    set_up_resuming(&shop.place, &["keep", "yes", ""]);
+    set_up_resuming(&shop.place, &[("write to fingerprint", "keep"), TURN_ON]);
     let (code, report) = rehearse(&shop.place);
     assert_eq!(
         (code, &report["accepted"][0]["column"]),
@@ -239,7 +246,15 @@ async fn a_person_is_asked_for_the_one_value_that_no_rule_gives() {
 
     shop.configure("");
     let sql = r#"{ sql = "md5({key})" }"#;
-    let ran = set_up_resuming(&shop.place, &["{now+7d}", sql, sql, "yes", ""]);
+    let ran = set_up_resuming(
+        &shop.place,
+        &[
+            ("[finish.adopt] write", "{now+7d}"),
+            ("cannot be used", sql),
+            ("[finish.fail] write", sql),
+            TURN_ON,
+        ],
+    );
     let words: Vec<&str> = ran.output.split_whitespace().collect();
     assert!(
         words.join(" ").contains("To compute a value, write SQL"),

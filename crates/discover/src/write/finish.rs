@@ -1,19 +1,19 @@
 //! The `[finish]` that is turned on.
 //!
 //! Only a [`Finish`] can be added to the configuration, and its fields are private. One comes from a [`Trial`] that has
-//! passed its rehearsal, or from a person who has named the webhook handler. A step that holds a guess never becomes a trial.
+//! passed its rehearsal, or from a person who has named the webhook handler or the status of a failure. A step that holds a guess never becomes a trial.
 //!
 //! A step also stays off while it depends on a guess that no rehearsal can test: the table of orders, the time zone, or
 //! what marks a payment as paid. Accepting the comparison with Enter therefore does not confirm a guess about the orders
 //! or about that mark.
 
 use payments::application::CONCURRENT_RESENDS;
-use payments::terms::{SecondDelivery, SendFence};
+use payments::terms::SecondDelivery;
 use rehearsal::footprint::table::names_table;
 use rehearsal::history::RehearsedRecoveryStep;
 use rehearsal::report::RehearsalReport;
 use serde_json::Value as Json;
-use toml_edit::{Array, DocumentMut, InlineTable, Key, Value};
+use toml_edit::{DocumentMut, InlineTable, Item, Key, Value};
 
 use super::offered::Offered;
 use super::{append_section, extend_list, get_or_create_section, schema_section};
@@ -27,20 +27,20 @@ pub(crate) const CORRECTIONS: &str = "\
 ## With an approver, a resume may also correct a finished row, such as a failed payment that was charged.
 corrections = true";
 
+const ABOUT_ROWS: &str = "## What `unstuck resume` writes to your tables. After a change, run `unstuck rehearse` and `unstuck install --apply`.\n";
+
+/// One way of finishing, or one step that writes rows.
 #[derive(Debug, Clone)]
 pub struct Finish {
     schema: String,
     work: Work,
     /// The columns, as `TABLE.COLUMN`, in which a person lets a resume differ.
     accepted: Vec<String>,
-    terms: Terms,
 }
 
 #[derive(Debug, Clone)]
 enum Work {
-    Rows(Vec<(RehearsedRecoveryStep, StepWrites)>),
-    /// Steps that are added to the `[finish]` of the file.
-    FurtherRows(Vec<(RehearsedRecoveryStep, StepWrites)>),
+    Rows(RehearsedRecoveryStep, StepWrites),
     Resend(Handler),
 }
 
@@ -59,61 +59,33 @@ pub enum Deliveries {
     OneAtATime,
 }
 
-/// What no row shows about the service's workers. The defaults are safe for any service.
-#[derive(Debug, Clone, Default)]
-pub struct Terms {
-    pub late_worker: LateWorker,
-    pub retry_command: Vec<String>,
-    pub send: SendFence,
-}
-
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum LateWorker {
-    #[default]
-    NotKnown,
-    Guarded,
-    /// A worker has certainly stopped after this duration, such as `5m`.
-    LivesFor(String),
-}
-
 /// A `[finish]` without a guess that has not been rehearsed yet.
 #[derive(Debug, Clone)]
 pub struct Trial(Finish);
 
 impl ProposedResumeWrites {
-    /// Returns the steps whose values are all proven or answered. Marking as failed comes only with marking as paid.
-    pub fn trial(&self, schema: &str) -> Option<Trial> {
-        let steps = self.steps.clone().into_iter();
-        let complete: Vec<_> = steps.take_while(|(_, step)| step.is_complete()).collect();
-        if complete.is_empty() {
-            return None;
-        }
+    /// Returns a step if its values are all proven or answered.
+    pub fn trial(&self, step: RehearsedRecoveryStep, schema: &str) -> Option<Trial> {
+        let writes = self.steps.get(&step).filter(|own| own.is_complete())?;
         Some(Trial(Finish {
             accepted: self.accepted.clone(),
-            ..Finish::new(schema, Work::Rows(complete))
+            ..Finish::new(schema, Work::Rows(step, writes.clone()))
         }))
     }
 
-    /// Returns the step that marks as failed, for a `[finish]` that already marks as paid.
-    pub fn trial_of_fail(&self, schema: &str) -> Option<Trial> {
-        let step = RehearsedRecoveryStep::Fail;
-        let writes = self
-            .steps
-            .get(&step)
-            .filter(|writes| writes.is_complete())?;
-        Some(Trial(Finish {
-            accepted: self.accepted.clone(),
-            ..Finish::new(schema, Work::FurtherRows(vec![(step, writes.clone())]))
-        }))
-    }
-
-    /// Returns a configuration that marks as paid with only the known values. Its rehearsal shows the tables that no
-    /// answer about a column could mend.
-    pub fn rehearsal_of_known_values(&self, schema: &str, config: &str) -> Option<String> {
-        let (step, writes) = self.steps.first_key_value()?;
-        let known = Some(writes.without_guesses()).filter(StepWrites::is_complete)?;
-        let finish = Finish::new(schema, Work::Rows(vec![(*step, known)]));
-        finish.add_to(config).ok()
+    /// Returns a configuration that has a step with only its known values. Its rehearsal shows the tables that no answer
+    /// about a column could mend.
+    pub fn rehearsal_of_known_values(
+        &self,
+        step: RehearsedRecoveryStep,
+        schema: &str,
+        config: &str,
+    ) -> Option<String> {
+        let known =
+            Some(self.steps.get(&step)?.without_guesses()).filter(StepWrites::is_complete)?;
+        Finish::new(schema, Work::Rows(step, known))
+            .add_to(config)
+            .ok()
     }
 }
 
@@ -136,9 +108,9 @@ impl Trial {
     /// Returns the `[finish]` if the report of its rehearsal has nothing against it.
     pub fn pass(&self, report: &RehearsalReport) -> Option<Finish> {
         let has_passed = match &self.0.work {
-            Work::Rows(steps) | Work::FurtherRows(steps) => steps
-                .iter()
-                .all(|(step, _)| report.validates_recovery_step(*step)),
+            Work::Rows(step, writes) if writes.has_example => report.validates_recovery_step(*step),
+            // Without an example, the rehearsal shows only whether the step can be installed.
+            Work::Rows(..) => report.differences.iter().all(|one| one.step.is_none()),
             Work::Resend(_) => report.differences.is_empty(),
         };
         let mut finish = has_passed.then(|| self.0.clone())?;
@@ -151,14 +123,6 @@ impl Trial {
         });
         Some(finish)
     }
-
-    pub fn without_last_step(mut self) -> Option<Self> {
-        let Work::Rows(steps) = &mut self.0.work else {
-            return None;
-        };
-        steps.pop();
-        (!steps.is_empty()).then_some(self)
-    }
 }
 
 impl Finish {
@@ -167,7 +131,6 @@ impl Finish {
             schema: schema.to_owned(),
             work,
             accepted: Vec::new(),
-            terms: Terms::default(),
         }
     }
 
@@ -175,55 +138,37 @@ impl Finish {
         Self::new(schema, Work::Resend(handler))
     }
 
-    #[must_use]
-    pub fn with_terms(self, terms: Terms) -> Self {
-        Self { terms, ..self }
+    /// Returns the section of its step after an empty line.
+    pub fn step_section(&self) -> String {
+        let Work::Rows(step, writes) = &self.work else {
+            return String::new();
+        };
+        let lines = step_lines(writes).join("\n");
+        format!("\n{}.{}]\n{lines}\n", heading(&self.schema), step.as_str())
     }
 
-    fn steps(&self) -> &[(RehearsedRecoveryStep, StepWrites)] {
-        match &self.work {
-            Work::Rows(steps) | Work::FurtherRows(steps) => steps,
-            Work::Resend(_) => &[],
-        }
-    }
-
-    pub fn marks_as_failed(&self) -> bool {
-        let mut steps = self.steps().iter();
-        steps.any(|(step, _)| *step == RehearsedRecoveryStep::Fail)
-    }
-
-    /// Returns the sections of the steps, each after an empty line.
-    pub fn step_sections(&self) -> String {
-        let mut text = String::new();
-        for (step, writes) in self.steps() {
-            text.extend(["\n", &heading(&self.schema), ".", step.as_str(), "]\n"]);
-            text.extend(step_lines(writes).into_iter().map(|line| line + "\n"));
-        }
-        text
-    }
-
-    /// Returns the configuration with this `[finish]`. The one of a preset keeps its other settings.
+    /// Returns the configuration with this part of `[finish]`. One that exists keeps its other settings.
     pub fn add_to(&self, config: &str) -> Result<String, String> {
         let mut text = self.add_accepted_differences(config)?;
         let heading = format!("{}]\n", heading(&self.schema));
-        let section = match &self.work {
-            Work::Rows(_) => format!(
-                "## What `unstuck resume` writes to your tables. After a change, run `unstuck rehearse` and `unstuck install --apply`.\n\
-                 {heading}{}{CORRECTIONS}\n{}",
-                self.terms.lines(),
-                self.step_sections()
-            ),
-            Work::FurtherRows(_) => {
-                append_section(&mut text, self.step_sections().trim_start());
-                return Ok(text);
+        let start = text.find(&format!("\n{heading}"));
+        if let Work::Resend(handler) = &self.work {
+            let section = format!("{heading}{}", handler.lines());
+            match start {
+                Some(start) => text.replace_range(start + 1..=start + heading.len(), &section),
+                None => append_section(&mut text, &section),
             }
-            Work::Resend(handler) => format!("{heading}{}", handler.lines()),
-        };
-        match text.find(&format!("\n{heading}")) {
-            Some(start) => text.replace_range(start + 1..=start + heading.len(), &section),
-            None => append_section(&mut text, &section),
+            return Ok(text);
         }
-        Ok(text)
+        if !has_key(&text, &self.schema, None) {
+            append_section(&mut text, &format!("{ABOUT_ROWS}{heading}"));
+        }
+        append_section(&mut text, self.step_section().trim_start());
+        let is_told = |key| has_key(&text, &self.schema, Some(key));
+        if is_told("late_worker") || is_told("worker_life") {
+            return Ok(text);
+        }
+        set(&text, &self.schema, "worker_life", ASSUMED_WORKER_LIFE)
     }
 
     fn add_accepted_differences(&self, config: &str) -> Result<String, String> {
@@ -233,28 +178,18 @@ impl Finish {
         let (offered, text) = Offered::split_off(config, &self.schema);
         let mut document = text.parse::<DocumentMut>().map_err(|why| why.to_string())?;
         let schema = schema_section(&mut document, &self.schema)?;
-        extend_list(schema, "accepted_differences", &self.accepted)?;
+        let listed = schema.get("accepted_differences").and_then(Item::as_array);
+        let listed: Vec<&str> = listed
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+            .collect();
+        let mut new = self.accepted.clone();
+        new.retain(|name| !listed.contains(&name.as_str()));
+        extend_list(schema, "accepted_differences", &new)?;
         let mut text = document.to_string();
         offered.insert_into(&mut text, &self.schema);
         Ok(text)
-    }
-}
-
-impl Terms {
-    fn lines(&self) -> String {
-        let mut lines = match &self.late_worker {
-            LateWorker::NotKnown => format!("worker_life = \"{ASSUMED_WORKER_LIFE}\"\n"),
-            LateWorker::Guarded => "late_worker = \"guarded\"\n".to_owned(),
-            LateWorker::LivesFor(life) => format!("worker_life = {}\n", Value::from(life)),
-        };
-        if !self.retry_command.is_empty() {
-            let command: Array = self.retry_command.iter().collect();
-            lines.extend(["retry_command = ", &command.to_string(), "\n"]);
-        }
-        if self.send == SendFence::Declared {
-            lines.push_str("fenced_send = true\n");
-        }
-        lines
     }
 }
 
@@ -279,21 +214,29 @@ impl Handler {
     }
 }
 
-/// Whether the `[finish]` of a configuration says nothing about corrections. A team that has turned them off has decided.
-pub fn leaves_corrections_open(config: &str, schema: &str) -> bool {
+/// Whether a configuration has a `[finish]`, and in it this key if one is given.
+pub fn has_key(config: &str, schema: &str, key: Option<&str>) -> bool {
     let document = config.parse::<DocumentMut>().unwrap_or_default();
-    let finish = document
-        .get("schemas")
-        .and_then(|all| all.get(schema)?.get("finish")?.as_table());
-    finish.is_some_and(|finish| !finish.contains_key("corrections"))
+    let schemas = document.get("schemas");
+    let finish = schemas.and_then(|all| all.get(schema)?.get("finish"));
+    finish.is_some_and(|finish| key.is_none_or(|key| finish.get(key).is_some()))
 }
 
-pub fn allow_corrections(config: &str, schema: &str) -> Result<String, String> {
+/// Sets a key of `[finish]`. `late_worker` takes the place of `worker_life`.
+pub fn set(
+    config: &str,
+    schema: &str,
+    key: &str,
+    value: impl Into<Value>,
+) -> Result<String, String> {
     let mut document = config
         .parse::<DocumentMut>()
         .map_err(|why| why.to_string())?;
     let finish = get_or_create_section(schema_section(&mut document, schema)?, "finish")?;
-    finish.insert("corrections", toml_edit::value(true));
+    if key == "late_worker" {
+        finish.remove("worker_life");
+    }
+    finish.insert(key, toml_edit::value(value));
     Ok(document.to_string())
 }
 

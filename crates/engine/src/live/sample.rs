@@ -4,19 +4,16 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::databases::SlowDatabasePolicy;
 use super::slices::SliceQueue;
 use super::steps::{ListingUser, ReconciliationWorker, Stretch};
-use super::{Reconciler, ReconciliationRunMode};
 use crate::act::session::OperatorSession;
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 use crate::watch::observer::{Observer, SnapshotDetailLevel};
 use crate::watch::sources::ExternalDataSources;
-use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::ids::{PaymentId, ProviderAccount};
 use payments::query::TimeWindow;
@@ -36,9 +33,6 @@ const MAX_CONNECTED_ACCOUNTS: usize = 4;
 
 /// The most charges that are read by a stored id, because no list has shown them.
 const MAX_READS: usize = 200;
-
-/// The time that a provider without a list gets to answer about single rows.
-const ASKING_TIME: Duration = Duration::from_secs(10);
 
 /// Samples every provider that can list its charges. Without one, it reads only the newest rows.
 pub async fn judge_sample(session: &OperatorSession) -> Result<JudgedSample, StoreError> {
@@ -68,20 +62,6 @@ async fn newest_rows(store: &ServiceStore) -> Result<Vec<RowWithStatus>, StoreEr
         named: Vec::new(),
     };
     store.sampled_rows(everything).await
-}
-
-/// Takes the snapshot that a first `check` would judge, in the time of one short round.
-pub async fn take_first_snapshot(session: &OperatorSession) -> Result<Snapshot, StoreError> {
-    let mut sources = ExternalDataSources::default();
-    if session.store.has_paid_status_mapping() {
-        for account in &session.providers {
-            let reconciler = Reconciler::new(Arc::clone(account), ReconciliationRunMode::Once);
-            let started = reconciler.with_round_time_limit(ASKING_TIME).start();
-            sources.live.subscriptions.extend(started);
-        }
-    }
-    let observer = Observer::new(Arc::clone(&session.store), sources);
-    Box::pin(observer.take_snapshot(SnapshotDetailLevel::Complete)).await
 }
 
 /// Checks the rules on all rows, as an audit does. Returns `None` where that is too much work.

@@ -84,6 +84,10 @@ pub struct ProviderAccountContext {
 }
 
 impl ProviderAccountContext {
+    pub(crate) fn is_stored(&self) -> bool {
+        self.storage.is_some()
+    }
+
     pub fn new(setup: ProviderAccountSetup) -> Arc<Self> {
         if let ReconciliationPersistence::Stored(local) = &setup.persistence
             && let Some(directory) = &local.directory

@@ -8,18 +8,18 @@ use crate::undecided::UndecidedPart;
 impl Ledger<'_> {
     /// Turns each such discrepancy into one that is not known, and returns a doubt for each part concerned.
     pub(super) fn withhold_undecided(&self, discrepancies: &mut [Discrepancy]) -> Vec<Doubt> {
+        let undecided = &self.purchase.decisions.undecided;
         let mut doubts = Vec::new();
         for found in discrepancies {
-            let Some(part) = self.part_behind(found) else {
-                continue;
+            let subject = match self.part_behind(found) {
+                _ if undecided.contains(&UndecidedPart::Whole) => "the mapping".to_owned(),
+                Some(part) if undecided.contains(&part) => format!("{part} in the mapping"),
+                Some(_) | None => continue,
             };
-            if !self.purchase.decisions.undecided.contains(&part) {
-                continue;
-            }
             found.kind = FindingKind::Undecided;
-            found.detail = format!("{}, unless {part} is mapped wrongly", found.detail);
+            found.detail = format!("{}, unless {subject} is wrong", found.detail);
             let why = format!(
-                "The answer depends on {part} in the mapping, which nobody has decided yet. Run unstuck init to decide it."
+                "The answer depends on {subject}, which nobody has decided yet. Run unstuck init to decide it."
             );
             let doubt = Doubt::new(DoubtKind::WrongRows, why);
             if !doubts.contains(&doubt) {

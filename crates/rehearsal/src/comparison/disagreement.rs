@@ -1,26 +1,22 @@
 //! Groups the findings of a sample by what they have in common, and tells an incident from a wrong mapping.
 //!
-//! An incident has a beginning. A wrong mapping raises alarms about payments of every age.
-//!
-//! Charges without a row whose ids are in an unmapped table are always doubtful. Any other group is doubtful if it has
-//! over a fifth of the paid charges without its worst day, and either reaches into the oldest quarter of the sample or
-//! belongs to a status whose rows were all charged.
+//! An incident has a beginning, so a right mapping explains the history before it. The history is what is older than a
+//! day, or in a new shop the oldest quarter of its charges.
 
 use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use super::{JudgedSample, SampledFinding, StatusLine, Tie};
+use super::{JudgedSample, SampledFinding, Tie};
 use payments::finding::FindingKind;
 use payments::ids::ProviderRef;
 use payments::record::PaymentRowState;
 use payments::time::{Instant, Seconds};
-use payments::undecided::UndecidedPart;
 
 const DAY: Seconds = Seconds(86_400);
 
-/// Fewer findings than this, apart from those of their worst day, are no pattern.
-const MIN_LASTING_FINDINGS: usize = 4;
+/// A row may be this much older than the charges of its own time.
+const TIME_TO_PAY: Seconds = Seconds(300);
 
 /// What the findings of a group have in common.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -46,7 +42,7 @@ pub enum Cause {
 #[serde(rename_all = "snake_case")]
 pub enum Standing {
     Alarm,
-    /// It would raise an alarm, and is more likely a fault of the mapping.
+    /// It reaches into the history, so it may be a fault of the mapping.
     Doubtful,
     /// It rests on a part that the mapping calls undecided, so it is NOT KNOWN.
     Undecided,
@@ -60,58 +56,89 @@ pub struct Disagreement {
     pub count: usize,
     pub from: Instant,
     pub to: Instant,
+    /// The payments of the history that it concerns, or their charges where they have no row.
+    #[serde(skip)]
+    pub in_history: Vec<String>,
 }
 
-impl Cause {
-    /// The part of the mapping that would explain the findings by being wrong.
-    pub fn part(&self) -> Option<UndecidedPart> {
-        match self {
-            Self::Status { .. } => Some(UndecidedPart::Status),
-            Self::OtherTable { .. } | Self::NoRow => Some(UndecidedPart::Table),
-            Self::Finding { kind } => UndecidedPart::behind(*kind),
-        }
-    }
-
-    /// Whether a wrong table of refunds would explain the findings. A mapping needs none, so it is never undecided.
-    pub fn is_about_refunds(&self) -> bool {
-        let kind = FindingKind::NotRefunded;
-        *self == Self::Finding { kind }
+/// `times` are those of the sampled charges or rows, in order.
+pub(super) fn end_of_history(times: &[Instant], now: Instant) -> Instant {
+    let yesterday = DAY.before(now);
+    let is_new_shop = times.first().is_some_and(|first| *first >= yesterday);
+    match times.get(times.len() / 4) {
+        Some(quarter) if is_new_shop => TIME_TO_PAY.before(*quarter),
+        Some(_) | None => yesterday,
     }
 }
 
-struct Group {
-    cause: Cause,
-    is_undecided: bool,
-    times: Vec<Instant>,
-}
-
-pub(super) fn group(sample: &JudgedSample, statuses: &[StatusLine]) -> Vec<Disagreement> {
+/// Returns the largest group first.
+pub(super) fn group(sample: &JudgedSample, history_ends: Instant) -> Vec<Disagreement> {
     let rivals = rival_tables(sample);
-    let mut groups: Vec<Group> = Vec::new();
+    let mut groups: Vec<Disagreement> = Vec::new();
     for finding in &sample.findings {
         let cause = cause_of(finding, sample, &rivals);
-        let is_undecided = finding.kind == FindingKind::Undecided;
-        let mut known = groups.iter_mut();
-        match known.find(|group| group.cause == cause && group.is_undecided == is_undecided) {
-            Some(group) => group.times.push(finding.at),
-            None => groups.push(Group {
-                cause,
-                is_undecided,
-                times: vec![finding.at],
-            }),
+        if groups.iter().all(|group| group.cause != cause) {
+            groups.push(Disagreement {
+                cause: cause.clone(),
+                standing: Standing::Alarm,
+                count: 0,
+                from: finding.at,
+                to: finding.at,
+                in_history: Vec::new(),
+            });
+        }
+        if let Some(group) = groups.iter_mut().find(|group| group.cause == cause) {
+            group.add(finding, is_in_history(finding, sample, history_ends));
         }
     }
-    let mut history: Vec<Instant> = sample
-        .paid_charges()
-        .filter_map(|sampled| sampled.charge.made_at())
-        .collect();
-    history.sort_unstable();
-    let mut all: Vec<Disagreement> = groups
-        .into_iter()
-        .filter_map(|group| group.judge(&history, statuses))
-        .collect();
-    all.sort_by_key(|group| std::cmp::Reverse(group.count));
-    all
+    groups.sort_by_key(|group| std::cmp::Reverse(group.count));
+    groups
+}
+
+impl Disagreement {
+    fn add(&mut self, finding: &SampledFinding, is_in_history: bool) {
+        self.count += 1;
+        self.from = self.from.min(finding.at);
+        self.to = self.to.max(finding.at);
+        if is_in_history {
+            let payment = finding.payment.as_ref().map(ToString::to_string);
+            self.in_history
+                .push(payment.unwrap_or_else(|| finding.charge.to_string()));
+        }
+        if finding.kind == FindingKind::Undecided {
+            self.standing = Standing::Undecided;
+        } else if is_in_history && self.standing == Standing::Alarm {
+            self.standing = Standing::Doubtful;
+        }
+    }
+}
+
+fn is_in_history(finding: &SampledFinding, sample: &JudgedSample, ends: Instant) -> bool {
+    // These are states at the provider, which contradict no row.
+    if matches!(
+        finding.kind,
+        FindingKind::Disputed | FindingKind::HoldExpiring
+    ) {
+        return false;
+    }
+    if finding.at < ends {
+        return true;
+    }
+    // A further charge also contradicts the order's earlier payments.
+    let is_further = matches!(
+        finding.kind,
+        FindingKind::ChargedTwice | FindingKind::SeveralCharges
+    );
+    let row = finding.payment.as_ref().and_then(|id| sample.rows.get(id));
+    let Some(order) = row.and_then(|row| row.order.as_ref()) else {
+        return false;
+    };
+    is_further
+        && sample.rows.values().any(|other| {
+            other.order.as_ref() == Some(order)
+                && other.state == PaymentRowState::Paid
+                && other.created_at < ends
+        })
 }
 
 /// Returns the tables outside the mapping most of whose charges have no row. A log holds the recorded ones too.
@@ -159,60 +186,5 @@ fn cause_of(
     Cause::Status {
         status: row.status.clone(),
         counts_as: row.state,
-    }
-}
-
-impl Group {
-    /// `history` has the times of all paid charges, in order.
-    fn judge(mut self, history: &[Instant], statuses: &[StatusLine]) -> Option<Disagreement> {
-        self.times.sort_unstable();
-        let standing = if self.is_undecided {
-            Standing::Undecided
-        } else if self.is_doubtful(history, statuses) {
-            Standing::Doubtful
-        } else {
-            Standing::Alarm
-        };
-        Some(Disagreement {
-            standing,
-            count: self.times.len(),
-            from: *self.times.first()?,
-            to: *self.times.last()?,
-            cause: self.cause,
-        })
-    }
-
-    fn is_doubtful(&self, history: &[Instant], statuses: &[StatusLine]) -> bool {
-        if matches!(self.cause, Cause::OtherTable { .. }) {
-            return true;
-        }
-        let may_be_mapping = self.cause.part().is_some() || self.cause.is_about_refunds();
-        if !may_be_mapping || !self.is_lasting(history) {
-            return false;
-        }
-        // A paid status that rows leave after some days, such as one for money in transit, has no old rows.
-        if let Cause::Status { status, counts_as } = &self.cause
-            && statuses.iter().any(|line| {
-                line.status == *status && line.counts_as == *counts_as && line.were_all_charged()
-            })
-        {
-            return true;
-        }
-        let end_of_oldest_quarter = history.get(history.len() / 4);
-        self.times.first() <= end_of_oldest_quarter
-    }
-
-    /// Whether the group has over a fifth of the charges, even without its worst day. That day may be an incident.
-    fn is_lasting(&self, history: &[Instant]) -> bool {
-        let outside = |times: &[Instant], start: Instant| {
-            let day = start..=DAY.after(start);
-            times.iter().filter(|at| !day.contains(at)).count()
-        };
-        let starts = self.times.iter().copied();
-        let Some(worst) = starts.min_by_key(|start| outside(&self.times, *start)) else {
-            return false;
-        };
-        let findings = outside(&self.times, worst);
-        findings >= MIN_LASTING_FINDINGS && findings * 5 > outside(history, worst)
     }
 }

@@ -110,9 +110,4 @@ impl StatusLine {
             Shown::NoCharge => self.no_charge += 1,
         }
     }
-
-    /// A few rows may lack a charge because it lies just outside the sampled periods.
-    pub(super) fn were_all_charged(&self) -> bool {
-        (self.paid + self.refunded) * 10 >= self.rows * 9
-    }
 }

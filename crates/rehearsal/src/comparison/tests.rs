@@ -65,64 +65,37 @@ fn add(sample: &mut JudgedSample, number: usize, letter: char, at: Instant) {
     });
 }
 
-fn doubted(sample: &JudgedSample) -> String {
-    let comparison = sample.summarise();
-    let parts = comparison.doubts().filter_map(|group| group.cause.part());
-    parts.map(|part| part.to_string()).collect()
+/// Compares the sample at the time of its newest charge.
+fn compared(sample: &JudgedSample) -> MappingComparison {
+    let times = sample.paid_charges().map(|paid| paid.charge.created_at);
+    sample.summarise(times.max().flatten().unwrap())
+}
+
+fn in_history(sample: &JudgedSample) -> String {
+    let groups = compared(sample).disagreements.into_iter();
+    Vec::from_iter(groups.flat_map(|group| group.in_history)).join(" ")
 }
 
 #[test]
-fn an_incident_has_a_beginning_and_a_wrong_mapping_has_none() {
+fn anything_in_the_history_speaks_against_the_mapping() {
     for (history, expected, story) in [
         ("....................ooo", "", "today's incident"),
         (
-            "........oOOOOOOOOOOOOOO",
+            "....oOOOOOOOOOOOOOOOOOO",
             "",
-            "an incident with most of the charges",
+            "an incident with most charges",
         ),
+        ("..a......__.........ooo", "2", "one old amount"),
+        ("....t...............xxx", "ch_4", "a second table"),
         (
-            ".o......o.......oOOOOOOOOOOOO",
-            "",
-            "an incident after old accidents",
+            "..............ooooooo",
+            "14 15 16",
+            "two days of one status",
         ),
-        (
-            "............oooooooooooo",
-            "payments.status",
-            "money in transit",
-        ),
-        (
-            "..__...__...oo_ooooo_ooooo",
-            "",
-            "three days without webhooks",
-        ),
-        (
-            "o._o.o._o.o._o.o._o.o._o.o",
-            "payments.status",
-            "one status for two things",
-        ),
-        (
-            "................xxxxxxxxxx",
-            "",
-            "a handler that has written no row for days",
-        ),
-        (
-            ".x.x.x.x.x.x.x.x.x.x.x.x",
-            "payments.from",
-            "another application",
-        ),
-        (
-            "....t.........t.........",
-            "payments.from",
-            "a second table",
-        ),
-        (
-            "aaaaaaaaaaaaaaaaaaaaaaaa",
-            "payments.amount",
-            "amounts net of fees",
-        ),
-        ("..a.........a.........a.", "", "a few wrong amounts"),
+        ("..oO", "", "a new shop's incident"),
+        ("o..o", "0", "a new shop's first payment"),
     ] {
-        assert_eq!(doubted(&sample(history)), expected, "{story}");
+        assert_eq!(in_history(&sample(history)), expected, "{story}");
     }
 }
 
@@ -134,7 +107,7 @@ fn a_log_of_all_charges_is_no_second_table() {
     sample
         .other_tables
         .insert("messages".to_owned(), all.collect());
-    let groups = sample.summarise().disagreements;
+    let groups = compared(&sample).disagreements;
     assert_eq!(groups.len(), 1);
     assert_eq!(
         (&groups[0].cause, groups[0].standing, groups[0].count),
@@ -145,10 +118,10 @@ fn a_log_of_all_charges_is_no_second_table() {
 #[test]
 fn archived_rows_do_not_turn_an_incident_into_a_doubt() {
     let mut sample = sample("xxxxxxxxxxxx............xxx");
-    assert_eq!(doubted(&sample), "payments.from");
+    assert!(in_history(&sample).starts_with("ch_0 "));
     sample.leave_out_archived();
-    assert_eq!(doubted(&sample), "");
-    let comparison = sample.summarise();
+    assert_eq!(in_history(&sample), "");
+    let comparison = compared(&sample);
     assert_eq!(comparison.disagreements[0].count, 3);
     assert_eq!(comparison.charges_before_first_row, 12);
 }

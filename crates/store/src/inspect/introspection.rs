@@ -40,25 +40,6 @@ impl PgStore {
         let bound = self.get_or_inspect_database().await;
         bound.map_or(true, |bound| bound.schema.finish_needs_whole_charge())
     }
-
-    /// Returns the suffix that `install` appends to the names of this database's roles.
-    pub async fn database_role_name_suffix(&self) -> Result<String, StoreError> {
-        crate::schema::install::read_database_role_name_suffix(&self.options).await
-    }
-
-    /// Returns the name of the role that owns the database.
-    pub async fn database_owner(&self) -> Result<String, StoreError> {
-        const DATABASE_OWNER_SQL: &str = "SELECT pg_catalog.pg_get_userbyid(d.datdba)::text FROM pg_catalog.pg_database d \
-            WHERE d.datname = pg_catalog.current_database()";
-        self.run_interactive_read(
-            self.options.read_within,
-            "reading the catalogue",
-            async |reading| {
-                expect_single_row(reading.query_catalogue(DATABASE_OWNER_SQL, &[]).await?)
-            },
-        )
-        .await
-    }
 }
 
 impl Database for ReadOnlyConnection {

@@ -56,6 +56,8 @@ struct UnfinishedRowSample {
     part: PaymentOperationRowKind,
     created_at: Instant,
     has_charge: bool,
+    #[serde(default)]
+    has_record: bool,
     #[serde(flatten)]
     ids: SampledRow,
 }
@@ -180,7 +182,10 @@ impl PgStore {
         let own = unfinished.iter().filter(|one| one.part == first);
         history.unfinished = own.map(UnfinishedRowSample::operation).collect();
         history.set_aside_orders_that_moved_on();
-        if let Err(why) = self.find_links_lost_in_crash(schema, &mut history).await {
+        if let Err(why) = self
+            .find_links_lost_in_crash(schema, &mut history, &unfinished)
+            .await
+        {
             note_gap(
                 &mut history,
                 "whether a crash loses a payment's order or record, which could not be checked",

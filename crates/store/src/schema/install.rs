@@ -1,7 +1,7 @@
 //! Builds and applies the install script. The database's owner applies it, on a dedicated
 //! connection.
 //!
-//! Only `unstuck install --apply` and the demo use this module, never the console.
+//! Only `unstuck install --apply`, `unstuck init` and the demo use this module, never the console.
 
 use sqlx::{Decode, Executor, Postgres, Row as _, Type};
 
@@ -16,6 +16,7 @@ use mapping::readiness::{self, MappingProblem};
 use mapping::{DatabaseTopology, Mapping, Schema, library};
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
+use payments::money::Money;
 use payments::time::Seconds;
 
 const SET_ENVIRONMENT_SQL: &str = "SELECT unstuck.set_environment($1, $2)";
@@ -82,6 +83,26 @@ impl SchemaInstallScript {
             "SELECT unstuck.set_limit('last_send_after_s', ",
             &period.0.max(1).to_string(),
             ") FROM unstuck.limits l WHERE l.last_send_after_s IS NULL;\n",
+        ]);
+    }
+
+    /// Has the script give a role to a database user.
+    pub fn grant(&mut self, role: &str, user: &str) {
+        let [role, user] = [role, user].map(|name| format!("\"{}\"", name.replace('"', "\"\"")));
+        self.text.extend(["\nGRANT ", &role, " TO ", &user, ";\n"]);
+    }
+
+    /// Has the script store the amount from which a resume in its currency needs approval.
+    pub fn store_approval_limit(&mut self, limit: &Money) {
+        self.text.extend([
+            "\nSELECT unstuck.set_approval_limit('",
+            &limit
+                .currency
+                .code()
+                .replace(|c: char| !c.is_ascii_alphanumeric(), ""),
+            "', ",
+            &limit.minor.to_string(),
+            ");\n",
         ]);
     }
 
@@ -239,6 +260,16 @@ pub async fn stored_environment(options: &StoreOptions) -> Option<Environment> {
         name,
         kind: kind.parse().ok()?,
     })
+}
+
+/// Returns the names of the database users that can log in.
+///
+/// # Errors
+/// No connection.
+pub async fn read_logins(options: &StoreOptions) -> Result<Vec<String>, StoreError> {
+    const LOGINS_SQL: &str =
+        "SELECT ARRAY(SELECT r.rolname::text FROM pg_catalog.pg_roles r WHERE r.rolcanlogin)";
+    fetch_scalar_as_installer(options, LOGINS_SQL).await
 }
 
 /// Returns the database's own `last_send_after`, if it has one and it can be read.

@@ -3,20 +3,18 @@
 use std::collections::BTreeMap;
 
 use discover::commented::{RESUME_VALUE_SYNTAX_HELP, order_status_question};
-use discover::write::finish::{ASSUMED_WORKER_LIFE, Deliveries, Finish, Handler, LateWorker};
+use discover::write::finish::{Deliveries, Handler};
 use discover::{
     Candidate, CatalogueColumn, ColumnAnswer, DiscoveredOrderTable, OpenColumn,
     ProposedResumeWrites,
 };
 use mapping::finish::{ConfiguredValue as FinishValue, Expression};
 use payments::evidence::WebhookEndpoint;
-use payments::terms::{SecondDelivery, SendFence};
+use payments::terms::SecondDelivery;
+use rehearsal::history::RehearsedRecoveryStep;
 use serde_json::{Value, json};
 
-use super::typed::parse_command;
-use super::{
-    Choice, PromptInputReader, Question, USER_INPUT_FOR_NONE, parse_duration, parse_yes_or_no,
-};
+use super::{Choice, PromptInputReader, Question, parse_yes_or_no};
 use crate::cli::init::show::print_wrapped;
 use crate::cli::out::Out;
 
@@ -24,31 +22,13 @@ use crate::cli::out::Out;
 const KEEP: &str = "keep";
 
 const WHICH_CODE: &str = "Which code marks a payment as paid? If it is the webhook handler of one of these endpoints, a resume \
-    sends it the missed event again, and your own code does the rest.";
+    sends it the missed event again, and your own code does the rest. With none of these, a resume writes the rows.";
 
 const IS_IDEMPOTENT: &str = "Does that handler change nothing when it gets the same event a second time? Look at its code. \
     Stripe retries for three days even after a resend, so without a yes, a resume waits that long.";
 
 const MAY_OVERLAP: &str = "Can that handler take several payments at the same time? It cannot if it reads a stock or a \
     balance and writes it back without a lock. Without a yes, a resume sends one event after the other.";
-
-pub const IS_DECLINE_FINAL: &str = "Is a decline final? Stripe keeps a declined payment intent open. Answer yes only if your \
-    server alone confirms intents, makes a new one for each attempt, and never gives its client secret to a browser or an app.";
-
-const MAY_WRITE: &str = "Turn [finish] on, so that unstuck resume can write these values, also in corrections that an approver \
-    allows? Answer yes only if these rows are all that your service changes when it finishes a payment. Check that in its code.";
-
-const MAY_FAIL: &str = "Add this to [finish], so that unstuck resume can mark a payment as failed or as not charged? Answer yes \
-    only if these rows are all that your service changes when a payment fails. Check that in its code.";
-
-pub const MAY_CORRECT: &str = "Allow corrections? With an approver, a resume may then change a finished row, such as a failed \
-    payment that was charged.";
-
-const HOW_LONG: &str = "How long can a worker go on with a payment after its lease or its last write? A resume waits that long. \
-    Answer \"guarded\" if a worker's last write checks the status and rolls back.";
-
-const WHICH_COMMAND: &str = "A record without a charge can end by a retry. Which command has your service go on with one, as in \
-    bin/resume {scope} {key}? It charges the customer, so it must take the lease and send the same key to the provider.";
 
 pub fn ask_for_handler(
     endpoints: &[WebhookEndpoint],
@@ -87,27 +67,15 @@ pub fn ask_for_handler(
     })
 }
 
-/// Asks whether a resume may leave out tables that the service writes, or that cannot be compared.
-pub fn ask_to_ignore_tables(
-    tables: &[String],
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) -> bool {
-    let question = format!(
-        "A resume would not write {}. Does a customer get everything that was paid for without that? Answer yes only for logs and the like, and not for a balance, stock or tickets.",
-        tables.join(", ")
-    );
-    answers.agrees(&question, out)
-}
-
 /// Asks for each value that the rows do not prove, until one is left unanswered.
 pub fn ask_for_open_columns(
     proposal: &mut ProposedResumeWrites,
+    step: RehearsedRecoveryStep,
     mut order: Option<&mut DiscoveredOrderTable>,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) {
-    while let Some(column) = proposal.next_open_column() {
+    while let Some(column) = proposal.next_open_column(step) {
         let Some(answer) = ask_for_column(&column, order.as_deref_mut(), answers, out) else {
             break;
         };
@@ -169,9 +137,9 @@ fn ask_for_value(
     );
     let question = format!(
         "What should [finish.{step}] write to {name}? \"{KEEP}\" leaves the old value, so a service that checks it may refuse the \
-         client's retry instead of replaying the response. {USER_INPUT_FOR_NONE} leaves the step off."
+         client's retry instead of replaying the response. Enter leaves the step off."
     );
-    answers.ask_optional(&question, USER_INPUT_FOR_NONE, out, |reply| match reply {
+    answers.ask_optional(&question, out, |reply| match reply {
         KEEP => Ok(ColumnAnswer::Keep),
         value => parse_column_value_input(value)
             .map(ColumnAnswer::Write)
@@ -194,72 +162,4 @@ fn parse_column_value_input(answer: &str) -> Result<Value, String> {
         FinishValue::parse_template(text)?;
     }
     Ok(value)
-}
-
-/// Shows what a resume would write, and asks whether to allow that.
-pub fn ask_to_turn_on(
-    finish: &Finish,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) -> bool {
-    out.print_lines(&finish.step_sections());
-    answers.agrees(MAY_WRITE, out)
-}
-
-pub fn ask_to_add_fail(
-    fail: &Finish,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) -> bool {
-    out.print_lines(&fail.step_sections());
-    answers.agrees(MAY_FAIL, out)
-}
-
-pub fn ask_about_late_workers(
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) -> LateWorker {
-    let answer = answers.ask_optional(HOW_LONG, ASSUMED_WORKER_LIFE, out, |reply| match reply {
-        "guarded" => Ok(LateWorker::Guarded),
-        duration => parse_duration(duration).map(LateWorker::LivesFor),
-    });
-    answer.unwrap_or_default()
-}
-
-/// `check` says why the configuration would refuse a command.
-pub fn ask_for_retry_command(
-    check: impl Fn(&[String]) -> Result<(), String>,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) -> Vec<String> {
-    let answer = answers.ask_optional(WHICH_COMMAND, USER_INPUT_FOR_NONE, out, |reply| {
-        if parse_yes_or_no(reply) == Some(false) {
-            return Ok(Vec::new());
-        }
-        if !reply.contains('{') {
-            return Err("The command has to name its record, as with {key}.".to_owned());
-        }
-        let words = parse_command(reply)?;
-        check(&words).map(|()| words)
-    });
-    answer.unwrap_or_default()
-}
-
-/// `points` are the recovery points that come before the call to the provider.
-pub fn ask_about_send_fence(
-    points: &[String],
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) -> SendFence {
-    let question = format!(
-        "May a record that stopped at {} be marked as not charged, without waiting until the provider has forgotten its key? \
-         Answer yes only if a worker commits the next recovery point before it calls the provider, and cannot call once the \
-         record is finished.",
-        points.join(" or ")
-    );
-    if answers.agrees(&question, out) {
-        SendFence::Declared
-    } else {
-        SendFence::Undeclared
-    }
 }

@@ -2,7 +2,6 @@
 
 use engine::rehearse::Rehearsal;
 use monitor::store_error::StoreError;
-use payments::undecided::UndecidedPart;
 use rehearsal::look_up::{RehearsalInconclusiveReason, RehearsalVerdict};
 
 use crate::cli::init::draft::ConfigDraft;
@@ -13,9 +12,10 @@ pub enum Off {
     Postponed,
     NoProvider,
     NoPaidState,
-    Undecided(UndecidedPart),
+    Undecided,
     NoRow,
     NoExample,
+    NoFailure,
     /// The database or the provider did not answer, so the rows may well prove everything.
     NotKnown(String),
     /// The service writes these tables too.
@@ -26,8 +26,8 @@ pub enum Off {
     /// The configuration refuses the proposal for this reason.
     Unusable(String),
     Differs,
-    /// It has passed on this many payments, and nobody has turned it on.
-    NotChosen(usize),
+    /// It has passed its rehearsal, and nobody has turned it on.
+    NotChosen,
 }
 
 impl Off {
@@ -40,8 +40,8 @@ impl Off {
             let why = "the mapping was not compared with the charges";
             return Some(Self::NotKnown(why.to_owned()));
         }
-        if let Some(part) = draft.undecided.first() {
-            return Some(Self::Undecided(*part));
+        if !draft.undecided.is_empty() {
+            return Some(Self::Undecided);
         }
         let payments = draft.proposed_mapping().payments?;
         let paid = payments.field_mapping_for_role("succeeded");
@@ -83,7 +83,8 @@ impl Off {
             Self::Postponed => "you have not set it up yet".to_owned(),
             Self::NoProvider => "nothing can be looked up without a provider".to_owned(),
             Self::NoPaidState => "nothing shows which payments are paid".to_owned(),
-            Self::Undecided(part) => format!("{part} is undecided"),
+            Self::Undecided => "the mapping is undecided".to_owned(),
+            Self::NoFailure => "no row shows a failure, and nobody has named its status".to_owned(),
             Self::NoRow => "a stuck payment has no row that could be updated".to_owned(),
             Self::NoExample => "no paid payment shows what your service writes".to_owned(),
             Self::NotKnown(why) => why.clone(),
@@ -95,29 +96,31 @@ impl Off {
             Self::Unproven(guesses) => format!("your rows do not prove {}", guesses.join(", ")),
             Self::Unusable(why) => format!("the proposal cannot be used: {why}"),
             Self::Differs => "no step passed the rehearsal".to_owned(),
-            Self::NotChosen(count) => {
-                format!("you have not turned it on; {count} rehearsed payments agree")
-            }
+            Self::NotChosen => "you have not turned it on".to_owned(),
         }
     }
 
     /// The command, and when or why to run it.
-    pub fn way_on(&self) -> Option<(&'static str, &'static str)> {
-        Some(match self {
+    pub fn way_on(&self) -> (&'static str, &'static str) {
+        match self {
             Self::Postponed => ("unstuck init", "when you want to set up resuming"),
             Self::NoProvider => ("unstuck init", "after you uncomment the provider section"),
-            Self::NoPaidState | Self::Undecided(_) | Self::Unproven(_) => {
+            Self::NoPaidState | Self::Undecided | Self::NoFailure | Self::Unproven(_) => {
                 ("unstuck init", "it asks for that")
             }
             Self::NotKnown(_) => ("unstuck init", "to try again"),
+            Self::NoExample => ("unstuck init", "after your service has finished a payment"),
             Self::NotCompared(_) => ("unstuck init", "once it can read them, or to dismiss them"),
-            Self::NotChosen(_) => ("unstuck init --finish", "to turn resuming on"),
+            Self::NotChosen => ("unstuck init --finish", "to turn resuming on"),
             Self::NoRow | Self::OtherTables(_) => (
                 "unstuck resume --all",
                 "it lists what your application has to finish",
             ),
-            Self::NoExample | Self::Unusable(_) | Self::Differs => return None,
-        })
+            Self::Unusable(_) | Self::Differs => (
+                "unstuck rehearse",
+                "after you complete the commented [finish] in the file",
+            ),
+        }
     }
 }
 

@@ -5,7 +5,6 @@ use discover::{
 };
 use engine::clock;
 use mapping::{ColumnRoleSource, Relation};
-use payments::record::PaymentRowState;
 
 use crate::cli::init::ask::{self, Choice, PromptInputReader, Question};
 use crate::cli::init::draft::ConfigDraft;
@@ -14,21 +13,13 @@ use crate::cli::init::tables::TableSearch;
 use crate::cli::out::{Failure, Out};
 use crate::cli::rehearse::comparison::{Comparison, Line};
 
-const STATES: [(&str, &str, PaymentRowState); 6] = [
-    ("succeeded", "paid", PaymentRowState::Paid),
-    (
-        "open",
-        "waiting for the result",
-        PaymentRowState::Unfinished,
-    ),
-    ("failed", "declined or cancelled", PaymentRowState::Failed),
-    ("refunded", "paid and refunded", PaymentRowState::Refunded),
-    (
-        "created",
-        "not sent to the provider yet",
-        PaymentRowState::Unfinished,
-    ),
-    ("unknown", "the call timed out", PaymentRowState::Unfinished),
+const STATES: [(&str, &str); 6] = [
+    ("succeeded", "paid"),
+    ("open", "waiting for the result"),
+    ("failed", "declined or cancelled"),
+    ("refunded", "paid and refunded"),
+    ("created", "not sent to the provider yet"),
+    ("unknown", "the call timed out"),
 ];
 
 const OTHER_COLUMN: &str = "another column";
@@ -50,24 +41,38 @@ pub struct Dialog<'a, 's, 'd, 'i, 'w> {
     pub out: &'a mut Out<'w>,
 }
 
-/// A status whose meaning a person has just given.
-pub struct NamedStatus {
-    pub status: String,
-    pub counts_as: PaymentRowState,
+/// Returns what could fill a line that says "none", the best first.
+pub async fn candidates_for(
+    line: Line,
+    search: &mut TableSearch<'_>,
+    draft: &ConfigDraft<'_>,
+) -> Vec<Candidate> {
+    let role = match line {
+        Line::Status => OfferedRole::Status,
+        Line::Amount => OfferedRole::Amount,
+        Line::Address => OfferedRole::Address,
+        Line::ChargeId => OfferedRole::ChargeId,
+        Line::Order => {
+            let orders = search.inspector.order_candidates(&draft.found, None).await;
+            return orders.into_iter().map(|one| one.candidate).collect();
+        }
+        Line::Payments | Line::Time | Line::Keys => return Vec::new(),
+    };
+    let offers = Box::pin(search.inspector.offers(role)).await;
+    offers.into_iter().map(|offer| offer.candidate).collect()
 }
 
 impl Dialog<'_, '_, '_, '_, '_> {
-    pub async fn correct(&mut self, line: Line) -> Result<Option<NamedStatus>, Failure> {
+    pub async fn correct(&mut self, line: Line) -> Result<(), Failure> {
         if self.draft.found.proposal.payments.is_none() && line != Line::Keys {
-            Box::pin(self.correct_table()).await?;
-            return Ok(None);
+            return Box::pin(self.correct_table()).await;
         }
         match line {
             Line::Payments => {
                 Box::pin(self.correct_table()).await?;
                 Box::pin(self.correct_rows(Relation::Payments, WHICH_PAYMENTS)).await?;
             }
-            Line::Status => return Box::pin(self.correct_status()).await,
+            Line::Status => Box::pin(self.correct_status()).await?,
             Line::Amount => Box::pin(self.correct_amount()).await?,
             Line::Order => Box::pin(self.correct_order()).await?,
             Line::Address => Box::pin(self.correct_role(OfferedRole::Address)).await?,
@@ -78,7 +83,7 @@ impl Dialog<'_, '_, '_, '_, '_> {
                 Box::pin(self.correct_rows(Relation::IdempotencyKeys, WHICH_RECORDS)).await?;
             }
         }
-        Ok(None)
+        Ok(())
     }
 
     async fn apply(&mut self, corrections: &[Correction]) -> Result<(), Failure> {
@@ -88,17 +93,6 @@ impl Dialog<'_, '_, '_, '_, '_> {
     async fn set(&mut self, role: &'static str, source: ColumnRoleSource) -> Result<(), Failure> {
         let correction = Correction::of_payments(role, Change::Set(source));
         self.apply(&[correction]).await
-    }
-
-    /// The role as the file would have it.
-    fn current(&self, relation: Relation, role: &str) -> Option<ColumnRoleSource> {
-        let text = self.draft.merged_config_text().ok()?.text;
-        let mapping = self.draft.setup.resolve_settings(&text).ok()?.mapping?;
-        mapping
-            .tables
-            .get(&relation)?
-            .column_role_source(role)
-            .cloned()
     }
 
     fn choose(
@@ -118,7 +112,7 @@ impl Dialog<'_, '_, '_, '_, '_> {
     async fn correct_table(&mut self) -> Result<(), Failure> {
         print_wrapped(
             "",
-            "For payments in two tables, type e instead and write a UNION, as docs/start/setup.md shows.",
+            "For payments in two tables, type e instead and write a UNION, as docs/reference/mapping.md shows.",
             self.out,
         );
         let found = &self.draft.found;
@@ -151,10 +145,10 @@ impl Dialog<'_, '_, '_, '_, '_> {
 
     /// Many tables also hold rows of other kinds, which only the person can tell apart.
     async fn correct_rows(&mut self, relation: Relation, question: &str) -> Result<(), Failure> {
-        if self.current(relation, "created_at").is_none() {
+        if self.draft.role(relation, "created_at").is_none() {
             return Ok(());
         }
-        let default = match self.current(relation, "only") {
+        let default = match self.draft.role(relation, "only") {
             Some(ColumnRoleSource::Where(condition)) => condition,
             Some(_) | None => ALL_ROWS.to_owned(),
         };
@@ -193,7 +187,7 @@ impl Dialog<'_, '_, '_, '_, '_> {
             OTHER_COLUMN
         };
         let offers = Box::pin(self.search.inspector.offers(role)).await;
-        let current = self.current(Relation::Payments, role.name());
+        let current = self.draft.role(Relation::Payments, role.name());
         let mut offered = offers.iter();
         let default = match offered.find(|offer| Some(&offer.source) == current.as_ref()) {
             Some(offer) => Some(offer.candidate.answer.clone()),
@@ -222,7 +216,7 @@ impl Dialog<'_, '_, '_, '_, '_> {
         {
             return Some(Change::Set(offer.source));
         }
-        let code = ask::currency_code(&answer);
+        let code = ask::typed::parse_currency(&answer);
         let typed = self.draft.found.column_or_expression(answer);
         let is_column = matches!(typed, ColumnRoleSource::One(_));
         if role == OfferedRole::Currency && !is_column {
@@ -235,7 +229,7 @@ impl Dialog<'_, '_, '_, '_, '_> {
         let Some(change) = Box::pin(self.ask_for_role(role)).await else {
             return Ok(());
         };
-        let current = self.current(Relation::Payments, role.name());
+        let current = self.draft.role(Relation::Payments, role.name());
         let dependent: &[&'static str] = match role {
             _ if current.map(Change::Set).as_ref() == Some(&change) => &[],
             OfferedRole::Status => &STATUS_LISTS,
@@ -256,14 +250,14 @@ impl Dialog<'_, '_, '_, '_, '_> {
 
     async fn correct_amount(&mut self) -> Result<(), Failure> {
         Box::pin(self.correct_role(OfferedRole::Amount)).await?;
-        if self.current(Relation::Payments, "amount").is_none() {
+        if self.draft.role(Relation::Payments, "amount").is_none() {
             return Ok(());
         }
         let units = [
             Candidate::new("minor", "such as cents"),
             Candidate::new("major", "such as euros"),
         ];
-        let unit = self.current(Relation::Payments, "amount_unit");
+        let unit = self.draft.role(Relation::Payments, "amount_unit");
         let unit = unit.as_ref().map(format_mapped_field_source);
         if let Some(Choice::Answer(unit)) =
             self.choose("In which unit are the amounts?", &units, unit.as_deref())
@@ -278,7 +272,12 @@ impl Dialog<'_, '_, '_, '_, '_> {
         let found = &self.draft.found;
         if let Some(payments) = &found.proposal.payments
             && found.may_need_time_zone()
-            && let Some(zone) = ask::ask_for_time_zone(payments, self.answers, self.out)
+            && let Some(zone) = ask::ask_for_time_zone(
+                &payments.from,
+                payments.column("time_zone"),
+                self.answers,
+                self.out,
+            )
         {
             self.set("time_zone", zone).await?;
         }
@@ -286,7 +285,13 @@ impl Dialog<'_, '_, '_, '_, '_> {
     }
 
     async fn correct_order(&mut self) -> Result<(), Failure> {
-        let current = self.current(Relation::Payments, "order_id").map(|_| KEEP);
+        let current = self.draft.role(Relation::Payments, "order_id");
+        Box::pin(self.choose_orders(current.map(|_| KEEP))).await?;
+        self.ask_how_often_paid()
+    }
+
+    /// `current` is the answer that keeps the orders as they are.
+    pub async fn choose_orders(&mut self, current: Option<&str>) -> Result<(), Failure> {
         let found = &self.draft.found;
         let asked = ask::ask_for_orders(
             &mut self.search.inspector,
@@ -313,12 +318,18 @@ impl Dialog<'_, '_, '_, '_, '_> {
                 .correct(self.draft, &corrections, |found| answer.apply_to(found));
             Box::pin(corrected).await?;
         }
-        let Some(times) = self.current(Relation::Payments, "order_paid") else {
+        Ok(())
+    }
+
+    pub fn ask_how_often_paid(&mut self) -> Result<(), Failure> {
+        let Some(times) = self.draft.role(Relation::Payments, "order_paid") else {
             return Ok(());
         };
         let (counts, times) = (self.draft.found.orders, format_mapped_field_source(&times));
         match ask::ask_how_often_paid(counts, &times, self.answers, self.out) {
-            Some(times) => self.set("order_paid", times).await,
+            Some(times) => self
+                .draft
+                .change(Relation::Payments, "order_paid", Change::Set(times)),
             None => Ok(()),
         }
     }
@@ -339,21 +350,32 @@ impl Dialog<'_, '_, '_, '_, '_> {
         if records.column("lease").is_none() {
             return Ok(());
         }
-        let Some(lease) = ask::recovery::ask_for_lease_duration(records, self.answers, self.out)
+        self.ask_for_lease()
+    }
+
+    pub fn ask_for_lease(&mut self) -> Result<(), Failure> {
+        let since = self.draft.role(Relation::IdempotencyKeys, "locked_at");
+        let question = format!(
+            "How long after {} may a retry take a record over, such as 60s? Without an answer, {} is assumed.",
+            since
+                .as_ref()
+                .map(format_mapped_field_source)
+                .unwrap_or_default(),
+            discover::ASSUMED_LEASE_DURATION
+        );
+        let Some(lease) =
+            self.answers
+                .ask_optional(&question, self.out, ask::typed::parse_duration)
         else {
             return Ok(());
         };
-        let correction = Correction {
-            relation: Relation::IdempotencyKeys,
-            role: "lease",
-            change: Change::Set(lease),
-        };
-        self.apply(&[correction]).await
+        let lease = Change::Set(ColumnRoleSource::One(lease));
+        self.draft.change(Relation::IdempotencyKeys, "lease", lease)
     }
 
-    async fn correct_status(&mut self) -> Result<Option<NamedStatus>, Failure> {
-        if self.current(Relation::Payments, "status").is_none() {
-            return Box::pin(self.correct_paid_mark()).await.map(|()| None);
+    async fn correct_status(&mut self) -> Result<(), Failure> {
+        if self.draft.role(Relation::Payments, "status").is_none() {
+            return Box::pin(self.correct_paid_mark()).await;
         }
         let mut candidates = Vec::new();
         let (shown, now) = (self.shown, clock::now().0);
@@ -371,27 +393,17 @@ impl Dialog<'_, '_, '_, '_, '_> {
         };
         let Some(Choice::Answer(answer)) = self.answers.choose(&question, |_| true, self.out)
         else {
-            return Ok(None);
+            return Ok(());
         };
         match answer.as_str() {
-            OTHER_COLUMN => Box::pin(self.correct_role(OfferedRole::Status)).await?,
-            CONDITION => Box::pin(self.correct_paid_mark()).await?,
-            status => {
-                let counts_as = Box::pin(self.ask_for_meaning(status)).await?;
-                return Ok(counts_as.map(|counts_as| NamedStatus {
-                    status: answer,
-                    counts_as,
-                }));
-            }
+            OTHER_COLUMN => Box::pin(self.correct_role(OfferedRole::Status)).await,
+            CONDITION => Box::pin(self.correct_paid_mark()).await,
+            status => Box::pin(self.ask_for_meaning(status)).await,
         }
-        Ok(None)
     }
 
-    /// Moves a status to the state that a person names, and returns what it then counts as.
-    pub async fn ask_for_meaning(
-        &mut self,
-        status: &str,
-    ) -> Result<Option<PaymentRowState>, Failure> {
+    /// Moves a status to the state that a person names, by its role or by its meaning.
+    pub async fn ask_for_meaning(&mut self, status: &str) -> Result<(), Failure> {
         let mut text = format!("What does the status {status} mean?");
         if let Some(shown) = self.shown
             && let Some(line) =
@@ -400,15 +412,26 @@ impl Dialog<'_, '_, '_, '_, '_> {
             let evidence = shown.shown_by(line, clock::now().0);
             text = format!("{text} {} payments have it: {evidence}.", line.rows);
         }
-        let candidates = STATES.map(|(state, meaning, _)| Candidate::new(state, meaning));
-        let Some(Choice::Answer(answer)) = self.choose(&text, &candidates, None) else {
-            return Ok(None);
+        let question = Question {
+            text: &text,
+            candidates: &STATES.map(|(state, meaning)| Candidate::new(state, meaning)),
+            default: None,
         };
-        let Some((state, _, counts_as)) = STATES.into_iter().find(|(state, ..)| *state == answer)
+        let state_of = |reply: &str| {
+            let mut states = STATES.into_iter();
+            states.find(|(state, meaning)| {
+                *state == reply || meaning.split(" or ").any(|word| word == reply)
+            })
+        };
+        let is_state = |reply: &str| state_of(reply).is_some();
+        let Some(Choice::Answer(answer)) = self.answers.choose(&question, is_state, self.out)
         else {
-            return Ok(None);
+            return Ok(());
         };
-        let list = self.current(Relation::Payments, state);
+        let Some((state, _)) = state_of(&answer) else {
+            return Ok(());
+        };
+        let list = self.draft.role(Relation::Payments, state);
         let known = list
             .iter()
             .flat_map(ColumnRoleSource::column_names_or_status_values);
@@ -416,11 +439,10 @@ impl Dialog<'_, '_, '_, '_, '_> {
         if !statuses.iter().any(|known| known == status) {
             statuses.push(status.to_owned());
         }
-        self.set(state, ColumnRoleSource::Many(statuses)).await?;
-        Ok(Some(counts_as))
+        self.set(state, ColumnRoleSource::Many(statuses)).await
     }
 
-    async fn correct_paid_mark(&mut self) -> Result<(), Failure> {
+    pub async fn correct_paid_mark(&mut self) -> Result<(), Failure> {
         let marks = self.draft.found.paid_marks.clone();
         let mut candidates: Vec<Candidate> = marks.iter().map(PaidMark::candidate).collect();
         candidates.push(Candidate::new(OTHER_COLUMN, "a column holds a status"));

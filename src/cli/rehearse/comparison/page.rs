@@ -1,6 +1,6 @@
 //! Words the comparison of a mapping, so that it fits a screen of 80 by 24.
 
-use super::{Comparison, ViolatedRule};
+use super::{Comparison, FirstCheck, OldProblem};
 use crate::cli::init::format_mapped_field_source;
 use document::{Document, Text, Tone};
 use engine::clock;
@@ -8,12 +8,13 @@ use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER, Relation, Relatio
 use monitor::alarm::Level;
 use payments::record::PaymentRowState;
 use payments::time::{Instant, Seconds, age, format_duration_for_prose};
-use payments::undecided::UndecidedPart;
-use rehearsal::comparison::{Cause, Disagreement, Standing, StatusLine};
+use rehearsal::comparison::{Cause, StatusLine};
 
+const NONE: &str = "none";
 const MAX_VALUE_WIDTH: usize = 24;
 const MAX_STATUSES: usize = 7;
 const MAX_GROUPS: usize = 4;
+const MAX_NAMED_PAYMENTS: usize = 3;
 const DATES_WITHOUT_YEAR: Seconds = Seconds(300 * 86_400);
 
 /// The roles of a mapping that list the statuses of each state.
@@ -26,7 +27,7 @@ const LISTS_OF_STATES: [(PaymentRowState, &[&str]); 5] = [
 ];
 
 /// A numbered line of the comparison.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Line {
     Payments,
     Status,
@@ -50,9 +51,13 @@ impl Line {
         Self::Keys,
     ];
 
-    pub fn with_number(number: &str) -> Option<Self> {
-        let index = number.parse::<usize>().ok()?.checked_sub(1)?;
-        Self::ALL.get(index).copied()
+    /// Returns the line that has this number or name.
+    pub fn named(reply: &str) -> Option<Self> {
+        let mut lines = (1_usize..).zip(Self::ALL);
+        let found = lines.find(|(number, line)| {
+            reply.parse() == Ok(*number) || reply.eq_ignore_ascii_case(line.name())
+        });
+        found.map(|(_, line)| line)
     }
 
     fn name(self) -> &'static str {
@@ -85,17 +90,6 @@ impl Line {
             Self::Keys => &["idempotency_keys.from", "idempotency_keys.lease"],
         }
     }
-
-    /// The parts of the mapping that a correction of this line decides.
-    pub fn parts(self) -> &'static [UndecidedPart] {
-        match self {
-            Self::Payments => &[UndecidedPart::Table],
-            Self::Status => &[UndecidedPart::Status],
-            Self::Amount => &[UndecidedPart::Amount],
-            Self::Order => &[UndecidedPart::Order, UndecidedPart::PaidOrder],
-            Self::Address | Self::ChargeId | Self::Time | Self::Keys => &[],
-        }
-    }
 }
 
 /// What a line maps, and what the rows and charges say about that.
@@ -121,7 +115,11 @@ impl Comparison {
         let mut rows = Vec::new();
         for (number, line) in (1..).zip(Line::ALL) {
             let mut name = format!("{number}  {}", line.name());
-            for Entry { value, evidence } in self.entries(line, now) {
+            let mut entries = self.entries(line, now);
+            if let Some((first, candidates)) = entries.first_mut().zip(self.candidates.get(&line)) {
+                first.evidence = Text::toned(Tone::Unknown, candidates);
+            }
+            for Entry { value, evidence } in entries {
                 let mut value = Text::from(shorten(&value));
                 if !name.is_empty() && self.is_unsure(line) {
                     value = value + Text::toned(Tone::Unknown, " ?");
@@ -131,9 +129,18 @@ impl Comparison {
         }
         page.add_table(&["line", "mapped", "evidence"], rows);
         page.add_blank_line();
-        self.add_result(&mut page, now);
-        self.add_rules(&mut page, now);
+        self.add_history(&mut page);
+        self.check.add_to(&mut page);
         page
+    }
+
+    /// The lines that say "none".
+    pub fn unmapped_lines(&self) -> impl Iterator<Item = Line> {
+        let now = clock::now().0;
+        Line::ALL.into_iter().filter(move |line| {
+            let entries = self.entries(*line, now);
+            entries.first().is_some_and(|first| first.value == NONE)
+        })
     }
 
     fn title(&self, now: Instant) -> String {
@@ -169,17 +176,13 @@ impl Comparison {
 
     fn is_unsure(&self, line: Line) -> bool {
         let mut guesses = self.mapping.not_confirmed.iter();
-        let mut doubted = self.sampled.doubts().filter_map(|group| group.cause.part());
-        let mut parts = line.parts().iter();
         guesses.any(|role| line.roles().contains(&role.as_str()))
-            || doubted.any(|part| line.parts().contains(&part))
-            || parts.any(|part| self.mapping.undecided.contains(part))
     }
 
     fn entries(&self, line: Line, now: Instant) -> Vec<Entry> {
         let Some(payments) = self.table(Relation::Payments) else {
             return match line {
-                Line::Payments => vec![Entry::new("none", "")],
+                Line::Payments => vec![Entry::new(NONE, "")],
                 Line::Keys => vec![self.keys()],
                 Line::Status
                 | Line::Amount
@@ -242,7 +245,7 @@ impl Comparison {
                 "every row is paid".to_owned()
             }
             (None, Some(paid)) => format!("paid if {}", format_mapped_field_source(paid)),
-            (None, None) => "none".to_owned(),
+            (None, None) => NONE.to_owned(),
         };
         let statuses = &self.sampled.statuses;
         let last = if self.has_charges() {
@@ -272,13 +275,14 @@ impl Comparison {
     }
 
     /// Whether a status has no state, or one that its charges speak against.
-    pub fn is_questioned(&self, line: &StatusLine) -> bool {
+    fn is_questioned(&self, line: &StatusLine) -> bool {
         let cause = Cause::Status {
             status: line.status.clone(),
             counts_as: line.counts_as,
         };
+        let mut groups = self.sampled.disagreements.iter();
         line.counts_as == PaymentRowState::Unrecognised
-            || self.sampled.doubts().any(|group| group.cause == cause)
+            || groups.any(|group| group.cause == cause && !group.in_history.is_empty())
     }
 
     fn status(&self, line: &StatusLine, now: Instant) -> Entry {
@@ -322,7 +326,7 @@ impl Comparison {
 
     fn amount(&self) -> Entry {
         let Some(amount) = self.role(Relation::Payments, "amount") else {
-            return Entry::new("none", "sums use the charges' amounts");
+            return Entry::new(NONE, "sums use the charges' amounts");
         };
         let currency = [Relation::Payments, Relation::Orders]
             .into_iter()
@@ -344,7 +348,7 @@ impl Comparison {
 
     fn order(&self) -> Entry {
         let Some(order) = self.role(Relation::Payments, "order_id") else {
-            return Entry::new("none", "an order that is paid twice is not noticed");
+            return Entry::new(NONE, "an order that is paid twice is not noticed");
         };
         let mut evidence = self.of_rows(self.sampled.rows_with_order);
         if let again @ 1.. = self.sampled.orders_paid_again {
@@ -368,17 +372,17 @@ impl Comparison {
             return Entry::new(of_order, "of the order");
         }
         match self.sampled.charges_with_address {
-            0 => Entry::new("none", "tickets cannot search by address"),
+            0 => Entry::new(NONE, "tickets cannot search by address"),
             count => {
                 let (provider, all) = (self.providers(), self.sampled.charges);
-                Entry::new("none", format!("{provider} has it for {count} of {all}"))
+                Entry::new(NONE, format!("{provider} has it for {count} of {all}"))
             }
         }
     }
 
     fn charge_id(&self) -> Entry {
         let id = self.role(Relation::Payments, "provider_ref");
-        let id = id.unwrap_or_else(|| "none".to_owned());
+        let id = id.unwrap_or_else(|| NONE.to_owned());
         if !self.has_charges() {
             return Entry::new(id, "");
         }
@@ -402,7 +406,7 @@ impl Comparison {
 
     fn keys(&self) -> Entry {
         let Some(keys) = self.table(Relation::IdempotencyKeys) else {
-            return Entry::new("none", "");
+            return Entry::new(NONE, "");
         };
         let role = |name| self.role(Relation::IdempotencyKeys, name);
         if keys.from == KEYS_IN_PAYMENTS_TABLE_MARKER {
@@ -413,95 +417,54 @@ impl Comparison {
             [None, Some(since), Some(length)] => format!("lease of {length} from {since}"),
             [None, ..] => "no lease".to_owned(),
         };
-        Entry::new(table_name(keys), lease)
+        let sent = role("provider_key").map(|key| format!(", sent as {}", shorten(&key)));
+        Entry::new(table_name(keys), lease + &sent.unwrap_or_default())
     }
 
-    fn add_rules(&self, page: &mut Document, now: Instant) {
-        let Some(rules) = &self.rules else {
-            let text =
-                "The tables are too large to check the invariants here. Run unstuck check --full.";
-            return page.add_item(Text::toned(Tone::Unknown, " ? "), text);
-        };
-        if let [first, others @ ..] = rules.violated.as_slice() {
-            let mut text = describe_violation(first, now);
-            if !others.is_empty() {
-                let ids: Vec<&str> = others.iter().map(|rule| rule.id.as_str()).collect();
-                text = format!("{text} Also violated: {}.", ids.join(", "));
-            }
-            page.add_item(Text::toned(Tone::Critical, "!! "), text);
-        }
-        if !rules.not_known.is_empty() {
-            let ids = rules.not_known.join(", ");
-            let text = format!("These rules could not be checked: {ids}.");
-            page.add_item(Text::toned(Tone::Unknown, " ? "), text);
-        }
-    }
-
-    fn add_result(&self, page: &mut Document, now: Instant) {
-        if let Some(check) = &self.check {
-            let tone = match check.level {
-                Level::Ok => Tone::Good,
-                Level::Caution => Tone::Caution,
-                Level::NotKnown => Tone::Unknown,
-                Level::Critical => Tone::Critical,
-            };
-            let lead = Text::toned(tone, format!("{} ", check.level.line_marker()));
-            return page.add_item(lead, format!("check would say {}", check.line));
-        }
+    fn add_history(&self, page: &mut Document) {
+        let mut add = |text: String| page.add_item(Text::toned(Tone::Unknown, " ? "), text);
         if let Some(why) = &self.sampled.obstacle {
             let why = why.trim_end_matches('.');
-            let text = format!("With this mapping, the charges cannot be compared: {why}.");
-            return page.add_item(Text::toned(Tone::Unknown, " ? "), text);
+            if !self.check.line.contains(why) {
+                add(format!("The charges could not be compared: {why}."));
+            }
         }
-        let groups = self.sampled.disagreements.iter();
-        let (undecided, alarms): (Vec<_>, Vec<_>) =
-            groups.partition(|group| group.standing == Standing::Undecided);
-        let all = self.sampled.charges;
-        if alarms.is_empty() && undecided.is_empty() {
-            let (tone, sign, text) = match all {
-                0 => (
-                    Tone::Unknown,
-                    " ? ",
-                    "There is no paid charge to compare yet.".to_owned(),
-                ),
-                _ => (
-                    Tone::Good,
-                    "ok ",
-                    format!("With this mapping, all {all} charges agree with their rows."),
-                ),
-            };
-            return page.add_item(Text::toned(tone, sign), text);
-        }
-        if !alarms.is_empty() {
-            let text = format!(
-                "With this mapping, {} would raise an alarm.",
-                count(&alarms)
+        if self.rules.is_none() {
+            add(
+                "The tables are too large to check the invariants here. Run unstuck check --full."
+                    .to_owned(),
             );
-            page.add_item(Text::toned(Tone::Critical, "!! "), text);
-            add_groups(page, &alarms, now);
         }
-        if !undecided.is_empty() {
-            let text = format!(
-                "Until you decide the lines with a ?, {} will be NOT KNOWN.",
-                count(&undecided)
-            );
-            page.add_item(Text::toned(Tone::Unknown, " ? "), text);
-            add_groups(page, &undecided, now);
+        if self.old_problems.is_empty() {
+            return;
+        }
+        add("The mapping disagrees with these older payments:".to_owned());
+        for OldProblem { what, payments } in self.old_problems.iter().take(MAX_GROUPS) {
+            let mut names: Vec<&str> = payments.iter().map(String::as_str).collect();
+            if names.len() > MAX_NAMED_PAYMENTS {
+                names.splice(MAX_NAMED_PAYMENTS.., ["..."]);
+            }
+            let count = format!("{:>6}  ", payments.len());
+            page.add_item(count, format!("{what}: {}", names.join(", ")));
+        }
+        if let Some(rest @ [_, ..]) = self.old_problems.get(MAX_GROUPS..) {
+            let count: usize = rest.iter().map(|problem| problem.payments.len()).sum();
+            page.add_item(format!("{count:>6}  "), "others");
         }
     }
 }
 
-fn describe_violation(rule: &ViolatedRule, now: Instant) -> String {
-    let times = match rule.count {
-        1 => "once".to_owned(),
-        count => format!("{count} times"),
-    };
-    let when = match rule.from.zip(rule.to) {
-        Some((from, to)) => format!(", {}", period(from, to, now)),
-        None => String::new(),
-    };
-    let (id, sentence) = (&rule.id, &rule.sentence);
-    format!("Rule {id} is violated {times}{when}: {sentence}")
+impl FirstCheck {
+    pub fn add_to(&self, page: &mut Document) {
+        let tone = match self.level {
+            Level::Ok => Tone::Good,
+            Level::Caution => Tone::Caution,
+            Level::NotKnown => Tone::Unknown,
+            Level::Critical => Tone::Critical,
+        };
+        let lead = Text::toned(tone, format!("{} ", self.level.line_marker()));
+        page.add_item(lead, format!("check says {}", self.line));
+    }
 }
 
 /// Says what the statuses without a line count as, because Enter confirms them too.
@@ -526,32 +489,8 @@ fn describe_other_statuses(payments: &RelationMapping, shown: &[&StatusLine]) ->
     (!states.is_empty()).then(|| states.join("; "))
 }
 
-fn count(groups: &[&Disagreement]) -> String {
-    match groups.iter().map(|group| group.count).sum() {
-        1 => "1 charge".to_owned(),
-        count => format!("{count} charges"),
-    }
-}
-
-fn add_groups(page: &mut Document, groups: &[&Disagreement], now: Instant) {
-    let mut rows = Vec::new();
-    for group in groups.iter().take(MAX_GROUPS) {
-        let mut when = Text::from(period(group.from, group.to, now));
-        if group.standing == Standing::Doubtful {
-            when = when + Text::toned(Tone::Unknown, " ?");
-        }
-        let what = format!("{:>5}  {}", group.count, describe_cause(&group.cause));
-        rows.push(vec![what.into(), when]);
-    }
-    if let Some(rest @ [_, ..]) = groups.get(MAX_GROUPS..) {
-        let others: usize = rest.iter().map(|group| group.count).sum();
-        rows.push(vec![format!("{others:>5}  others").into(), "".into()]);
-    }
-    page.add_table(&["charges", "period"], rows);
-}
-
-/// A phrase that follows a number of charges.
-pub fn describe_cause(cause: &Cause) -> String {
+/// A phrase that follows a number of payments.
+pub(super) fn describe_cause(cause: &Cause) -> String {
     match cause {
         Cause::Status {
             status: Some(status),
@@ -565,7 +504,7 @@ pub fn describe_cause(cause: &Cause) -> String {
 }
 
 /// The status, or where there is none, what its rows count as.
-pub fn status_name(line: &StatusLine) -> &str {
+fn status_name(line: &StatusLine) -> &str {
     line.status.as_deref().unwrap_or(state_name(line.counts_as))
 }
 

@@ -438,6 +438,7 @@ fn build_incident() -> Snapshot {
         behind: Seconds(0),
         warnings: vec![],
         comparison_gaps: Vec::new(),
+        is_mapping_undecided: false,
         remarks: Vec::new(),
         set_aside: None,
         live: Vec::new(),

@@ -27,6 +27,8 @@ pub struct ProposedResumeWrites {
 pub(crate) struct StepWrites {
     /// Whether the service has finished a payment with this step's outcome.
     pub has_example: bool,
+    /// Whether a person has named the status that this step writes, because no row shows it.
+    pub is_stated: bool,
     pub rows: Vec<RowWrite>,
     /// The candidates for each status column of the order whose value is not proven.
     pub order_statuses: BTreeMap<String, Vec<Candidate>>,
@@ -73,8 +75,8 @@ impl ProposedResumeWrites {
         self.steps.get(&RehearsedRecoveryStep::Adopt).into_iter()
     }
 
-    pub fn has_paid_example(&self) -> bool {
-        self.adopt().any(|adopt| adopt.has_example)
+    pub fn has_example(&self, step: RehearsedRecoveryStep) -> bool {
+        self.steps.get(&step).is_some_and(|own| own.has_example)
     }
 
     /// Returns the order's columns that paying sets to a proven constant, each with that constant.
@@ -86,34 +88,23 @@ impl ProposedResumeWrites {
             .filter(|(_, text)| !text.contains('{'))
     }
 
-    /// Names the columns and roles without which no payment can be marked as paid.
-    pub fn guesses(&self) -> Vec<String> {
-        let columns = self.open_columns();
-        columns
-            .filter(|column| column.step == RehearsedRecoveryStep::Adopt)
+    /// Names the columns and roles without which a step cannot be turned on.
+    pub fn guesses(&self, step: RehearsedRecoveryStep) -> Vec<String> {
+        let writes = self.steps.get(&step).into_iter();
+        self.open_columns(step)
             .map(|column| format!("{}.{}", column.table, column.name))
-            .chain(self.adopt().flat_map(|adopt| adopt.guessed_roles.clone()))
+            .chain(writes.flat_map(|writes| writes.guessed_roles.clone()))
             .collect()
     }
 
-    pub fn next_open_column(&self) -> Option<OpenColumn> {
-        self.open_columns().next()
+    pub fn next_open_column(&self, step: RehearsedRecoveryStep) -> Option<OpenColumn> {
+        self.open_columns(step).next()
     }
 
-    /// Leaves only the step that marks as failed, so that nobody is asked about a step that the file already has.
-    #[must_use]
-    pub fn only_fail(&self) -> Self {
-        let mut rest = self.clone();
-        rest.steps
-            .retain(|step, _| *step == RehearsedRecoveryStep::Fail);
-        rest
-    }
-
-    fn open_columns(&self) -> impl Iterator<Item = OpenColumn> {
-        let shown = self.steps.iter().take_while(|(_, step)| step.has_example);
-        shown.flat_map(|(step, writes)| {
-            writes.open_cells().map(|(row, name)| OpenColumn {
-                step: *step,
+    fn open_columns(&self, step: RehearsedRecoveryStep) -> impl Iterator<Item = OpenColumn> {
+        self.steps.get(&step).into_iter().flat_map(move |writes| {
+            writes.open_cells().map(move |(row, name)| OpenColumn {
+                step,
                 table: row.table.clone(),
                 name: name.clone(),
                 order_statuses: match row.target {
@@ -124,6 +115,32 @@ impl ProposedResumeWrites {
                 },
             })
         })
+    }
+
+    /// Leaves out the new rows of each table that has a value which cannot be learned, such as a stored webhook's body.
+    pub fn drop_unlearned_inserts(&mut self) {
+        for writes in self.steps.values_mut() {
+            let open = writes.open_cells().map(|(row, _)| row.target.clone());
+            let unlearned: Vec<Target> = open.collect();
+            writes.rows.retain(|row| {
+                matches!(row.target, Target::Own(_)) || !unlearned.contains(&row.target)
+            });
+        }
+    }
+
+    /// Sets the status that marking as failed writes to the payment, in a shop where no payment has failed yet.
+    pub fn state_failed_status(&mut self, column: &str, status: &str) {
+        let Some(fail) = self.steps.get_mut(&RehearsedRecoveryStep::Fail) else {
+            return;
+        };
+        let rows = fail.rows.iter_mut();
+        let own = rows.filter(|row| row.target == Target::Own(PaymentOperationRowKind::Payment));
+        for (name, value) in own.flat_map(|row| &mut row.values) {
+            if name == column {
+                *value = status.into();
+                fail.is_stated = true;
+            }
+        }
     }
 
     /// A value holds for the column's own step. A column that is kept is kept by both.
@@ -181,7 +198,7 @@ impl StepWrites {
 
     /// Whether every part of the step is proven or answered.
     pub fn is_complete(&self) -> bool {
-        self.has_example
+        (self.has_example || self.is_stated)
             && self.rows.iter().any(|row| !row.values.is_empty())
             && self.open_cells().next().is_none()
             && self.guessed_roles.is_empty()

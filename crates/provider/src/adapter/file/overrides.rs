@@ -190,14 +190,6 @@ impl ProviderSection {
                 None => {
                     at.report("this adapter has no field for your reference; use `links` instead");
                 }
-                Some(_)
-                    if adapter
-                        .links
-                        .link_for_id_kind(column.linked_id_kind())
-                        .is_some() =>
-                {
-                    at.report("`links` already has a field for this id; remove one of the two");
-                }
                 Some(field) => adapter.links.set(column, field.dotted_path()),
             }
         }

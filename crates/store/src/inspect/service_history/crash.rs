@@ -30,6 +30,7 @@ impl PgStore {
         &self,
         schema: &Schema,
         history: &mut PaymentHistorySample,
+        unfinished: &[UnfinishedRowSample],
     ) -> Result<(), StoreError> {
         let outcome = SampledOperationOutcome::Paid;
         let paid: Vec<&SampledPaymentOperation> = history
@@ -73,10 +74,16 @@ impl PgStore {
         }) || (history.unfinished.is_empty()
             && history.are_orders_created_at_finish()))
             && !schema.meets_mapping_condition("idempotency_keys.order_id");
-        let is_record_lost = is_lost(
-            &|one| one.rows.contains_key(&PaymentOperationRowKind::Record),
-            |one| one.has_record,
-        );
+        // Open payments show what a crash leaves, which outweighs the finished rows that were set back.
+        let open = unfinished.iter();
+        let open = open.filter(|one| one.part == PaymentOperationRowKind::Payment);
+        let is_linked_early =
+            open.clone().next().is_some() && open.clone().all(|one| one.has_record);
+        let is_record_lost = !is_linked_early
+            && is_lost(
+                &|one| one.rows.contains_key(&PaymentOperationRowKind::Record),
+                |one| one.has_record,
+            );
         let problem = if is_record_lost {
             Some(
                 "A payment is linked to its row of TABLE by a value that the service writes only when it finishes",
